@@ -38,8 +38,7 @@ const CHUNK_BYTES: usize = 64 << 10;
 const CHUNKS_PER_TURN: usize = 16;
 /// How long the program is checked without sleeping in between: most programs are idle by then.
 const EAGER: Duration = Duration::from_micros(200);
-/// The first sleep between checks; it doubles up to [`LONGEST_NAP`]. Output or the end of the program
-/// interrupts it.
+/// The bounds of a sleep between checks, see [`nap_after`]. Output or the end of the program interrupts it.
 const SHORTEST_NAP: Duration = Duration::from_micros(20);
 const LONGEST_NAP: Duration = Duration::from_millis(1);
 /// The longest sleep for a traced program, since its stops do not interrupt the sleep.
@@ -707,18 +706,18 @@ impl Process {
         let (mut checked, mut unseen) = (now(), Duration::ZERO);
         let mut eager_until = deadline.min(now() + EAGER);
         let mut eager = true;
-        let mut nap = SHORTEST_NAP;
+        let mut active = now();
         let mut computing = Computing::since(now());
         loop {
             if self.pump()? {
-                let moment = now();
-                computing = Computing::since(moment);
-                eager_until = moment + EAGER;
-                nap = SHORTEST_NAP;
+                active = now();
+                computing = Computing::since(active);
+                eager_until = active + EAGER;
             }
             match self.turn(out)? {
                 Turn::Closed(stream) => return Err(self.closed(stream, out)),
-                Turn::Read | Turn::Quiet => {}
+                Turn::Read => active = now(),
+                Turn::Quiet => {}
             }
             if self.paused {
                 return Ok(Idle::Paused);
@@ -790,8 +789,7 @@ impl Process {
                 if self.has_ended() {
                     return Err(self.died(out));
                 }
-                self.nap(nap.min(left));
-                nap = (nap * 2).min(LONGEST_NAP);
+                await_any(&[self], nap_after(moment - active).min(left));
             }
         }
     }
@@ -1130,6 +1128,12 @@ impl Process {
     }
 }
 
+/// How long to sleep before the next check of a program that has been busy for so long without a stop or output.
+/// Checks take processor time from the programs, so they get rarer; the end of the work is seen a quarter late at most.
+fn nap_after(busy: Duration) -> Duration {
+    (busy / 4).clamp(SHORTEST_NAP, LONGEST_NAP)
+}
+
 /// Sleeps until one of the processes writes output, ends, or has room for unsent input, or `span` is over. It
 /// may return early, so check again.
 pub fn await_any(processes: &[&Process], span: Duration) {
@@ -1178,7 +1182,7 @@ pub fn let_start_together<'p>(
         if stops {
             stopped = now();
         } else {
-            std::thread::sleep(SHORTEST_NAP);
+            std::thread::sleep(nap_after(now() - stopped));
         }
     }
     Ok(())

@@ -38,7 +38,7 @@ impl State {
     fn parse(stat: &[u8]) -> Option<Self> {
         /// Position of the number of threads after the name: field 20 of `proc_pid_stat(5)`.
         const THREADS: usize = 17;
-        let name_end = stat.iter().rposition(|byte| *byte == b')')?;
+        let name_end = memchr::memrchr(b')', stat)?;
         let rest = stat.get(name_end + 2..)?;
         Some(match rest.first()? {
             // `I` and `P` are idle kernel threads.
