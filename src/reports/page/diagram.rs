@@ -1,5 +1,7 @@
 //! Draws a picture as SVG: what is in the file is all that is needed to see it.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
 use sibcheck_checkers::{
     explanation::moment,
@@ -26,9 +28,7 @@ pub(super) fn diagram(picture: &Picture, name: &str, label: &str) -> Markup {
             @for span in &picture.spans { (self::span(span, picture, &layout)) }
             @for bar in &picture.bars { (leader(bar, picture, &layout)) }
             @for (at, bar) in picture.bars.iter().enumerate() { (asks(at, bar, picture, &layout)) }
-            @for (at, arrow) in picture.arrows.iter().enumerate() {
-                @let others = &picture.arrows[..at];
-                @let labelled = !others.iter().any(|other| are_close(arrow, other, &layout));
+            @for (arrow, labelled) in picture.arrows.iter().zip(labelled(&picture.arrows, &layout)) {
                 (self::arrow(arrow, picture, &layout, (name, labelled)))
             }
             @for (at, bar) in picture.bars.iter().enumerate() { (self::bar(at, bar, picture, &layout, name)) }
@@ -273,10 +273,18 @@ fn lines(lines: &[String], class: &str, x: i32, top: i32) -> Markup {
     }
 }
 
-/// Whether two messages met the same fate so close to each other that one label is enough for both.
-fn are_close(one: &Arrow, other: &Arrow, layout: &Layout) -> bool {
-    let height = |arrow: &Arrow| layout.at(arrow.ended.unwrap_or(arrow.sent));
-    one.fate == other.fate && (height(one) - height(other)).abs() < 2 * LINE
+/// Whether each message gets a label. It gets none if an earlier one met the same fate so close to it that one label
+/// is enough for both. O(n log n).
+fn labelled(arrows: &[Arrow], layout: &Layout) -> impl Iterator<Item = bool> {
+    const CLOSE: i32 = 2 * LINE - 1;
+    let mut earlier = BTreeSet::new();
+    arrows.iter().map(move |arrow| {
+        let (fate, height) = (arrow.fate, layout.at(arrow.ended.unwrap_or(arrow.sent)));
+        let close = (fate, height - CLOSE)..=(fate, height + CLOSE);
+        let is_first = earlier.range(close).next().is_none();
+        earlier.insert((fate, height));
+        is_first
+    })
 }
 
 fn arrow(
