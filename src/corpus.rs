@@ -23,6 +23,7 @@ use sibcheck_checkers::{
     history::{Header, OpId, Status},
     import::{self, ImportError},
     outside,
+    sorting::Order,
     verdict::{Reason, Unknown},
 };
 
@@ -135,7 +136,7 @@ pub fn find(path: &Path) -> Result<Vec<Saved>, CorpusError> {
             inside.push(entry);
         }
     }
-    inside.sort();
+    inside.order();
     let mut found = Vec::new();
     for entry in inside {
         found.extend(find(&entry)?);

@@ -8,9 +8,10 @@
 //!
 //! # Features
 //!
-//! Both are on by default. Tests that use only [`testing`] build in less time without them.
+//! All are on by default. Tests that use only [`testing`] build in less time without them.
 //!
-//! - `command-line`: the program `sibcheck`, with its server and the fuzz targets.
+//! - `command-line`: the program `sibcheck`, with its reports, the built-in stores and the fuzz targets.
+//! - `programs`: checks of programs, which run as processes.
 //! - `virtual-time`: [virtual time](nodes::process) for programs under test.
 
 #![cfg_attr(
@@ -19,6 +20,7 @@
 )]
 
 pub mod campaign;
+#[cfg(feature = "command-line")]
 pub mod cases;
 #[cfg(feature = "command-line")]
 pub mod cli;
@@ -26,18 +28,22 @@ pub mod cli;
 pub mod corpus;
 #[cfg(feature = "command-line")]
 pub mod demo;
+#[cfg(feature = "command-line")]
 pub mod exit;
+#[cfg(feature = "programs")]
 pub mod files;
 #[cfg(feature = "command-line")]
 pub mod fuzzing;
 pub mod interrupt;
 pub mod nodes;
 pub mod picture;
+#[cfg(feature = "programs")]
 pub mod program_under_test;
 #[cfg(test)]
 #[path = "../checkers/src/property_tests.rs"]
 mod property_tests;
 pub mod reports;
+#[cfg(feature = "programs")]
 pub mod services;
 pub mod stopwatch;
 pub mod testing;

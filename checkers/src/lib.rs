@@ -53,6 +53,8 @@ pub mod registers;
 pub mod relations;
 pub mod shown;
 mod siblings;
+#[doc(hidden)]
+pub mod sorting;
 pub mod verdict;
 
 pub use claim::{Claim, Promise};

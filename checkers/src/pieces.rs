@@ -5,7 +5,7 @@
 
 use std::io::{self, BufRead, Read as _};
 
-use crate::bounded;
+use crate::{bounded, parallel};
 
 /// The size of a piece in bytes, without the rest of its last line.
 const PIECE: usize = 1 << 20;
@@ -101,20 +101,21 @@ impl<R: BufRead> Pieces<R> {
                 join(piece, parsed)
             });
         }
-        let many = rayon::current_num_threads();
-        let mut parsed: Vec<(Piece, Option<T>)> = Vec::new();
+        let mut parsed = Vec::new();
         while !next.is_empty() || !parsed.is_empty() {
-            let mut parsing: Vec<_> = next.into_iter().map(|piece| (piece, None)).collect();
-            next = rayon::in_place_scope(|scope| {
-                for (piece, result) in &mut parsing {
-                    scope.spawn(move |_| *result = Some(parse(piece)));
+            let mut joined = Ok(());
+            let parsing = std::mem::take(&mut next);
+            let mut join_and_read = || {
+                joined = parsed
+                    .drain(..)
+                    .try_for_each(|(result, piece)| join(piece, result));
+                if joined.is_ok() {
+                    next.extend((0..parallel::threads()).map_while(|_| self.next()));
                 }
-                for (piece, result) in parsed {
-                    result.map_or(Ok(()), |result| join(piece, result))?;
-                }
-                Ok((0..many).map_while(|_| self.next()).collect())
-            })?;
-            parsed = parsing;
+            };
+            parsed =
+                parallel::map_beside(parsing, |piece| (parse(&piece), piece), &mut join_and_read);
+            joined?;
         }
         Ok(())
     }

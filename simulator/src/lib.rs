@@ -5,6 +5,11 @@
 //! history, and how other programs take the place of stores, is in the package `sibcheck`, which offers all of this under
 //! the same paths.
 
+#![cfg_attr(
+    not(feature = "stores"),
+    allow(dead_code, reason = "the built-in stores use the rest")
+)]
+
 pub mod choices;
 pub mod clocks;
 #[cfg(feature = "fuzzing")]

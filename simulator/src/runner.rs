@@ -7,28 +7,32 @@
 //! After the last operation all faults end, the cluster settles, and every key is read once at every node.
 //! These are the final reads.
 
+#[cfg(feature = "stores")]
+mod built_in;
+
+#[cfg(feature = "stores")]
+pub use built_in::{
+    run, run_registers, run_registers_traced, run_traced, run_transactions, run_transactions_traced,
+};
+
 use std::{collections::BTreeMap, fmt::Write as _};
 
 use compact_str::format_compact;
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    Object, calls,
+    Object,
     history::{self, Action, Header, History, Name, OpId, Operation, Party, Status},
-    registers,
 };
 
 use crate::{
-    nodes::{Grace, InProcess, Next, Nodes, Output, Progress},
+    nodes::{Grace, Next, Nodes, Output, Progress},
     plans::{Plan, Time},
     simulation::{
         self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Happening, Nanos,
         Purpose, Random, Simulation, Traced, Traffic,
     },
-    stores::{Change, Load, StoreName, raft::Raft, with_store},
-    workloads::{
-        Begun, Call, Calls, Clients, Elsewhere, Heard, Registers, Request, RunSetup, Siblings,
-        Workload, siblings::TaggedValue,
-    },
+    stores::{Change, Load},
+    workloads::{Begun, Call, Clients, Elsewhere, Heard, Request, RunSetup, Workload},
 };
 
 /// How often a client sends one request again. Nodes need a while to elect a leader.
@@ -44,15 +48,6 @@ pub struct Recorded<A: Object = Action> {
     pub history: History<A>,
     /// Everything else that was recorded.
     pub run: Run,
-}
-
-impl Recorded {
-    fn of_nothing() -> Self {
-        Self {
-            history: History::default(),
-            run: Run::default(),
-        }
-    }
 }
 
 /// What is recorded of a run apart from its history, for any object.
@@ -80,50 +75,6 @@ pub struct Run {
     pub situations: Vec<(&'static str, u64)>,
     /// The load on the nodes.
     pub load: Load,
-}
-
-/// Runs a plan on a store of siblings in this process. Nothing happens in a store of registers: see
-/// [`run_registers`].
-pub fn run(store: StoreName, plan: &Plan) -> Recorded {
-    with_store!(store,
-        siblings Node => {
-            drive(plan, &mut InProcess::<Siblings, Node<TaggedValue>>::new(store, plan))
-        },
-        registers => Recorded::of_nothing(),
-    )
-}
-
-/// Does the same as [`run`], and returns a trace of all messages: one JSON object a line.
-pub fn run_traced(store: StoreName, plan: &Plan) -> (Recorded, String) {
-    with_store!(store,
-        siblings Node => {
-            drive_traced(plan, &mut InProcess::<Siblings, Node<TaggedValue>>::new(store, plan))
-        },
-        registers => (Recorded::of_nothing(), String::new()),
-    )
-}
-
-/// Runs a plan on a store of registers in this process.
-pub fn run_registers(store: StoreName, plan: &Plan) -> Recorded<registers::history::Action> {
-    drive(plan, &mut InProcess::<Registers, Raft>::new(store, plan))
-}
-
-/// Does the same as [`run_registers`], and returns a trace as [`run_traced`] does.
-pub fn run_registers_traced(
-    store: StoreName,
-    plan: &Plan,
-) -> (Recorded<registers::history::Action>, String) {
-    drive_traced(plan, &mut InProcess::<Registers, Raft>::new(store, plan))
-}
-
-/// Runs a plan of transactions on a store in this process.
-pub fn run_transactions(store: StoreName, plan: &Plan) -> Recorded<calls::Action> {
-    drive(plan, &mut InProcess::<Calls, Raft>::new(store, plan))
-}
-
-/// Does the same as [`run_transactions`], and returns a trace as [`run_traced`] does.
-pub fn run_transactions_traced(store: StoreName, plan: &Plan) -> (Recorded<calls::Action>, String) {
-    drive_traced(plan, &mut InProcess::<Calls, Raft>::new(store, plan))
 }
 
 /// Runs a plan on the given nodes.
@@ -695,7 +646,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             let shown = (read.status == Status::Ok).then(|| self.memory.shown(&read.action));
             ((read.key, read.node), shown)
         });
-        FinalAnswers(answers.collect())
+        let mut all = FinalAnswers::default();
+        all.0.extend(answers);
+        all
     }
 
     /// The client that still waits for the answer of this operation.

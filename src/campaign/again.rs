@@ -11,7 +11,7 @@ use sibcheck_checkers::Invariant;
 use super::{LONGEST_SHRINKING, Observed, Purpose, RunError, ShrinkLimit, Subject};
 use crate::{
     interrupt::Interrupt,
-    nodes::external::{FailureKind, NodeFailure},
+    nodes::{FailureKind, NodeFailure},
     plans::{self, Plan, Position, Shrunk, Sighting},
     stopwatch::Stopwatch,
 };

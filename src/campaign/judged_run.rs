@@ -14,9 +14,8 @@ use sibcheck_checkers::{
 
 use crate::{
     plans::{Plan, Position, Sighting},
-    runner::{self, Recorded, Run},
+    runner::{Recorded, Run},
     simulation::Nanos,
-    stores::{StoreName, faulty::Basis},
 };
 
 /// A run and the verdict on its history, for any workload.
@@ -39,45 +38,11 @@ pub enum RunError {
     Interrupted,
 }
 
-/// Runs a plan on a store in this process, and judges the history.
-///
-/// # Errors
-///
-/// When the recorded history contradicts itself, which is a bug of this program.
-pub fn run_and_judge(store: StoreName, plan: &Plan) -> Result<JudgedRun, RunError> {
-    match store.basis() {
-        _ if store.takes_transactions() => judged(plan, runner::run_transactions(store, plan)),
-        Basis::Raft => judged(plan, runner::run_registers(store, plan)),
-        _ => judged(plan, runner::run(store, plan)),
-    }
-}
-
-/// Does the same as [`run_and_judge`], and returns a trace of all messages: one JSON object a line.
-///
-/// # Errors
-///
-/// As [`run_and_judge`].
-pub fn run_and_judge_traced(
-    store: StoreName,
-    plan: &Plan,
-) -> Result<(JudgedRun, String), RunError> {
-    if store.takes_transactions() {
-        let (recorded, trace) = runner::run_transactions_traced(store, plan);
-        return Ok((judged(plan, recorded)?, trace));
-    }
-    if store.basis() == Basis::Raft {
-        let (recorded, trace) = runner::run_registers_traced(store, plan);
-        return Ok((judged(plan, recorded)?, trace));
-    }
-    let (recorded, trace) = runner::run_traced(store, plan);
-    Ok((judged(plan, recorded)?, trace))
-}
-
 /// Judges the recorded history of a plan's run.
 ///
 /// # Errors
 ///
-/// As [`run_and_judge`].
+/// When the history contradicts itself, which is a bug of sibcheck.
 pub fn judged<A: Object>(plan: &Plan, recorded: Recorded<A>) -> Result<JudgedRun, RunError> {
     let Recorded { history, run } = recorded;
     let verdict = A::judge(&history, plan.promise()).map_err(|fault| {
@@ -188,8 +153,10 @@ impl JudgedRun {
 mod tests {
     use super::*;
     use crate::{
+        campaign::run_and_judge,
         plans::{SeededChoices, Shape, demands, generate},
-        stores::faulty::Flaw,
+        runner,
+        stores::{StoreName, faulty::Flaw},
         workloads::Dialect,
     };
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Deserializer, Serialize};
-use sibcheck_checkers::Outcome;
+use sibcheck_checkers::{Outcome, sorting::Order};
 
 use super::JudgedRun;
 use crate::{plans::Plan, simulation::FaultName};
@@ -63,7 +63,7 @@ pub fn ladder(wanted: &Wanted, possible: &[FaultName], bursts: bool) -> Vec<Rung
     for (fault, name) in LADDER {
         if wanted.has(fault) && possible.contains(&fault) {
             faults.push(fault);
-            faults.sort_unstable();
+            faults.order();
             rungs.push(Rung::new(name, faults.clone(), vec![fault]));
         }
     }

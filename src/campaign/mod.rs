@@ -10,6 +10,7 @@ mod climb;
 mod efficiency;
 mod judged_run;
 mod ladder;
+#[cfg(feature = "command-line")]
 mod of_store;
 mod shard;
 mod shrink_limit;
@@ -19,11 +20,13 @@ mod tally;
 pub use again::{Again, FirstSighting, Repeats, look_again};
 pub use climb::{CampaignOn, Effort};
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
-pub use judged_run::{JudgedRun, RunError, judged, run_and_judge, run_and_judge_traced};
+pub use judged_run::{JudgedRun, RunError, judged};
 pub use ladder::{Rung, Wanted, had_no_effect, ladder, without_ladder};
-pub use of_store::{Campaign, Failure, shrink_failure};
+#[cfg(feature = "command-line")]
+pub use of_store::{Campaign, Failure, run_and_judge, run_and_judge_traced, shrink_failure};
 pub use shard::{NoShard, Shard};
 pub use shrink_limit::{LONGEST_SHRINKING, ShrinkLimit};
 pub use subject::{Observed, Purpose, Subject};
+#[cfg(feature = "programs")]
 pub(crate) use tally::add_counts;
 pub use tally::{Answers, Counts, FaultCount, Tally};

@@ -5,14 +5,49 @@ use sibcheck_checkers::Invariant;
 use super::{
     CampaignOn, Effort, Observed, Purpose, RunError, Subject, Tally,
     again::{Finding, shrink},
-    judged_run::{run_and_judge, run_and_judge_traced},
+    judged_run::{JudgedRun, judged},
     without_ladder,
 };
 use crate::{
     interrupt::Interrupt,
     plans::{Plan, Shape, Shrunk},
-    stores::StoreName,
+    runner,
+    stores::{StoreName, faulty::Basis},
 };
+
+/// Runs a plan on a store in this process, and judges the history.
+///
+/// # Errors
+///
+/// When the recorded history contradicts itself, which is a bug of this program.
+pub fn run_and_judge(store: StoreName, plan: &Plan) -> Result<JudgedRun, RunError> {
+    match store.basis() {
+        _ if store.takes_transactions() => judged(plan, runner::run_transactions(store, plan)),
+        Basis::Raft => judged(plan, runner::run_registers(store, plan)),
+        _ => judged(plan, runner::run(store, plan)),
+    }
+}
+
+/// Does the same as [`run_and_judge`], and returns a trace of all messages: one JSON object a line.
+///
+/// # Errors
+///
+/// As [`run_and_judge`].
+pub fn run_and_judge_traced(
+    store: StoreName,
+    plan: &Plan,
+) -> Result<(JudgedRun, String), RunError> {
+    if store.takes_transactions() {
+        let (recorded, trace) = runner::run_transactions_traced(store, plan);
+        return Ok((judged(plan, recorded)?, trace));
+    }
+    if store.basis() == Basis::Raft {
+        let (recorded, trace) = runner::run_registers_traced(store, plan);
+        return Ok((judged(plan, recorded)?, trace));
+    }
+    let (recorded, trace) = runner::run_traced(store, plan);
+    Ok((judged(plan, recorded)?, trace))
+}
 
 impl Subject for StoreName {
     type Shown = ();

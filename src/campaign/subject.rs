@@ -4,7 +4,7 @@ use sibcheck_checkers::Outcome;
 
 use super::{JudgedRun, RunError};
 use crate::{
-    nodes::external::{FailureKind, NodeFailure},
+    nodes::{FailureKind, NodeFailure},
     plans::{Plan, Shape},
 };
 

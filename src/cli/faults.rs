@@ -1,6 +1,6 @@
 //! The kinds of fault that the command line asks for.
 
-use sibcheck_checkers::outside::Outside;
+use sibcheck_checkers::{outside::Outside, sorting::Order};
 
 use crate::{
     plans::Shape,
@@ -81,7 +81,7 @@ pub(super) fn faults(
         return Ok(Shape::usual_faults(store, nodes));
     }
     // The plans must not depend on the order on the command line.
-    faults.sort_unstable();
+    faults.order();
     Ok(faults)
 }
 

@@ -3,14 +3,19 @@
 
 #[cfg(feature = "command-line")]
 mod data_folder;
+#[cfg(feature = "programs")]
 pub mod external;
+mod failure;
+#[cfg(feature = "programs")]
 pub mod process;
 #[cfg(feature = "command-line")]
 mod serve;
+#[cfg(feature = "programs")]
 mod timers;
 
 #[cfg(feature = "command-line")]
 pub use data_folder::{DataFolder, FolderError, FolderFault};
+pub use failure::{FailureKind, NodeFailure};
 #[cfg(feature = "command-line")]
 pub use serve::{GROUP, ServeError, Server, serve};
 pub use sibcheck_simulator::nodes::*;

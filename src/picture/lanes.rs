@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sibcheck_checkers::{
     AnyJudged,
     history::{FaultKind, Name, Party},
+    sorting::Order,
 };
 
 use super::{Lane, faults::Shown, steps::Steps, trace::Message};
@@ -43,7 +44,7 @@ pub(super) fn of(
     nodes.retain(|node| (*node as usize) < named);
     let mut nodes: Vec<u32> = nodes.into_iter().collect();
     // `n2` comes before `n10`.
-    nodes.sort_by_key(|node| {
+    nodes.order_by_key(|node| {
         judged
             .nodes()
             .get(*node as usize)
@@ -102,7 +103,7 @@ fn by_side(mut nodes: Vec<u32>, faults: &[Shown<'_>]) -> Vec<u32> {
             side.extend(beside);
             at += 1;
         }
-        side.sort_by_key(place);
+        side.order_by_key(place);
         sides.extend(side);
     }
     sides

@@ -7,6 +7,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers::{
     AnyJudged,
     history::{Party, TimeNs},
+    sorting::Order,
 };
 
 use super::{
@@ -95,7 +96,7 @@ pub(super) fn of<'t>(
             (rank, *at)
         })
         .collect();
-    ranked.sort_unstable();
+    ranked.order();
     let most = scope.messages();
     // A few that arrived belong to the picture; of many, only those by which something was learnt.
     let many = scope == Scope::Proof && ranked.len() > most / 2;

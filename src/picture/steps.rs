@@ -7,6 +7,7 @@ use sibcheck_checkers::{
     explanation::What,
     history::{Action, Clock, OpId, Party, TimeNs},
     shown,
+    sorting::Order,
     verdict::{Difference, Finding},
 };
 
@@ -125,7 +126,7 @@ fn around(judged: &dyn AnyJudged, proof: &[OpId], most: usize) -> Vec<OpId> {
             (!keys.contains(&operation.key), distance, op)
         })
         .collect();
-    others.sort_unstable();
+    others.order();
     others.into_iter().map(|(.., op)| op).take(most).collect()
 }
 

@@ -10,6 +10,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers::{
     AnyJudged,
     history::{FaultKind, Name, Party, TimeNs},
+    sorting::Order,
 };
 
 /// What became of a message.
@@ -154,7 +155,7 @@ impl Trace {
                 number: None,
             }));
         }
-        messages.sort_by_key(|message| message.sent);
+        messages.order_by_key(|message| message.sent);
         Self { messages }
     }
 }

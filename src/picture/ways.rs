@@ -7,6 +7,7 @@ use sibcheck_checkers::{
     AnyJudged, calls,
     history::{Name, OpId, Party, TimeNs},
     shown,
+    sorting::Order,
 };
 
 use super::trace::{Fate, Message, Trace};
@@ -28,7 +29,7 @@ impl Reached {
         };
         let messages = trace.messages.iter().enumerate();
         let mut arrivals: Vec<(TimeNs, usize)> = messages.filter_map(arrived).collect();
-        arrivals.sort_unstable();
+        arrivals.order();
         let mut reached = BTreeMap::from([(node, (at, None))]);
         for (ended, at) in arrivals {
             let message = &trace.messages[at];
@@ -119,7 +120,7 @@ impl Way {
                 hops.push((*at, from, *to));
             }
         }
-        hops.sort_unstable();
+        hops.order();
         let missed = (0..).take(judged.nodes().len());
         let missed = missed.filter(|node| !reached.0.contains_key(node));
         let fates = |node: u32| {

@@ -1,6 +1,5 @@
 //! The formats of reports. Each has its own file, and an entry here.
 
-#[cfg(feature = "command-line")]
 use super::junit::JunitReport;
 use super::{
     github::GithubReport,
@@ -49,7 +48,6 @@ pub const FORMATS: &[Format] = &[
         about: "One JSON object with a version of its schema",
         writer: |_| Box::<JsonReport>::default(),
     },
-    #[cfg(feature = "command-line")]
     Format {
         name: "junit",
         about: "JUnit XML, which CI servers show: a test case for each invariant, file or case",

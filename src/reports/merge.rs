@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use serde_json::Value as Json;
-use sibcheck_checkers::outside;
+use sibcheck_checkers::{outside, sorting::Order};
 
 use crate::{
     campaign::{Shard, Tally, add_counts},
@@ -58,7 +58,7 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
         }
     });
     let mut parts: Vec<Read> = read.collect::<Result<_, _>>()?;
-    parts.sort_by_key(|read| read.part.shard.number());
+    parts.order_by_key(|read| read.part.shard.number());
     are_complete(&parts)?;
     let Some(first) = parts.first() else {
         return Err("there is no report".to_owned());

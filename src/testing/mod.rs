@@ -36,6 +36,8 @@
 //! environment gives another one, and `SIBCHECK_RUNS` the number of runs.
 
 mod cluster;
+#[cfg(feature = "programs")]
+mod program;
 mod replica;
 
 pub use crate::{simulation::FaultName, workloads::Dialect};
@@ -46,7 +48,6 @@ use std::{
     fmt, fs, io,
     marker::PhantomData,
     path::{Path, PathBuf},
-    sync::atomic::{AtomicU64, Ordering},
     time::Duration,
 };
 
@@ -60,13 +61,12 @@ use sibcheck_checkers::{
 
 use crate::{
     campaign::{
-        CampaignOn, Effort, FirstSighting, Observed, Rung, Subject, Tally, Wanted, ladder,
-        look_again, without_ladder,
+        CampaignOn, Effort, FirstSighting, Observed, Rung, Subject, Tally, look_again,
+        without_ladder,
     },
     interrupt::Interrupt,
-    nodes::{Serves, external::Program},
+    nodes::Serves,
     plans::Shape,
-    program_under_test::{ProgramUnderTest, settle_time},
     reports::{self, page, words::uncoloured},
     stores::{StoreName, raft::Reads},
     workloads::{Registers, Siblings, Workload},
@@ -83,17 +83,11 @@ const RUNS: &str = "SIBCHECK_RUNS";
 /// The usual number of runs of nodes in this process.
 const USUAL_RUNS: u64 = 500;
 
-/// The usual number of runs of a program under each kind of fault.
-const USUAL_RUNS_OF_PROGRAMS: u64 = 10;
-
 /// How long a violation is shrunk at most.
 const SHRINKING: Duration = Duration::from_secs(10);
 
 /// The width of messages in columns.
 const WIDTH: usize = 100;
-
-/// The number of the next program: several tests run side by side, each with a folder of its own.
-static NEXT: AtomicU64 = AtomicU64::new(0);
 
 /// How to check something. What is not given has its usual value.
 #[derive(Clone, Debug, Default)]
@@ -230,37 +224,6 @@ impl Check {
         let shape = self.within(shape);
         let rungs = without_ladder(shape.faults.clone(), false);
         self.campaign(CampaignOn::new(&subject, shape, rungs, 1), USUAL_RUNS)
-    }
-
-    /// Checks a program that speaks Maelstrom's protocol on stdin and stdout, first without faults, then with more
-    /// and more of them.
-    ///
-    /// # Errors
-    ///
-    /// When the claim is violated, a node fails, or too little happened to tell.
-    pub fn program(
-        &self,
-        command_line: impl IntoIterator<Item = impl Into<String>>,
-        dialect: Dialect,
-    ) -> Result<Tally, Problem> {
-        let argv = command_line.into_iter().map(Into::into).collect();
-        let own = (std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
-        let folder = std::env::temp_dir().join(format!("sibcheck-{}-{}", own.0, own.1));
-        let mut program = Program::new(argv, dialect.clone(), folder);
-        let shape = Shape::of_program(dialect, self.nodes.unwrap_or(1));
-        let mut shape = self.within(shape);
-        let wanted = match &self.faults {
-            Some(faults) => Wanted::Named(faults.clone()),
-            None => Wanted::Usual,
-        };
-        shape.faults = wanted.of(&shape.faults);
-        settle_time(&mut program, None, &mut shape).map_err(Problem::unknown)?;
-        let rungs = ladder(&wanted, &shape.faults, false);
-        let subject = ProgramUnderTest::new(program);
-        self.campaign(
-            CampaignOn::new(&subject, shape, rungs, 1),
-            USUAL_RUNS_OF_PROGRAMS,
-        )
     }
 
     /// Judges a recorded history: the text of a file that `sibcheck verify` reads.

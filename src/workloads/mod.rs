@@ -1,9 +1,15 @@
 //! Workloads, with the documentation and the samples of their messages.
 
+#[cfg(feature = "programs")]
 mod glossary;
+#[cfg(feature = "programs")]
 mod samples;
 
+#[cfg(feature = "programs")]
 pub use glossary::{glossary, messages};
+#[cfg(feature = "programs")]
 pub use samples::{SAMPLES, Sample, samples_of};
+pub(crate) use sibcheck_simulator::with_words;
+#[cfg(feature = "programs")]
+pub(crate) use sibcheck_simulator::with_workload;
 pub use sibcheck_simulator::workloads::*;
-pub(crate) use sibcheck_simulator::{with_words, with_workload};

@@ -10,6 +10,7 @@ use super::{Finding, History, Operation, few::Few, identities::Identities, tries
 use crate::{
     history::{OpId, TimeNs},
     index::number,
+    sorting::Order,
     verdict::Invariant,
 };
 
@@ -96,7 +97,7 @@ impl Told {
     /// Puts what is covered in order, and joins what overlaps or adjoins.
     fn join(&mut self) {
         self.covered.retain(|(from, end)| from <= end);
-        self.covered.sort_unstable();
+        self.covered.order();
         self.covered.dedup_by(|(from, end), (_, before)| {
             let adjoins = *from <= before.saturating_add(1);
             if adjoins {
@@ -422,8 +423,8 @@ impl<'h> Log<'h> {
         });
         let done = sends.map(|(shown, offset)| (shown.completed, offset, shown.op));
         let (mut begun, mut done): (Vec<_>, Vec<_>) = (begun.collect(), done.collect());
-        begun.sort_unstable();
-        done.sort_unstable();
+        begun.order();
+        done.order();
         let mut done = done.into_iter().peekable();
         let mut greatest: Option<(u64, OpId)> = None;
         let mut tests = Tests::default();

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::history::OpId;
+use crate::{history::OpId, sorting::Order};
 
 /// The number of the value of a key that has none.
 pub(super) const ABSENT: u32 = 0;
@@ -43,7 +43,7 @@ impl Transaction {
     /// Its steps, each key by itself, without those that are not wanted. A transaction has few.
     fn by_key(&self, is_wanted: impl Fn(&Step) -> bool) -> Vec<&Step> {
         let mut steps: Vec<_> = self.steps.iter().filter(|step| is_wanted(step)).collect();
-        steps.sort_by_key(|step| step.key());
+        steps.order_by_key(|step| step.key());
         steps
     }
 

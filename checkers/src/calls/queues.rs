@@ -11,6 +11,7 @@
 use super::{Call, Finding, History, Tested, identities::Identities, tries::Tries};
 use crate::{
     history::{OpId, Status},
+    sorting::Order,
     verdict::Invariant,
 };
 
@@ -122,7 +123,7 @@ fn check_lost(
         due += before.len() as u64;
         missing.extend(before.into_iter().skip(element.taken.len()));
     }
-    missing.sort_unstable();
+    missing.order();
     let lost = missing.len().saturating_sub(unknown.len());
     tested.test_many(Invariant::NoLostUpdate, (due, lost as u64), || {
         // As many as may have been taken, and one more.

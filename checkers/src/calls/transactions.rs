@@ -16,6 +16,7 @@ use super::{
 };
 use crate::{
     history::{Content, Data, OpId, Status},
+    sorting::Order,
     verdict::{Invariant, Reason, Unknown},
 };
 
@@ -274,7 +275,7 @@ impl<'t> Writers<'t> {
             leaves.map(move |left| (left, transaction))
         });
         let mut written: Vec<_> = written.collect();
-        written.sort_by_key(|(left, _)| *left);
+        written.order_by_key(|(left, _)| *left);
         Self(written)
     }
 

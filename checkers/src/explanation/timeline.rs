@@ -14,6 +14,7 @@ use crate::{
     history::{Fault, History, OpId, TimeNs},
     object::Object,
     relations::{MOST_OPERATIONS, Relation},
+    sorting::Order,
     verdict::Violation,
 };
 
@@ -166,7 +167,7 @@ fn add_faults<A: Object>(history: &History<A>, shown: &[OpId], moments: &mut Vec
             Some((within.shows_at()?, at, Teller(history).fault(&within)))
         })
         .collect();
-    faults.sort_by_key(|(time, at, _)| (*time, *at));
+    faults.order_by_key(|(time, at, _)| (*time, *at));
     let more = faults.len().saturating_sub(MOST_FAULTS);
     faults.truncate(MOST_FAULTS);
     for (time, at, text) in faults {

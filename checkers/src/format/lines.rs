@@ -16,6 +16,7 @@ use crate::{
     },
     interned::Interned,
     object_model::ObjectModel,
+    sorting::Order,
 };
 
 #[derive(Serialize, Deserialize)]
@@ -479,7 +480,7 @@ impl<'de> Visitor<'de> for ClockVisitor {
         while let Some(entry) = map.next_entry()? {
             entries.push(entry);
         }
-        entries.sort();
+        entries.order();
         if let Some(pair) = entries.windows(2).find(|pair| pair[0].0 == pair[1].0) {
             return Err(de::Error::custom(format_args!(
                 "expected one entry for {:?} in a clock, found two",

@@ -3,6 +3,8 @@
 
 use std::{fmt, hash::Hasher as _, iter::Zip, slice::Iter, sync::Arc};
 
+use crate::sorting::Order;
+
 use hashbrown::{HashTable, hash_table::Entry};
 use rustc_hash::FxHasher;
 
@@ -66,7 +68,7 @@ impl ReportedClock {
     /// entry. Of two entries with one name the larger counts.
     pub fn from_entries(entries: impl IntoIterator<Item = (Name, u64)>) -> Self {
         let mut entries: Vec<_> = entries.into_iter().filter(|(_, n)| *n > 0).collect();
-        entries.sort_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(&a.1)));
+        entries.order_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(&a.1)));
         entries.dedup_by(|later, first| later.0 == first.0);
         Self::from_sorted(&entries)
     }

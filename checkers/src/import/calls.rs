@@ -46,6 +46,7 @@ use crate::{
     interned::NameTable,
     numbers::make_numbers_exact,
     outside,
+    sorting::Order,
 };
 
 const REMEDY: &str = "an event names its process, its type, its function and its value";
@@ -460,7 +461,7 @@ impl Reading {
         }
         let note = std::mem::take(&mut self.times).sort(&mut self.operations)?;
         if model == Model::Queue {
-            self.operations.sort_by_key(|each| each.invoked);
+            self.operations.order_by_key(|each| each.invoked);
         }
         match model {
             Model::Queue if shows_rest => finals::mark_empty(&mut self.operations),

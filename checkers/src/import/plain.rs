@@ -45,6 +45,7 @@ use crate::{
     outside::{self, Outside},
     pieces::{Piece, Pieces},
     registers::history::{Action, History, OpId, Status, Time},
+    sorting::Order,
 };
 
 /// The version of the plain form.
@@ -436,7 +437,7 @@ fn events(history: &History) -> Vec<(Time, bool, OpId)> {
         let completed = operation.completed.or(failed);
         events.extend(completed.map(|completed| (completed, true, op)));
     }
-    events.sort_unstable();
+    events.order();
     events
 }
 

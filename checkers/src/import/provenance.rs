@@ -10,7 +10,10 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use crate::history::{Action, Name, OpId, Operation, ReportedClock, Status};
+use crate::{
+    history::{Action, Name, OpId, Operation, ReportedClock, Status},
+    sorting::Order,
+};
 
 /// The number of latest answers of a key among which a joined context is searched.
 const MOST_JOINED: usize = 256;
@@ -58,7 +61,7 @@ pub(super) fn resolve(operations: &mut [Operation], carried: &[Carried]) -> Matc
             .filter(|_| operation.status == Status::Ok);
         events.extend(completed.map(|completed| (completed, true, op)));
     }
-    events.sort_unstable();
+    events.order();
     let mut answers: BTreeMap<u32, Answers> = BTreeMap::new();
     let mut matched = Matched::default();
     for (_, completes, op) in events {

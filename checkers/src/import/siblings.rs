@@ -18,6 +18,7 @@ use crate::{
         Sources, Status, TimeNs, Tombstones, Value, Version, Write,
     },
     interned::Interned,
+    sorting::Order,
 };
 
 /// A history of siblings that is built event by event.
@@ -255,7 +256,7 @@ impl Siblings {
             operation.invoked = places.of(operation.invoked);
             operation.completed = operation.completed.map(|at| places.of(at));
         }
-        both.sort_by_key(|(operation, _)| operation.invoked);
+        both.order_by_key(|(operation, _)| operation.invoked);
         (self.operations, self.carried) = both.into_iter().unzip();
         Ok(Note::Sorted)
     }

@@ -14,6 +14,7 @@ use super::{
     columns::{Column, Parts},
     encoding::{foreign_line, not_utf8},
 };
+use crate::sorting::Order;
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
 
@@ -49,7 +50,7 @@ impl Table {
                     .iter()
                     .filter_map(|cell| Some(Column::named(cell)?.0))
                     .collect();
-                known.sort_unstable();
+                known.order();
                 known.dedup();
                 known.len()
             };

@@ -4,7 +4,10 @@
 use std::collections::BTreeMap;
 
 use super::{Fault, Note, moment::Moment};
-use crate::history::{Name, Operation, TimeNs};
+use crate::{
+    history::{Name, Operation, TimeNs},
+    sorting::Order,
+};
 
 /// The times of the events so far, in the order of the file.
 #[derive(Debug, Default)]
@@ -63,7 +66,7 @@ impl Times {
             operation.invoked = places.of(operation.invoked);
             operation.completed = operation.completed.map(|at| places.of(at));
         }
-        operations.sort_by_key(|operation| operation.invoked);
+        operations.order_by_key(|operation| operation.invoked);
         Ok(Note::Sorted)
     }
 
@@ -81,7 +84,7 @@ impl Times {
             return Ok(None);
         }
         let mut sorted = self.of_events.clone();
-        sorted.sort_unstable();
+        sorted.order();
         sorted.dedup();
         let place = |time: &Moment| sorted.partition_point(|other| other <= time) as TimeNs;
         Ok(Some(Places(self.of_events.iter().map(place).collect())))

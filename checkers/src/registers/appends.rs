@@ -9,6 +9,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::sorting::Order;
+
 use serde_json::Value as Json;
 
 use super::{
@@ -103,7 +105,7 @@ impl<'h> Pieces<'h> {
             };
             pieces.push((history.value(written).as_str()?, local));
         }
-        pieces.sort_unstable();
+        pieces.order();
         let clear = pieces.first().is_none_or(|(text, _)| !text.is_empty())
             && pieces
                 .windows(2)
@@ -171,7 +173,7 @@ impl<'h> Pieces<'h> {
             rest = &rest[piece.len()..];
         }
         let mut once = chain.clone();
-        once.sort_unstable();
+        once.order();
         if once.windows(2).any(|pair| pair[0] == pair[1]) {
             return Err(garbled(register, observer, None).into());
         }

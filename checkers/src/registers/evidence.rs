@@ -12,6 +12,8 @@
 //!   observes, or all operations that name a value. A compare-and-set that expects a value which
 //!   only they wrote is then treated as a write.
 
+use crate::sorting::Order;
+
 use super::{
     history::{Action, History, OpId, Operation, Time, ValueId},
     search::{Budget, Part, Searched, search},
@@ -134,7 +136,7 @@ impl<'h> Shrinking<'h> {
             .iter()
             .map(|op| self.operation(*op).invoked)
             .collect();
-        invocations.sort_unstable_by(|a, b| b.cmp(a));
+        invocations.order_by(|a, b| b.cmp(a));
         let mut size = 2;
         while size < invocations.len() && self.steps_left > 0 {
             let late = self.later_than(part, invocations[size - 1]);
@@ -316,6 +318,6 @@ fn may_contain(history: &History, operation: &Operation, value: ValueId) -> bool
 
 /// Sorts evidence by invocation, and removes duplicates.
 pub(super) fn sort_by_invocation(history: &History, evidence: &mut Vec<OpId>) {
-    evidence.sort_unstable_by_key(|op| (history.operations[op.at()].invoked, *op));
+    evidence.order_by_key(|op| (history.operations[op.at()].invoked, *op));
     evidence.dedup();
 }

@@ -16,6 +16,7 @@ use crate::{
     object::{Numbers, Object},
     relations::{Link, Relation, precedes},
     shown,
+    sorting::Order,
     verdict::{Invariant, Outcome},
 };
 
@@ -192,7 +193,7 @@ fn links(history: &History, violation: &Violation) -> Vec<Link> {
         | Finding::Diverged { .. }
         | Finding::NoOrder { .. } => Vec::new(),
     };
-    links.sort_by_key(|link| (link.to, link.from));
+    links.order_by_key(|link| (link.to, link.from));
     links
 }
 

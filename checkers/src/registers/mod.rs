@@ -48,8 +48,6 @@ mod zones;
 
 use std::collections::BTreeMap;
 
-use rayon::prelude::*;
-
 pub use history::{History, HistoryFault};
 pub use search::Budget;
 pub use verdict::{Verdict, Violation};
@@ -58,6 +56,7 @@ use crate::{
     by_claim::ByClaim,
     claim::Claim,
     index::number,
+    parallel::map_each,
     verdict::{Exercised, Invariant, Outcome},
 };
 use by_key::ByKey;
@@ -80,7 +79,7 @@ pub const CLAIMS: [Claim; 6] = [
 /// Judges every key of a history of registers, several keys in parallel.
 ///
 /// The same history and budget give the same verdict, whatever the number of threads. The budget
-/// applies to the search on one key; each thread of rayon's pool runs at most one search at a time.
+/// applies to the search on one key; each thread runs at most one search at a time.
 ///
 /// # Errors
 ///
@@ -165,10 +164,11 @@ fn judge_by(
 ) -> Result<Verdict, HistoryFault> {
     history.validate()?;
     let keys = ByKey::of(history);
-    let judged: Vec<Judged> = (0..number(history.keys.len()))
-        .into_par_iter()
-        .map(|key| one(history, key, keys.operations(key), budget))
-        .collect();
+    // A search goes through the operations again and again, so it pays to divide even a few hundred.
+    let visits = history.operations.len().saturating_pow(2);
+    let judged = map_each(visits, 0..number(history.keys.len()), |key| {
+        one(history, key, keys.operations(key), budget)
+    });
     let mut figures = Figures::default();
     let mut violations = Vec::new();
     let mut unknown = Vec::new();

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use crate::sorting::Order;
+
 use super::history::{Action, History, Operation, Status, Time};
 
 /// Operations that overlap a write of their key by another client.
@@ -85,7 +87,7 @@ fn by_key(history: &History) -> Vec<Vec<&Operation>> {
         keys[operation.key as usize].push(operation);
     }
     for operations in &mut keys {
-        operations.sort_by_key(|operation| operation.invoked);
+        operations.order_by_key(|operation| operation.invoked);
     }
     keys
 }

@@ -21,8 +21,6 @@
 
 use std::collections::BTreeMap;
 
-use rayon::prelude::*;
-
 use super::{
     by_key::ByKey,
     evidence::sort_by_invocation,
@@ -34,6 +32,8 @@ use crate::{
     claim::Claim,
     index::number,
     invariant::{Invariant, Outcome},
+    parallel::map_each,
+    sorting::Order,
     verdict::Exercised,
 };
 
@@ -88,14 +88,11 @@ impl<'h> Examined<'h> {
     pub(super) fn of(history: &'h History) -> Self {
         let by_key = ByKey::of(history);
         let keys = 0..number(history.keys.len());
-        let keys = keys.into_par_iter().map(|key| {
+        let keys = map_each(history.operations.len(), keys, |key| {
             let counted = by_key.operations(key).iter();
             Key::of(history, key, counted.map(|counted| counted.op).collect()).tested()
         });
-        Self {
-            history,
-            keys: keys.collect(),
-        }
+        Self { history, keys }
     }
 
     /// The verdict by a claim other than `linearizable`.
@@ -122,7 +119,7 @@ impl<'h> Examined<'h> {
                 unknown.push(Unknown { key, reason });
             }
         }
-        violations.sort_by_key(|violation| (violation.invariant, violation.key));
+        violations.order_by_key(|violation| (violation.invariant, violation.key));
         unknown.splice(0..0, self.untested(claim, &exercised));
         Verdict {
             outcome: match (violations.is_empty(), unknown.is_empty()) {

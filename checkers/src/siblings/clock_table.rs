@@ -20,6 +20,7 @@ use crate::{
         causality::KeyView,
         write_set::{BITS, WriteSet},
     },
+    sorting::Order,
 };
 
 pub(crate) use candidates::Candidates;
@@ -159,7 +160,7 @@ impl<'h> ClockTable<'h> {
                 Some((known.dot, sum, write))
             })
             .collect();
-        writes.sort_by(|a, b| {
+        writes.order_by(|a, b| {
             let rows = || self.clock(a.2).cmp(&self.clock(b.2));
             (a.0, a.1).cmp(&(b.0, b.1)).then_with(rows)
         });
@@ -219,7 +220,7 @@ impl<'h> ClockTable<'h> {
 
     /// Sorts writes by row, so that neighbours have nearly the same versions below them.
     pub(crate) fn sort_by_row(&self, writes: &mut [usize]) {
-        writes.sort_by_key(|write| self.row(*write));
+        writes.order_by_key(|write| self.row(*write));
     }
 
     /// The writes with clocks, sorted by row.
@@ -378,10 +379,10 @@ fn actors<'h>(versions: impl Iterator<Item = &'h Version>) -> (Vec<&'h Name>, u6
 }
 
 fn sort_in<'h>(names: &mut Vec<&'h Name>, new: &mut Vec<&'h Name>) {
-    new.sort_unstable();
+    new.order();
     names.append(new);
     // Both parts are already sorted, which makes this sort cheap.
-    names.sort();
+    names.order();
     names.dedup();
 }
 

@@ -19,6 +19,7 @@ use crate::{
         report_order,
         situations::{Situation, Situations},
     },
+    sorting::Order,
     verdict::{Exercised, Invariant, Outcome, Reason, Unknown, Verdict, Violation},
 };
 
@@ -99,7 +100,7 @@ impl Examination {
         }
         let beside_versions = self.keys.iter().any(|key| key.lost_beside_versions);
         violations
-            .sort_by_key(|violation: &Violation| report_order::rank(violation, beside_versions));
+            .order_by_key(|violation: &Violation| report_order::rank(violation, beside_versions));
         let of_history = self.untested(promise, &exercised, violations.is_empty());
         let of_history = of_history.map(|reason| Unknown { key: None, reason });
         unknown.splice(0..0, of_history);

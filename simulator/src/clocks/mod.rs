@@ -26,6 +26,8 @@ mod vector;
 
 use std::cmp::Ordering;
 
+use sibcheck_checkers::sorting::Order;
+
 use thiserror::Error;
 
 pub use dot::Dot;
@@ -205,7 +207,7 @@ fn join<'a, T: Keyed>(
 
 /// Sorts by actor. An actor that occurs twice is an error, even if its items are equal.
 fn sort_by_actor<T: Keyed>(items: &mut [T]) -> Result<(), ClockError> {
-    items.sort_unstable_by(|l, r| l.actor().cmp(r.actor()));
+    items.order_by(|l, r| l.actor().cmp(r.actor()));
     let twice = items
         .windows(2)
         .find(|pair| pair[0].actor() == pair[1].actor());

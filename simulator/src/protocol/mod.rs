@@ -1,13 +1,17 @@
 //! The Maelstrom protocol: messages as JSON lines, and the parts of requests and answers.
 
+#[cfg(feature = "programs")]
 mod conformance;
+#[cfg(feature = "programs")]
 mod difference;
 mod error_code;
 mod maelstrom;
 mod message;
 mod template;
 
+#[cfg(feature = "programs")]
 pub use conformance::{Case, CaseError};
+#[cfg(feature = "programs")]
 pub use difference::{Compared, Difference, Field};
 pub use error_code::ErrorCode;
 pub use maelstrom::{SERVICES, Workload, WorkloadProbe, workload_probes};

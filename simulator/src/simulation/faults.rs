@@ -1,7 +1,7 @@
 //! The faults of a plan, each with a begin and an end time.
 
 use serde::{Deserialize, Serialize};
-use sibcheck_checkers::names::variants;
+use sibcheck_checkers::{names::variants, sorting::Order};
 use strum::{IntoStaticStr, VariantArray};
 
 #[cfg(doc)]
@@ -328,7 +328,7 @@ impl FaultKind {
                     .map(|&(from, to)| (moved(from), moved(to)))
                     .filter(|(from, to)| from != to)
                     .collect();
-                cut.sort_unstable();
+                cut.order();
                 cut.dedup();
                 if cut.is_empty() {
                     return None;

@@ -23,7 +23,6 @@ mod versioned;
 
 pub use dotted::{DotCounter, DottedRules, DottedStore};
 pub use load::{Amount, Load};
-pub(crate) use name::with_store;
 pub use name::{StoreName, UnknownStore};
 pub use node::{
     Change, Effect, EffectsOf, Membership, NumberedWrite, RegisterAct, RegisterAnswer,

@@ -251,8 +251,6 @@ macro_rules! with_store {
     };
 }
 
-pub(crate) use with_store;
-
 impl fmt::Display for StoreName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -14,7 +14,7 @@ use serde_json::{Map, Value as Json};
 use sibcheck_checkers::{
     Claim,
     calls::Model,
-    outside::{self, Outside, OutsideLines},
+    outside::{self, Outside},
 };
 
 use super::{
@@ -224,6 +224,7 @@ impl Dialect {
     /// # Errors
     ///
     /// With the line or the key that is wrong, and what should stand there.
+    #[cfg(feature = "programs")]
     pub fn from_toml(text: &str) -> Result<Self, DialectError> {
         #[derive(Deserialize)]
         struct Object {
@@ -232,7 +233,7 @@ impl Dialect {
         }
         let syntax = |error: toml::de::Error| {
             // The text of the error contains the line of the file.
-            DialectError::Syntax(OutsideLines(error.to_string().trim_end()).to_string())
+            DialectError::Syntax(outside::OutsideLines(error.to_string().trim_end()).to_string())
         };
         let Object { object } = toml::from_str(text).map_err(syntax)?;
         let workload = WorkloadName::of_object(object.as_deref())?;

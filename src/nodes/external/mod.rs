@@ -27,10 +27,11 @@ mod trials;
 mod virtual_time;
 mod wire;
 
+pub use super::failure::{FailureKind, NodeFailure};
 pub use conversation::converse;
 pub use deviations::{Deviation, Tolerated};
 pub use names::{BadNames, NodeNames};
-pub use program::{FailureKind, NodeFailure, Program};
+pub use program::Program;
 pub use timers::{Alone, PERIODS, left_alone};
 pub use trials::{Followers, NotJudged, NotTaken, Trials, Undetected, UnknownRequest, Vocabulary};
 #[expect(deprecated, reason = "they stay for those who use them")]

@@ -14,10 +14,10 @@ use crate::{
 };
 
 use super::{
-    Deviation, External, FailureKind, INITIATOR, OPERATOR, Output, STDOUT_IS_FOR_MESSAGES, Wire,
-    deviations,
+    Deviation, External, FailureKind, INITIATOR, NodeFailure, OPERATOR, Output,
+    STDOUT_IS_FOR_MESSAGES, Wire, deviations,
     intake::{Garbage, Taken},
-    program::{BadLine, NodeFailure},
+    program::BadLine,
     speech,
 };
 use crate::nodes::process::Line;

@@ -11,6 +11,7 @@ use std::{
 use sibcheck_checkers::{
     Outcome,
     outside::{Outside, OutsideLines},
+    sorting::Order,
 };
 
 use crate::{
@@ -38,7 +39,7 @@ pub(super) fn write_check(
 ) -> fmt::Result {
     writeln!(out, "seed {}", report.seed)?;
     let mut checked: Vec<&Checked> = report.checked.iter().collect();
-    checked.sort_by_key(|checked| checked.proof.is_some() || checked.failed());
+    checked.order_by_key(|checked| checked.proof.is_some() || checked.failed());
     // A saved proof has a command of its own that runs it again.
     let mut proved = checked.iter().filter_map(|checked| checked.proof.as_ref());
     let last = match proved.next_back() {

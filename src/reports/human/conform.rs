@@ -15,7 +15,7 @@ use crate::{
 };
 
 use super::{
-    proof::{Others, write_violations},
+    judged::{Others, write_violations},
     text::{color, count, indented, wrapped as filled},
 };
 

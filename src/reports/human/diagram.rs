@@ -3,7 +3,7 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_checkers::{AnyJudged, Outcome, history::TimeNs, outside::Outside};
+use sibcheck_checkers::{AnyJudged, Outcome, history::TimeNs, outside::Outside, sorting::Order};
 use textwrap::core::display_width;
 
 use crate::{
@@ -133,7 +133,7 @@ impl<'p> Drawing<'p> {
         }
         writeln!(out, "{names}")?;
         let mut rows = self.rows();
-        rows.sort_by_key(|row| row.at);
+        rows.order_by_key(|row| row.at);
         rows.iter().try_for_each(|row| self.write_row(out, row))
     }
 

@@ -1,63 +1,35 @@
 //! Reports as text for people.
 
+#[cfg(feature = "command-line")]
 mod check;
+#[cfg(feature = "command-line")]
+mod commands;
+#[cfg(feature = "command-line")]
 mod conform;
+#[cfg(feature = "command-line")]
 mod diagram;
+#[cfg(feature = "command-line")]
 pub(super) mod figures;
+mod judged;
+#[cfg(feature = "command-line")]
 mod proof;
+#[cfg(feature = "command-line")]
 mod replay;
+#[cfg(feature = "command-line")]
 mod strongest;
 mod text;
+#[cfg(feature = "command-line")]
 mod verify;
 
 use sibcheck_checkers::AnyJudged;
 
-use super::writer::{Canvas, Page, ReportContent, Writer};
+#[cfg(feature = "command-line")]
+pub(super) use commands::Human;
 
 /// A verdict and its evidence.
 pub fn verdict(judged: &dyn AnyJudged, width: usize) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
-    let _ = verify::write_judged(&mut text, judged, None, width);
+    let _ = judged::write_judged(&mut text, judged, "", width);
     text
-}
-
-/// The writer of reports as text.
-pub(super) struct Human {
-    pub(super) page: Page,
-    /// The room for diagrams, if they are wanted.
-    pub(super) canvas: Option<Canvas>,
-}
-
-impl Writer for Human {
-    fn draw(&mut self, canvas: Canvas) {
-        self.canvas = Some(canvas);
-    }
-
-    fn tell(&mut self, content: ReportContent<'_>) -> String {
-        let (Page { width, verbose }, canvas) = (self.page, self.canvas);
-        let mut text = String::new();
-        // Writing to a string cannot fail.
-        let _ = match content {
-            ReportContent::Check(report) => {
-                check::write_check(&mut text, report, verbose, (canvas, width))
-            }
-            ReportContent::Conform(report) => {
-                conform::write_conform(&mut text, report, width.max(20))
-            }
-            ReportContent::Replay(replayed) => {
-                replay::write_replay(&mut text, &replayed.judged, (canvas, width))
-            }
-            ReportContent::Verify(verified) => {
-                verify::write_verified(&mut text, verified, canvas, width)
-            }
-            // This is written to standard error instead.
-            ReportContent::Failure(_) => Ok(()),
-        };
-        text
-    }
-
-    fn end(&mut self) -> String {
-        String::new()
-    }
 }

@@ -1,14 +1,11 @@
-//! Writes violations and their proofs as text.
+//! Writes the proof of a finding as text.
 
 use std::fmt::{self, Write};
 
 use sibcheck_checkers::{
-    AnyJudged, Outcome,
+    Outcome,
     history::OpId,
-    judged::Violated,
     outside::{self, Outside, OutsideLines},
-    shown,
-    verdict::Reason,
 };
 
 use crate::{
@@ -17,78 +14,8 @@ use crate::{
     reports::{ProgramFigures, Proof},
 };
 
+use super::judged::{Others, headline, steps};
 use super::text::{count, first_lines, height, indented, verdict_word, wrapped};
-
-/// How the violations after the first are written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Others {
-    /// A sentence each.
-    Sentences,
-    /// All names in a line or two.
-    Names,
-}
-
-/// Writes the first violation in full, and the others in short.
-pub(super) fn write_violations(
-    out: &mut String,
-    judged: &dyn AnyJudged,
-    others: Others,
-    width: usize,
-) -> fmt::Result {
-    let violations = judged.violations();
-    let Some((first, rest)) = violations.split_first() else {
-        return Ok(());
-    };
-    write_one(out, first, width)?;
-    others.write(out, rest, width)
-}
-
-fn write_one(out: &mut String, violation: &Violated<'_>, width: usize) -> fmt::Result {
-    let title = headline(violation);
-    writeln!(out, "{}", wrapped(&title, "  ", "    ", width))?;
-    for line in steps(violation, width) {
-        writeln!(out, "{line}")?;
-    }
-    Ok(())
-}
-
-/// The violation in one sentence, as in `dominance, key k1: the read by c1 …`.
-fn headline(violation: &Violated<'_>) -> String {
-    let key = shown::key(violation.key.as_str());
-    let of_key = if violation.is_of_a_key() {
-        format!(", key {key}")
-    } else {
-        String::new()
-    };
-    let sentence = violation.sentence();
-    format!("{}{of_key}: {sentence}", violation.invariant)
-}
-
-/// The operations of the proof, the faults between them and their relations, a paragraph each.
-fn steps(violation: &Violated<'_>, width: usize) -> Vec<String> {
-    let timeline = violation.timeline();
-    let moments = timeline.moments.iter();
-    let mut paragraphs: Vec<String> = moments
-        .map(|moment| wrapped(&moment.line(), "    ", "       ", width))
-        .collect();
-    if !timeline.links.is_empty() {
-        paragraphs.push(wrapped(&timeline.links, "    ", "    ", width));
-    }
-    paragraphs
-}
-
-impl Others {
-    fn write(self, out: &mut String, others: &[Violated<'_>], width: usize) -> fmt::Result {
-        if self == Self::Names {
-            return write_names(out, others, width);
-        }
-        for violation in others {
-            let line = format!("also {}", headline(violation));
-            writeln!(out, "{}", wrapped(&line, "  ", "    ", width))?;
-        }
-        Ok(())
-    }
-}
 
 /// The proof of a finding: what is wrong, the operations that show it, and where it is saved. If
 /// `room` is given and there are few operations, the proof fits this many lines, if necessary by
@@ -172,20 +99,6 @@ fn write_failure(out: &mut String, proof: &Proof, width: usize) -> fmt::Result {
     Ok(())
 }
 
-/// Writes the names of the other violated invariants.
-fn write_names(out: &mut String, others: &[Violated<'_>], width: usize) -> fmt::Result {
-    if others.is_empty() {
-        return Ok(());
-    }
-    let names = others.iter().map(|violation| {
-        let key = shown::key(violation.key.as_str());
-        format!("{} ({key})", violation.invariant)
-    });
-    let names = names.collect::<Vec<_>>().join(", ");
-    let line = wrapped(&format!("also violated: {names}"), "  ", "    ", width);
-    writeln!(out, "{}", first_lines(&line, 2, width))
-}
-
 /// Writes what the proof was shrunk from, and where it is saved.
 fn write_origin(
     out: &mut String,
@@ -240,25 +153,3 @@ fn write_origin(
         Err(why) => writeln!(out, "  not saved: {}", Outside(why)),
     }
 }
-
-/// Writes what could not be tested, and why.
-pub(super) fn write_unknown(out: &mut String, judged: &dyn AnyJudged, width: usize) -> fmt::Result {
-    let all = judged.unknown();
-    // A history may have thousands of keys, for each of which the same is lacking.
-    for unknown in all.iter().take(MOST_UNKNOWN) {
-        let more = match unknown.reason {
-            Reason::Steps { .. } => "; --budget-steps allows more",
-            Reason::Memory { .. } => "; --budget-bytes allows more",
-            _ => "",
-        };
-        let line = format!("not tested: {}{more}", judged.why(unknown));
-        writeln!(out, "{}", wrapped(&line, "  ", "    ", width))?;
-    }
-    match all.len().saturating_sub(MOST_UNKNOWN) {
-        0 => Ok(()),
-        more => writeln!(out, "  and {more} more; --format json lists them"),
-    }
-}
-
-/// The most reasons for which something was not tested that are listed.
-const MOST_UNKNOWN: usize = 5;

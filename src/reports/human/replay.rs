@@ -14,7 +14,7 @@ use crate::{
 
 use super::{
     diagram::write_picture,
-    proof::{Others, write_unknown, write_violations},
+    judged::{Others, write_unknown, write_violations},
     text::{color, count},
 };
 

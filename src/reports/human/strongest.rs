@@ -9,7 +9,7 @@ use sibcheck_checkers::{
     History, Judged, Object, Outcome, Verdict, Violation, by_claim::ByClaim, strongest::Strongest,
 };
 
-use super::proof::{Others, write_unknown, write_violations};
+use super::judged::{Others, write_unknown, write_violations};
 
 pub(super) fn write_strongest(
     out: &mut String,

@@ -7,7 +7,6 @@ use sibcheck_checkers::{
 };
 
 use crate::{
-    campaign::JudgedRun,
     program_under_test::Rung,
     reports::{
         Checked, Proof,
@@ -146,26 +145,6 @@ fn faults(checked: &Checked) -> Markup {
                     }
                 } }
             }
-        }
-    }
-}
-
-/// The messages and faults of one run.
-pub(super) fn run(judged: &JudgedRun) -> Markup {
-    let traffic = &judged.run.traffic;
-    let fates = [
-        ("sent", traffic.sent),
-        ("between nodes", traffic.between),
-        ("lost", traffic.lost),
-        ("cut off", traffic.cut),
-        ("to dead nodes", traffic.at_dead_node),
-        ("delivered twice", traffic.duplicated),
-        ("out of order", traffic.reordered),
-    ];
-    html! {
-        details {
-            summary { "The messages of this run: " (thousands(traffic.sent)) }
-            (plot::counts("Messages", fates.into_iter()))
         }
     }
 }

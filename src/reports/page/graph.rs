@@ -1,5 +1,7 @@
 //! Draws how the siblings of a key came to be: its versions from left to right, and which replaced which.
 
+use sibcheck_checkers::sorting::Order;
+
 use maud::{Markup, html};
 
 use crate::picture::{Replaced, Stored, Versions};
@@ -75,7 +77,7 @@ fn kept(stored: &Stored) -> String {
 fn places(versions: &Versions) -> Vec<(i32, i32)> {
     let mut columns = vec![0_usize; versions.stored.len()];
     let mut replaced = versions.replaced.clone();
-    replaced.sort_by_key(|replaced| (replaced.by, replaced.old));
+    replaced.order_by_key(|replaced| (replaced.by, replaced.old));
     for pair in replaced.iter().filter(|pair| pair.old < pair.by) {
         columns[pair.by] = columns[pair.by].max(columns[pair.old] + 1);
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_checkers::history::TimeNs;
+use sibcheck_checkers::{history::TimeNs, sorting::Order};
 
 use crate::picture::{Arrow, Bar, Picture, Relation};
 
@@ -190,7 +190,7 @@ fn room(relations: &[Relation], number: usize) -> i32 {
 fn tracks(relations: &[Relation]) -> Vec<i32> {
     let mut order: Vec<usize> = (0..relations.len()).collect();
     let length = |relation: &Relation| relation.from.abs_diff(relation.to);
-    order.sort_by_key(|at| (length(&relations[*at]), *at));
+    order.order_by_key(|at| (length(&relations[*at]), *at));
     let ends = |relation: &Relation| {
         let (from, to) = (relation.from, relation.to);
         (from.min(to), from.max(to))
@@ -330,14 +330,14 @@ fn spread(moments: usize, demands: &[Demand]) -> Vec<i32> {
         .filter(|(from, to, _)| from < to)
         .map(even)
         .collect();
-    sorted.sort_by_key(|(_, to, _)| *to);
+    sorted.order_by_key(|(_, to, _)| *to);
     let mut highest = vec![HEAD; moments];
     for (from, to, room) in &sorted {
         highest[*to] = highest[*to].max(highest[*from] + room);
     }
     let bottom = highest.last().copied().unwrap_or(HEAD);
     let mut lowest = vec![bottom; moments];
-    sorted.sort_by_key(|(from, ..)| std::cmp::Reverse(*from));
+    sorted.order_by_key(|(from, ..)| std::cmp::Reverse(*from));
     for (from, to, room) in &sorted {
         lowest[*from] = lowest[*from].min(lowest[*to] - room);
     }

@@ -15,7 +15,10 @@
 use std::collections::BTreeMap;
 
 use super::{KeyView, WriteView};
-use crate::history::{OpId, TimeNs};
+use crate::{
+    history::{OpId, TimeNs},
+    sorting::Order,
+};
 
 /// The open writes of one key. There are none when clients wait for every answer.
 #[derive(Default)]
@@ -84,7 +87,7 @@ impl LateWrites {
                 }
             }
         }
-        late.open.sort_unstable_by_key(|open| open.write);
+        late.open.order_by_key(|open| open.write);
         late
     }
 

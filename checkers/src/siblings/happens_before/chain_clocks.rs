@@ -19,6 +19,7 @@ use crate::{
     history::{OpId, Operation, Status, TimeNs},
     index::{Index, number},
     siblings::provenance::{Kind, Origin, Provenance},
+    sorting::Order,
 };
 
 /// With more concurrent clients, computing the exact relation is cheaper.
@@ -301,7 +302,7 @@ fn chains_of(provenance: &Provenance<'_>) -> (Vec<Option<Index>>, usize) {
     let operations = &provenance.history.operations;
     let mut clients: Vec<(usize, (OpId, OpId))> = provenance.spans().collect();
     clients.retain(|(_, (first, last))| first != last);
-    clients.sort_unstable_by_key(|(_, (first, _))| *first);
+    clients.order_by_key(|(_, (first, _))| *first);
     let mut of_clients = vec![None; provenance.history.clients.len()];
     // The node of each chain, and the last operation of its client.
     let mut chains: Vec<(u32, OpId)> = Vec::new();

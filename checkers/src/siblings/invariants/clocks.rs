@@ -52,6 +52,7 @@ use crate::{
         same_clock::{includes, includes_dot, same_version},
         write_set::{BITS, WriteSet, ones},
     },
+    sorting::Order,
     verdict::Finding,
 };
 use above_past::AbovePast;
@@ -421,7 +422,7 @@ fn by_candidates(versions: &[Option<&Version>], answer: OpId) -> Vec<[usize; 2]>
     }
     // If two versions are each at or below the other, the one that comes first counts as the lower.
     let pair = |[lower, upper]: [usize; 2]| (lower.max(upper), lower.min(upper));
-    ordered.sort_unstable_by_key(|both| (pair(*both), both[0]));
+    ordered.order_by_key(|both| (pair(*both), both[0]));
     ordered.dedup_by_key(|both| pair(*both));
     ordered
 }

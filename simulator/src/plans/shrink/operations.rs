@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use sibcheck_checkers::sorting::Order;
+
 use super::super::{Act, Plan};
 use super::script::{Line, Script};
 
@@ -54,7 +56,7 @@ pub(super) fn chunks(length: usize) -> impl Iterator<Item = (usize, usize)> {
 /// The clients that do something, in order.
 fn clients(script: &Script) -> Vec<usize> {
     let mut clients: Vec<usize> = script.lines.iter().map(|line| line.client).collect();
-    clients.sort_unstable();
+    clients.order();
     clients.dedup();
     clients
 }

@@ -7,6 +7,8 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_checkers::sorting::Order;
+
 use crate::simulation::{Latency, Nanos, Random};
 
 use super::super::{Act, Plan, Step, Time};
@@ -97,7 +99,7 @@ impl Script {
                 });
             }
         }
-        lines.sort_by_key(|line| (line.at, line.client, line.origin));
+        lines.order_by_key(|line| (line.at, line.client, line.origin));
         let plan = Plan {
             clients: Vec::new(),
             ..plan.clone()
@@ -110,7 +112,7 @@ impl Script {
     /// last one has ended begins late.
     pub(super) fn to_plan(&self) -> Plan {
         let mut lines: Vec<&Line> = self.lines.iter().collect();
-        lines.sort_by_key(|line| line.at);
+        lines.order_by_key(|line| line.at);
         let mut places: BTreeMap<usize, usize> = BTreeMap::new();
         let mut clients: Vec<(Nanos, Vec<Step>)> = Vec::new();
         for line in lines {
@@ -163,7 +165,7 @@ impl Script {
             fault.begin_ns = moved(fault.begin_ns);
             fault.end_ns = moved(fault.end_ns).max(fault.begin_ns);
         }
-        self.lines.sort_by_key(|line| line.at);
+        self.lines.order_by_key(|line| line.at);
     }
 
     /// Whether all messages have the same latency.
@@ -195,7 +197,7 @@ impl Script {
             .iter()
             .flat_map(|fault| [fault.begin_ns, fault.end_ns])
             .collect();
-        moments.sort_unstable();
+        moments.order();
         moments.dedup();
         let mut moved = BTreeMap::new();
         // The operation after whose end the last moment came, and how many moments did so already.
@@ -256,7 +258,7 @@ impl Script {
                 _ => after,
             });
         }
-        moments.sort_unstable();
+        moments.order();
         moments.dedup();
         moments
     }

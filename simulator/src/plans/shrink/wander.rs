@@ -6,6 +6,8 @@
 //! random numbers come from the seed of the plan's network, so the same plan always gets the same
 //! changes.
 
+use sibcheck_checkers::sorting::Order;
+
 use crate::simulation::{FaultKind, Purpose};
 
 use super::super::{Choices, SeededChoices};
@@ -62,7 +64,7 @@ impl Wanderer {
                 self.vary_fault(&mut varied);
             }
         }
-        varied.lines.sort_by_key(|line| line.at);
+        varied.lines.order_by_key(|line| line.at);
         if self.below(3) == 0
             && let Some(spacing) = self.pick(&Spacing::ALL)
         {

@@ -12,6 +12,8 @@ use std::{
     time::Duration,
 };
 
+use sibcheck_checkers::sorting::Order;
+
 use foca::{AccumulatingRuntime, Foca, Identity, NoCustomBroadcast, PostcardCodec, State, Timer};
 use serde::{Deserialize, Serialize};
 
@@ -141,7 +143,7 @@ impl<V: StoredValue> Dynamo<V> {
         let later = gossip.timers.split_off(&(self.round + 1));
         for (_, mut due) in std::mem::replace(&mut gossip.timers, later) {
             // `foca` relies on the order of timers that are due together.
-            due.sort();
+            due.order();
             for timer in due {
                 let _ = gossip.swim.handle_timer(timer, &mut runtime);
             }

@@ -25,35 +25,55 @@
 //!
 //! Ownership depends only on the names of the members, never on which of them seem to be alive.
 
+#[cfg(feature = "stores")]
 mod anti_entropy;
+#[cfg(feature = "stores")]
 mod asked;
+#[cfg(feature = "stores")]
 mod coordinate;
+#[cfg(feature = "stores")]
 mod gossip;
+#[cfg(feature = "stores")]
 mod handoff;
+#[cfg(feature = "stores")]
 mod inspected;
+#[cfg(feature = "stores")]
 mod load;
 mod mechanisms;
+#[cfg(feature = "stores")]
 mod members;
+#[cfg(feature = "stores")]
 mod message;
+#[cfg(feature = "stores")]
 mod names;
+#[cfg(feature = "stores")]
 mod node;
 mod quorums;
+#[cfg(feature = "stores")]
 mod reads;
+#[cfg(feature = "stores")]
 mod record;
+#[cfg(feature = "stores")]
 pub mod ring;
 mod rules;
+#[cfg(feature = "stores")]
 mod tree;
+#[cfg(feature = "stores")]
 mod view;
 
-pub use inspected::Inspected;
-pub use message::{Body, Message, OpId, Outcome, Write};
-pub use node::Dynamo;
 pub use quorums::{Detector, Quorums, UnknownQuorums};
-pub use record::{Dots, Life, Place, Record};
-pub use ring::Ring;
 pub use rules::{Disks, Durable, Hints, Names, Reaping, Rules, Trees, Views};
-pub use tree::Part;
-pub use view::View;
+#[cfg(feature = "stores")]
+pub use {
+    inspected::Inspected,
+    message::{Body, Message, OpId, Outcome, Write},
+    node::Dynamo,
+    record::{Dots, Life, Place, Record},
+    ring::Ring,
+    tree::Part,
+    view::View,
+};
 
 /// The effects of a node.
+#[cfg(feature = "stores")]
 type Effects<V> = super::EffectsOf<Dynamo<V>>;

@@ -66,7 +66,8 @@ impl Members {
     pub(super) fn reached(&self, number: impl Fn(Member) -> u64) -> u64 {
         let reached = self.sets().map(|set| {
             let mut numbers: Vec<u64> = set.iter().map(|member| number(*member)).collect();
-            numbers.sort_unstable_by(|a, b| b.cmp(a));
+            numbers.sort_unstable();
+            numbers.reverse();
             numbers.get(numbers.len() / 2).copied().unwrap_or(0)
         });
         reached.min().unwrap_or(0)

@@ -8,7 +8,10 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
-use sibcheck_checkers::history::{self, Action, Data, Header, OpId, Read, Status, Value, Write};
+use sibcheck_checkers::{
+    history::{self, Action, Data, Header, OpId, Read, Status, Value, Write},
+    sorting::Order,
+};
 
 use super::{
     Act, Ask, ClientBehaviour, Context, ContextChoice, RecordedValues, Reply, Reports, Siblings,
@@ -120,7 +123,7 @@ impl workloads::Clients<Siblings> for Clients {
         let mut values: Vec<String> = values
             .map(|sibling| format!("{:?}", sibling.value))
             .collect();
-        values.sort_unstable();
+        values.order();
         values.join("\n")
     }
 

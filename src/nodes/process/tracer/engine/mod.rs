@@ -18,6 +18,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use sibcheck_checkers::sorting::Order;
+
 use nix::{errno::Errno, sys::ptrace, unistd::Pid};
 use rustix::process::{
     Pid as ProcessId, Signal, WaitId, WaitIdOptions, WaitOptions, WaitStatus, kill_process, waitid,
@@ -1011,7 +1013,7 @@ fn in_order_of_birth(threads: &BTreeMap<i32, Thread>) -> Vec<i32> {
         *birth = thread.order.min(*birth);
     }
     let mut processes: Vec<_> = births.into_iter().collect();
-    processes.sort_unstable_by_key(|(_, birth)| *birth);
+    processes.order_by_key(|(_, birth)| *birth);
     processes.into_iter().map(|(process, _)| process).collect()
 }
 

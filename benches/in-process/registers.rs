@@ -1,4 +1,4 @@
-//! Linearizability of registers on one core: `cargo bench -p sibcheck-checkers --bench registers`.
+//! Linearizability of registers on one core: `cargo bench --bench registers`.
 
 use std::hint::black_box;
 

@@ -1,4 +1,4 @@
-//! `cargo bench -p sibcheck-checkers --bench siblings`: judging and reading big histories, on one
+//! `cargo bench --bench siblings`: judging and reading big histories, on one
 //! core, in operations (and bytes) a second.
 
 #![allow(
