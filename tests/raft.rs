@@ -211,7 +211,14 @@ fn older_values_are_no_older_than_asked_for() {
         let bin = format!("{} node --store {store}", env!("CARGO_BIN_EXE_sibcheck"));
         let check = ["check", "--bin", &bin, "--nodes", "3", "--seed", "1"];
         let brief = ["--runs", "2", "--no-ladder", "--shrink-for", "0s"];
-        let how = ["--faults", "partition", "--dialect", dialect];
+        let how = [
+            "--faults",
+            "partition",
+            "--dialect",
+            dialect,
+            "--leave-out",
+            "all",
+        ];
         let words = [&check[..], &brief, &how].concat();
         support::Said::by(&mut support::sibcheck(&folder, &words)).expect(code, &[told]);
     }

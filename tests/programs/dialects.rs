@@ -217,7 +217,7 @@ fn faulty_mv_stores_are_caught() {
             return;
         };
         let place = Place::new(name);
-        let flags = ["--nodes", nodes, "--shrink-for", "1s"];
+        let flags = ["--nodes", nodes, "--shrink-for", "0s"];
         place.check(&bin, &flags).expect(1, &[word]);
         let plan = "sibcheck-results/program-seed-1/plan.json";
         let again = place.sibcheck(&["replay", "--bin", &bin, plan]);

@@ -414,7 +414,7 @@ fn check_example(name: &str, bin: &str) -> [Option<i32>; 2] {
             "--leave-out",
             "all",
             "--shrink-for",
-            "1s",
+            "0s",
         ];
         let output = sibcheck(&folder, &[&check[..], &nodes].concat());
         println!("{}{}", text(&output.stdout), text(&output.stderr));

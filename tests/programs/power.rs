@@ -84,7 +84,7 @@ fn so_it_is_in_go() {
     let correct = check("go", &built, "power-loss", &["--runs", "10"]);
     assert_eq!(correct.code, Some(0), "{correct:?}");
     let faulty = format!("{built} unsynced");
-    let flags = ["--runs", "20", "--shrink-for", "1s"];
+    let flags = ["--runs", "20", "--shrink-for", "0s"];
     let found = check("go-unsynced", &faulty, "power-loss", &flags);
     assert_eq!(found.code, Some(1), "{found:?}");
     let killed = check("go-killed", &faulty, "crash", &["--runs", "6"]);

@@ -204,7 +204,7 @@ fn writes_that_are_carried_out_twice_are_caught() {
     let (code, told) = check("", &[]);
     assert_eq!(code, Some(0), "{told}");
     assert!(told.contains("dialect store-retries"), "{told}");
-    let more = ["--dialect", "store-retries", "--shrink-for", "1s"];
+    let more = ["--dialect", "store-retries", "--shrink-for", "0s"];
     let (code, told) = check(" --by-message", &more);
     assert_eq!(code, Some(1), "{told}");
 }
@@ -244,7 +244,7 @@ request = { type = "write", key = "${key}", value = "${value}" }
             "--dialect",
             dialect,
         ];
-        let shrink = ["--shrink-for", "1s"];
+        let shrink = ["--shrink-for", "0s"];
         let (came, told) = said(&folder, &[&check[..], &brief, &how, &shrink].concat());
         assert!(told.contains(expected), "{told}");
         assert_eq!(came, Some(code), "{told}");

@@ -173,7 +173,7 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
             "--time",
             time,
             "--shrink-for",
-            "1s",
+            "0s",
         ];
         Said::by(&mut check(&folder, &bin, "1", &flags))
     };
@@ -344,7 +344,7 @@ fn counters_from_the_time_of_day_are_found_out_by_a_clock_that_jumps_back() {
     let check = |node: &str, flags: &[&str]| {
         let bin = format!("node {nodes}/{node}");
         let check = ["check", "--bin", &bin, "--dialect", "dvv", "--nodes", "2"];
-        let brief = ["--seed", "1", "--leave-out", "all", "--shrink-for", "2s"];
+        let brief = ["--seed", "1", "--leave-out", "all", "--shrink-for", "0s"];
         let words = [&check[..], &brief, flags].concat();
         Said::by(&mut support::sibcheck(&folder, &words))
     };
@@ -382,7 +382,16 @@ fn members_of_a_program_leave_and_join_and_a_store_that_mistakes_them_is_found()
             "--seed",
             "7000",
         ];
-        let rest = ["--runs", runs, "--shrink-for", "0s", "--format", "json"];
+        let rest = [
+            "--runs",
+            runs,
+            "--leave-out",
+            "all",
+            "--shrink-for",
+            "0s",
+            "--format",
+            "json",
+        ];
         let said = Said::by(&mut support::sibcheck(
             &folder,
             &[&check[..], &drawn, &rest].concat(),

@@ -68,7 +68,7 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         };
         let wrong = check(
             &format!("{bin} {mistake}"),
-            &[faults, &["--runs", "20", "--shrink-for", "2s"]].concat(),
+            &[faults, &["--runs", "20", "--shrink-for", "1s"]].concat(),
         );
         assert_eq!(wrong.code, Some(1), "{bin} {mistake}: {wrong:?}");
         assert!(
@@ -136,7 +136,7 @@ fn a_finding_is_saved_verified_and_replayed() {
     let folder = empty_folder("workloads-saved");
     let bin = format!("python3 {NODES}/python/broadcast.py --again");
     let run = |arguments: &[&str]| Said::by(&mut sibcheck(&folder, arguments));
-    let check = ["check", "--bin", &bin, "--seed", "1", "--shrink-for", "5s"];
+    let check = ["check", "--bin", &bin, "--seed", "1", "--shrink-for", "2s"];
     assert_eq!(run(&check).code, Some(1));
     let saved = "sibcheck-results/program-seed-1";
     let history = format!("{saved}/history.jsonl");
@@ -181,7 +181,7 @@ fn stronger_promises_are_tested_on_request() {
     let bin = format!("node {NODES}/javascript/g_set.js");
     let check = ["check", "--bin", &bin, "--seed", "1", "--faults", "none"];
     let with = |more: &[&str]| Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()));
-    let brief = ["--runs", "4", "--shrink-for", "1s"];
+    let brief = ["--runs", "4", "--shrink-for", "0s"];
     with(&[&["--claim", "quorum", "--nodes", "3"], &brief[..]].concat())
         .expect(1, &["VIOLATED: regular reads: "]);
     with(&[&["--replica-monotonic"], &brief[..]].concat()).expect(0, &[]);
@@ -281,7 +281,7 @@ fn programs_with_other_words_are_checked_by_a_file() {
             "--faults",
             "none",
             "--shrink-for",
-            "2s",
+            "0s",
         ];
         run("check", &bin, &brief).expect(0, &[&format!("(dialect {kind})")]);
         run("conform", &bin, &[]).expect(0, &["passed"]);

@@ -96,7 +96,12 @@ fn interpreters() -> Option<PathBuf> {
         output.status.success().then(|| said.trim().to_owned())
     };
     let real = "import os, sys; print(os.path.realpath(sys.executable))";
-    let python = PathBuf::from(said("python3".as_ref(), real)?);
+    // Distributions optimise their Python by profiles, and version managers do not.
+    let python = said(
+        "/usr/bin/python3".as_ref(),
+        &format!("{real}; assert sys.version_info >= (3, 11)"),
+    );
+    let python = PathBuf::from(python.or_else(|| said("python3".as_ref(), real))?);
     let environment = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("python");
     let folder = environment.join("bin");
     let link = folder.join("python3");
@@ -107,6 +112,16 @@ fn interpreters() -> Option<PathBuf> {
         fs::write(environment.join("pyvenv.cfg"), settings).unwrap();
         let _ = fs::remove_file(&link);
         std::os::unix::fs::symlink(&python, &link).ok()?;
+        // Collecting garbage during imports and at the end takes a sixth of a short life.
+        let packages = PathBuf::from(said(
+            &link,
+            "import site; print(site.getsitepackages()[0])",
+        )?);
+        let at_start = "import atexit, gc; gc.set_threshold(100_000); atexit.register(gc.freeze)\n";
+        if packages.starts_with(&environment) {
+            fs::create_dir_all(&packages).unwrap();
+            fs::write(packages.join("short-lived.pth"), at_start).unwrap();
+        }
     }
     // This does not work with every installation.
     said(&link, "import json, threading").map(|_| folder)
