@@ -2,7 +2,7 @@
 //!
 //! The standard library compiles its sort anew for each type and closure, some 9 kB each time. Here it sorts
 //! positions through a `dyn` comparison instead. That is slower for long lists
-//! in disorder, so code that sorts all operations of a history calls the standard library itself.
+//! in disorder, which should get the standard sort.
 
 use std::cmp::Ordering;
 

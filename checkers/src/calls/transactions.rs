@@ -16,7 +16,6 @@ use super::{
 };
 use crate::{
     history::{Content, Data, OpId, Status},
-    sorting::Order,
     verdict::{Invariant, Reason, Unknown},
 };
 
@@ -275,7 +274,7 @@ impl<'t> Writers<'t> {
             leaves.map(move |left| (left, transaction))
         });
         let mut written: Vec<_> = written.collect();
-        written.order_by_key(|(left, _)| *left);
+        written.sort_by_key(|(left, _)| *left);
         Self(written)
     }
 

@@ -45,7 +45,6 @@ use crate::{
     outside::{self, Outside},
     pieces::{Piece, Pieces},
     registers::history::{Action, History, OpId, Status, Time},
-    sorting::Order,
 };
 
 /// The version of the plain form.
@@ -437,7 +436,7 @@ fn events(history: &History) -> Vec<(Time, bool, OpId)> {
         let completed = operation.completed.or(failed);
         events.extend(completed.map(|completed| (completed, true, op)));
     }
-    events.order();
+    events.sort_unstable();
     events
 }
 

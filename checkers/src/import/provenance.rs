@@ -10,10 +10,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 
-use crate::{
-    history::{Action, Name, OpId, Operation, ReportedClock, Status},
-    sorting::Order,
-};
+use crate::history::{Action, Name, OpId, Operation, ReportedClock, Status};
 
 /// The number of latest answers of a key among which a joined context is searched.
 const MOST_JOINED: usize = 256;
@@ -61,7 +58,7 @@ pub(super) fn resolve(operations: &mut [Operation], carried: &[Carried]) -> Matc
             .filter(|_| operation.status == Status::Ok);
         events.extend(completed.map(|completed| (completed, true, op)));
     }
-    events.order();
+    events.sort_unstable();
     let mut answers: BTreeMap<u32, Answers> = BTreeMap::new();
     let mut matched = Matched::default();
     for (_, completes, op) in events {

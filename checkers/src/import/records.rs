@@ -28,7 +28,6 @@ use crate::{
     bounded,
     history::{Name, TimeNs as Time},
     outside::{Outside, said},
-    sorting::Order,
 };
 
 const REMEDY: &str = "record for each operation its client, what it did, its key and value, and the times of its start and its end";
@@ -274,7 +273,7 @@ fn judged(
             remedy: REMEDY,
         }));
     }
-    records.order_by_key(|record| record.start);
+    records.sort_by_key(|record| record.start);
     let mut lanes = Lanes::default();
     // At equal times answers come first, so that a client's next request follows its last answer. The times stay
     // equal, so the order of different clients stays open.
@@ -286,7 +285,7 @@ fn judged(
             events.push((end, record.start == end, record.event(record.kind, &client)));
         }
     }
-    events.order_by_key(|(time, invokes, _)| (*time, *invokes));
+    events.sort_by_key(|(time, invokes, _)| (*time, *invokes));
     let mut builder = Events::default();
     let (mut now, mut last): (Time, _) = (0, None);
     for (time, _, event) in &events {

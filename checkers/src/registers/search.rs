@@ -30,7 +30,7 @@ use super::{
     states::{Effect, State, States, UNSEEN},
     verdict::Start,
 };
-use crate::{index::number, sorting::Order};
+use crate::index::number;
 
 /// The limits of the search on one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -461,7 +461,7 @@ impl<'h> Search<'h> {
                 .map(|used| u64::from(*used))
                 .sum::<u64>()
         };
-        rows.order_by(|a, b| {
+        rows.sort_by(|a, b| {
             let alike = a[..common].cmp(&b[..common]);
             alike.then_with(|| used(a).cmp(&used(b))).then(a.cmp(b))
         });

@@ -20,7 +20,6 @@ use crate::{
         causality::KeyView,
         write_set::{BITS, WriteSet},
     },
-    sorting::Order,
 };
 
 pub(crate) use candidates::Candidates;
@@ -160,7 +159,7 @@ impl<'h> ClockTable<'h> {
                 Some((known.dot, sum, write))
             })
             .collect();
-        writes.order_by(|a, b| {
+        writes.sort_by(|a, b| {
             let rows = || self.clock(a.2).cmp(&self.clock(b.2));
             (a.0, a.1).cmp(&(b.0, b.1)).then_with(rows)
         });
@@ -220,7 +219,7 @@ impl<'h> ClockTable<'h> {
 
     /// Sorts writes by row, so that neighbours have nearly the same versions below them.
     pub(crate) fn sort_by_row(&self, writes: &mut [usize]) {
-        writes.order_by_key(|write| self.row(*write));
+        writes.sort_by_key(|write| self.row(*write));
     }
 
     /// The writes with clocks, sorted by row.
@@ -379,10 +378,10 @@ fn actors<'h>(versions: impl Iterator<Item = &'h Version>) -> (Vec<&'h Name>, u6
 }
 
 fn sort_in<'h>(names: &mut Vec<&'h Name>, new: &mut Vec<&'h Name>) {
-    new.order();
+    new.sort_unstable();
     names.append(new);
     // Both parts are already sorted, which makes this sort cheap.
-    names.order();
+    names.sort();
     names.dedup();
 }
 

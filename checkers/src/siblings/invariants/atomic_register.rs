@@ -35,7 +35,6 @@ use super::{Found, Subject};
 use crate::{
     history::{OpId, Status, TimeNs},
     siblings::causality::KeyView,
-    sorting::Order,
     verdict::{Finding, Reason},
 };
 
@@ -67,7 +66,7 @@ pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Found) {
         found.violated(|| circle);
     }
     let mut clusters = clusters(view, found);
-    clusters.order_by_key(|cluster| (cluster.end(), cluster.write));
+    clusters.sort_by_key(|cluster| (cluster.end(), cluster.write));
     // For each prefix of the clusters, the one in it that starts last.
     let mut latest: Vec<usize> = Vec::with_capacity(clusters.len());
     for (at, cluster) in clusters.iter().enumerate() {

@@ -34,7 +34,6 @@ use crate::{
         dot_growth::DotGrowth,
         same_clock::{includes, includes_dot},
     },
-    sorting::Order,
     verdict::Finding,
 };
 
@@ -92,12 +91,12 @@ fn look_for_shrunk_contexts(subject: &Subject<'_, '_>, found: &mut Found) {
     let contexts = subject.alone.contexts.iter().copied();
     let contexts = contexts.filter(|(_, read, _)| subject.all_sound || is_sound(*read));
     let mut contexts: Vec<_> = contexts.collect();
-    contexts.order_by_key(|(completed, id, _)| (*completed, *id));
+    contexts.sort_unstable_by_key(|(completed, id, _)| (*completed, *id));
     let mut finals: Vec<_> = view
         .final_reads()
         .filter_map(|read| Some((read, read.read().context.as_ref()?)))
         .collect();
-    finals.order_by_key(|(read, _)| read.invoked);
+    finals.sort_by_key(|(read, _)| read.invoked);
     let (mut before, mut all) = (0, Joined::default());
     let mut shrunk = Vec::new();
     for (read, context) in finals {
@@ -123,7 +122,7 @@ fn look_for_shrunk_contexts(subject: &Subject<'_, '_>, found: &mut Found) {
             shrunk.push((read, context));
         }
     }
-    shrunk.order_by_key(|(read, _)| read.id);
+    shrunk.sort_by_key(|(read, _)| read.id);
     for (read, context) in shrunk {
         for earlier in view.sound_reads() {
             let Some(before) = &earlier.read().context else {

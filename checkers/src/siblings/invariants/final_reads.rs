@@ -14,7 +14,6 @@ use crate::{
         causality::{KeyView, ReadView},
         write_set::{BITS, ones},
     },
-    sorting::Order,
 };
 
 /// Finds the missing writes of final reads, for one invariant.
@@ -149,7 +148,7 @@ impl Due {
             }
         }
         let mut later: Vec<_> = from.into_iter().zip(0..).collect();
-        later.order_by(|a, b| b.cmp(a));
+        later.sort_unstable_by(|a, b| b.cmp(a));
         Self {
             later,
             since: 0,

@@ -59,7 +59,6 @@ use crate::{
         ranks::{Ranks, conflicts},
         write_set::WriteSet,
     },
-    sorting::Order,
     verdict::{Finding, Reason},
 };
 
@@ -69,7 +68,7 @@ pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Found) {
         return found.leave_open(Reason::HiddenTombstones);
     }
     let mut reads = considered(view);
-    reads.order_by_key(|read| read.seen.len());
+    reads.sort_by_key(|read| read.seen.len());
     found.tested_times(reads.len() as u64);
     let mut conflicts = Found::default();
     let mut nested = true;

@@ -51,7 +51,6 @@ use crate::{
         causality::{KeyView, ReadView},
         write_set::{BITS, WriteSet, ones},
     },
-    sorting::Order,
     verdict::Finding,
 };
 
@@ -182,7 +181,7 @@ fn superseded(view: &KeyView<'_>) -> Vec<(usize, TimeNs)> {
     }
     let mut open: Vec<_> = last.words().collect();
     let mut by_end: Vec<_> = view.sound_reads().collect();
-    by_end.order_by_key(|read| read.completed);
+    by_end.sort_by_key(|read| read.completed);
     let mut superseded = Vec::new();
     for read in by_end {
         for (at, word) in &mut open {
