@@ -126,7 +126,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "NAMES", group = "program", default_value_t)]
     pub(super) node_names: NodeNames,
 
-    /// Make a failure of what the program does wrong and what is tolerated otherwise
+    /// Fail on protocol errors that are normally tolerated
     #[arg(long, group = "program")]
     pub(super) strict: bool,
 

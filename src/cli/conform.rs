@@ -58,8 +58,8 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "NAMES", default_value_t, conflicts_with = "files")]
     node_names: NodeNames,
 
-    /// Make a failure of habits that differ from the published samples, such as a node's own
-    /// `msg_id`s, and of what is tolerated otherwise
+    /// Fail on protocol errors that are normally tolerated, and on differences from the published
+    /// samples, such as a node's own `msg_id`s
     #[arg(long)]
     strict: bool,
 

@@ -41,7 +41,7 @@ const EAGER: Duration = Duration::from_micros(200);
 /// The bounds of a sleep between checks, see [`nap_after`]. Output or the end of the program interrupts it.
 const SHORTEST_NAP: Duration = Duration::from_micros(20);
 const LONGEST_NAP: Duration = Duration::from_millis(1);
-/// The longest sleep for a traced program, since its stops do not interrupt the sleep.
+/// The longest sleep while output or the end of a traced program is awaited, since its stops do not interrupt it.
 const LONGEST_TRACED_NAP: Duration = Duration::from_micros(40);
 /// If a traced program computes for this long without reading the clock, virtual time advances: it may depend
 /// on other threads that wait for a time.
