@@ -173,7 +173,7 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
             "--time",
             time,
             "--shrink-for",
-            "0s",
+            "1s",
         ];
         Said::by(&mut check(&folder, &bin, "1", &flags))
     };
@@ -344,7 +344,7 @@ fn counters_from_the_time_of_day_are_found_out_by_a_clock_that_jumps_back() {
     let check = |node: &str, flags: &[&str]| {
         let bin = format!("node {nodes}/{node}");
         let check = ["check", "--bin", &bin, "--dialect", "dvv", "--nodes", "2"];
-        let brief = ["--seed", "1", "--leave-out", "all", "--shrink-for", "0s"];
+        let brief = ["--seed", "1", "--leave-out", "all", "--shrink-for", "2s"];
         let words = [&check[..], &brief, flags].concat();
         Said::by(&mut support::sibcheck(&folder, &words))
     };

@@ -102,7 +102,7 @@ fn interpreters() -> Option<PathBuf> {
         &format!("{real}; assert sys.version_info >= (3, 11)"),
     );
     let python = PathBuf::from(python.or_else(|| said("python3".as_ref(), real))?);
-    let environment = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("python");
+    let environment = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("quick-python");
     let folder = environment.join("bin");
     let link = folder.join("python3");
     if fs::read_link(&link).ok().as_ref() != Some(&python) {
