@@ -33,6 +33,7 @@ fn documents() -> Vec<PathBuf> {
     let mut all = vec![root().join("README.md")];
     let docs = fs::read_dir(root().join("docs")).unwrap();
     all.extend(docs.map(|entry| entry.unwrap().path()));
+    all.retain(|path| path.extension() == Some("md".as_ref()));
     all.sort();
     all
 }
