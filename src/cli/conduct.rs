@@ -13,7 +13,7 @@ use super::{
     check_flags::Arguments,
     faults::asked_by_name,
     output::Progress,
-    results::{Found, save},
+    results::{Sightings, save},
     sighting::{Handling, follow_up},
     signals::Listening,
 };
@@ -76,7 +76,7 @@ fn save_first<S: Subject>(
     let plan = campaign.plan(0, campaign.seed);
     match campaign.subject.run(&plan, Purpose::Repeat) {
         Ok(observed) => {
-            let found = Found::of_one(&plan, &plan, &observed);
+            let found = Sightings::of_one(&plan, &plan, &observed);
             save(&arguments.results, campaign.seed, &found)
         }
         Err(error) => Err(error.to_string()),

@@ -34,14 +34,14 @@ pub(super) struct Seen<'a> {
 }
 
 /// Everything that is saved of a finding.
-pub(super) struct Found<'a> {
+pub(super) struct Sightings<'a> {
     /// The first run that showed it, if another run of the same plan may behave differently.
     pub(super) first: Option<Seen<'a>>,
     /// The plan as it was generated, and the smallest run that shows the finding.
     pub(super) smallest: Option<(&'a Plan, Seen<'a>)>,
 }
 
-impl<'a> Found<'a> {
+impl<'a> Sightings<'a> {
     /// A finding in a deterministic store, or a run that was saved on request. Running it again
     /// shows the same, so no first sighting is kept.
     pub(super) fn of_one(original: &'a Plan, plan: &'a Plan, observed: &'a Observed) -> Self {
@@ -67,7 +67,7 @@ pub(super) fn found_line(subject: &str, judged: &JudgedRun, how: &str) -> String
 }
 
 /// Saves a finding in the results folder and returns its own folder, or a message if that fails.
-pub(super) fn save(results: &Path, seed: u64, found: &Found<'_>) -> Result<PathBuf, String> {
+pub(super) fn save(results: &Path, seed: u64, found: &Sightings<'_>) -> Result<PathBuf, String> {
     let plan = found.first.or(found.smallest.map(|(_, seen)| seen));
     let subject = plan.map_or_else(String::new, |seen| match seen.plan.store {
         Some(store) if seen.plan.program.is_none() => store.to_string(),
@@ -103,7 +103,7 @@ fn complete_pages(report: &Report) {
 /// # Errors
 ///
 /// When a file cannot be read or written.
-fn write(results: &Path, name: &str, found: &Found<'_>) -> io::Result<PathBuf> {
+fn write(results: &Path, name: &str, found: &Sightings<'_>) -> io::Result<PathBuf> {
     let mut files: Vec<File> = Vec::new();
     if let Some(first) = found.first {
         for (file, content) in files_of(first)? {

@@ -15,7 +15,7 @@ use crate::{
 
 use super::{
     output,
-    results::{Found, Seen, found_line, save},
+    results::{Seen, Sightings, found_line, save},
     shrinking::Shrinking,
     signals::Listening,
 };
@@ -41,7 +41,7 @@ pub(super) fn follow_up<S: Subject>(
         observed: &sighting.observed,
     };
     let saved = |smallest| {
-        let found = Found {
+        let found = Sightings {
             first: (!S::IS_DETERMINISTIC).then_some(first_seen),
             smallest,
         };

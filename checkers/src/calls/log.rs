@@ -86,14 +86,14 @@ pub(super) struct FinalPolls {
 
 /// What the final polls of a node say of a log.
 #[derive(Default)]
-pub(super) struct Told {
+pub(super) struct Coverage {
     /// From which offset to which they show everything that there is, in order and apart from each other.
     covered: Vec<(u64, u64)>,
     /// The offsets that they returned, in order.
     returned: Vec<u64>,
 }
 
-impl Told {
+impl Coverage {
     /// Puts what is covered in order, and joins what overlaps or adjoins.
     fn join(&mut self) {
         self.covered.retain(|(from, end)| from <= end);
@@ -442,11 +442,13 @@ impl<'h> Log<'h> {
     }
 
     /// What the final polls of a node say of this log.
-    pub(super) fn told(&self, node: u32, polls: FinalPolls) -> Told {
-        let mut told = Told::default();
+    pub(super) fn coverage(&self, node: u32, polls: FinalPolls) -> Coverage {
+        let mut coverage = Coverage::default();
         let Some(of_node) = self.finals.get(&node) else {
-            told.covered.extend(polls.of_all.then_some((0, u64::MAX)));
-            return told;
+            coverage
+                .covered
+                .extend(polls.of_all.then_some((0, u64::MAX)));
+            return coverage;
         };
         for shown in of_node.iter().map(|at| &self.shown[*at]) {
             let offsets = self.items[shown.items.clone()].iter().map(|(at, _)| *at);
@@ -454,19 +456,19 @@ impl<'h> Log<'h> {
             let end = offsets.clone().max().unwrap_or(u64::MAX);
             let from = shown.poll.as_ref().and_then(|poll| poll.from);
             let from = from.or_else(|| offsets.clone().min()).unwrap_or(0);
-            told.covered.push((from, end));
-            told.returned.extend(offsets);
+            coverage.covered.push((from, end));
+            coverage.returned.extend(offsets);
         }
-        told.join();
-        told.returned.sort_unstable();
-        told.returned.dedup();
-        told
+        coverage.join();
+        coverage.returned.sort_unstable();
+        coverage.returned.dedup();
+        coverage
     }
 
     /// How many offsets were known before the final polls of a node began, of those that these polls cover, and how many
     /// they lack.
-    pub(super) fn lacking(&self, began: TimeNs, told: &Told) -> (u64, u64) {
-        let known = told.covered.iter().map(|(from, end)| {
+    pub(super) fn lacking(&self, began: TimeNs, coverage: &Coverage) -> (u64, u64) {
+        let known = coverage.covered.iter().map(|(from, end)| {
             let start = self.offsets.partition_point(|known| known.at < *from);
             let covered = &self.offsets[start..];
             let covered = &covered[..covered.partition_point(|known| known.at <= *end)];
@@ -479,22 +481,25 @@ impl<'h> Log<'h> {
         });
         let known: usize = known.sum();
         let mut rest = &self.offsets[..];
-        let returned = told.returned.iter().filter(|returned| {
+        let returned = coverage.returned.iter().filter(|returned| {
             // Most polls return everything, so the next one is near.
             let next = rest.iter().take(8).position(|one| one.at >= **returned);
             let search = || rest.partition_point(|one| one.at < **returned);
             rest = &rest[next.unwrap_or_else(search)..];
             let found = rest.first().filter(|one| one.at == **returned);
-            found.is_some_and(|one| one.known < began && told.covers(one.at))
+            found.is_some_and(|one| one.known < began && coverage.covers(one.at))
         });
         let returned = returned.count();
         (known as u64, (known - returned) as u64)
     }
 
     /// An acknowledged message whose loss none of the final polls would have shown.
-    pub(super) fn unread(&self, told: Vec<Told>) -> Option<OpId> {
-        let covered = told.into_iter().flat_map(|told| told.covered).collect();
-        let mut all = Told {
+    pub(super) fn unread(&self, coverage: Vec<Coverage>) -> Option<OpId> {
+        let covered = coverage
+            .into_iter()
+            .flat_map(|coverage| coverage.covered)
+            .collect();
+        let mut all = Coverage {
             covered,
             returned: Vec::new(),
         };
@@ -508,14 +513,14 @@ impl<'h> Log<'h> {
     /// The proof that the final polls of a node lack something.
     pub(super) fn missing(
         &self,
-        told: &Told,
+        coverage: &Coverage,
         polls: FinalPolls,
         history: &History,
     ) -> Option<Proof> {
         let read = polls.last;
-        let due = |known: &&Offset| known.known < polls.began && told.covers(known.at);
+        let due = |known: &&Offset| known.known < polls.began && coverage.covers(known.at);
         let mut due = self.offsets.iter().filter(due);
-        let missing = due.find(|known| told.returned.binary_search(&known.at).is_err())?;
+        let missing = due.find(|known| coverage.returned.binary_search(&known.at).is_err())?;
         let sent = &self.messages[missing.message].sent.all;
         let of_offset = |op: &&OpId| {
             let operation = &history.operations[op.at()];

@@ -26,7 +26,7 @@ use serde_json::Value as Json;
 
 use super::{
     Call, Finding, History, Tested, field, fields, items,
-    log::{FinalPolls, Log, Messages, Tests, Told},
+    log::{Coverage, FinalPolls, Log, Messages, Tests},
     tries::Tries,
 };
 use crate::{
@@ -102,12 +102,14 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
     let regular = tested.has_regular_reads();
     let by_log = map_each(operations, &mut logs.all, |log| {
         let tests = log.judge(history, &messages, regular);
-        let told = finals.iter().map(|(node, polls)| log.told(*node, *polls));
-        let told: Vec<Told> = told.collect();
-        let lacking = finals.values().zip(&told);
-        let lacking = lacking.map(|(polls, told)| log.lacking(polls.began, told));
+        let coverage = finals
+            .iter()
+            .map(|(node, polls)| log.coverage(*node, *polls));
+        let coverage: Vec<Coverage> = coverage.collect();
+        let lacking = finals.values().zip(&coverage);
+        let lacking = lacking.map(|(polls, coverage)| log.lacking(polls.began, coverage));
         let lacking: Vec<(u64, u64)> = lacking.collect();
-        (tests, lacking, log.unread(told))
+        (tests, lacking, log.unread(coverage))
     });
     let unread = by_log.iter().find_map(|(.., unread)| *unread);
     let mut by_invariant: BTreeMap<Invariant, Tests> = BTreeMap::new();
@@ -126,7 +128,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
     for ((node, polls), counts) in finals.iter().zip(lacking) {
         let mut logs = logs.all.iter();
         tested.test_many(Invariant::NoLostUpdate, counts, || {
-            logs.find_map(|log| log.missing(&log.told(*node, *polls), *polls, history))
+            logs.find_map(|log| log.missing(&log.coverage(*node, *polls), *polls, history))
         });
     }
     check_committed(history, tested);

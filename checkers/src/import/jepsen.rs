@@ -84,7 +84,7 @@ fn is_process(word: &[u8]) -> bool {
 
 /// The events of clients, and information about the rest of the file.
 #[derive(Default)]
-struct Found {
+struct Contents {
     events: Held,
     fault: Option<Fault>,
     /// The number of lines and events that do not come from clients.
@@ -170,7 +170,7 @@ impl From<EdnFault> for Fault {
     }
 }
 
-impl Found {
+impl Contents {
     /// Adds the event with these parts, unless it is none of a client.
     fn take(&mut self, line: u64, parts: Parts) -> Result<(), ImportError> {
         if parts.get(Column::Client).is_some_and(is_keyword) {
@@ -212,8 +212,8 @@ impl Found {
     }
 }
 
-fn read_edn(reader: impl BufRead) -> Result<Found, ImportError> {
-    let mut found = Found::default();
+fn read_edn(reader: impl BufRead) -> Result<Contents, ImportError> {
+    let mut found = Contents::default();
     let end = edn::each_map(reader, |line, map, foreign| {
         let foreign = foreign.map(not_utf8);
         found.fault = found.fault.take().or(foreign);
@@ -301,8 +301,8 @@ fn date(line: &[u8]) -> Option<Moment> {
     Moment::of(&text.into())
 }
 
-fn read_log(mut reader: impl BufRead) -> Result<Found, ImportError> {
-    let mut found = Found::default();
+fn read_log(mut reader: impl BufRead) -> Result<Contents, ImportError> {
+    let mut found = Contents::default();
     let (mut line, mut text) = (0, Vec::new());
     loop {
         line += 1;

@@ -22,7 +22,7 @@ struct Reaction {
     /// When that message came.
     at: Option<Nanos>,
     /// Whom it has sent something.
-    told: Vec<u32>,
+    recipients: Vec<u32>,
 }
 
 /// The latest messages between nodes.
@@ -54,7 +54,7 @@ impl Leadership {
         self.note(from, to);
         let reaction = &mut self.reactions[to as usize];
         reaction.at = Some(now);
-        reaction.told.clear();
+        reaction.recipients.clear();
     }
 
     /// Notes that one node sends a message to another. True if the sender seems to take over: it reacts to
@@ -63,11 +63,12 @@ impl Leadership {
     pub fn takes_over(&mut self, from: u32, to: u32, now: Nanos) -> bool {
         let reaction = &mut self.reactions[from as usize];
         let reacts = reaction.at.is_some_and(|at| now.since(at) <= REACTION);
-        if !reacts || reaction.told.contains(&to) {
+        if !reacts || reaction.recipients.contains(&to) {
             return false;
         }
-        reaction.told.push(to);
-        let takes_over = reaction.told.len() + 1 == self.shares.len() && self.newest != Some(from);
+        reaction.recipients.push(to);
+        let takes_over =
+            reaction.recipients.len() + 1 == self.shares.len() && self.newest != Some(from);
         if takes_over {
             self.newest = Some(from);
         }

@@ -131,7 +131,7 @@ pub enum Event<M> {
 }
 
 /// The delay before retrying to tell a node to join that is down or paused.
-const TOLD_AGAIN: Nanos = Nanos::from_millis(1);
+const JOIN_RETRY: Nanos = Nanos::from_millis(1);
 
 enum Scheduled<M> {
     Message {
@@ -162,9 +162,9 @@ struct NodeState<M> {
     crashed: u32,
     paused: u32,
     /// The fault that will kill it at one of its next file operations.
-    doomed: Option<usize>,
+    will_crash_by: Option<usize>,
     /// The fault that killed it at a file operation, until it restarts.
-    fallen: Option<usize>,
+    crashed_by: Option<usize>,
     /// The number of active faults of its clock, and the sum of their drifts in parts per million.
     wrong_clocks: u32,
     drift_ppm: i64,
@@ -180,8 +180,8 @@ impl<M> Default for NodeState<M> {
             life: 0,
             crashed: 0,
             paused: 0,
-            doomed: None,
-            fallen: None,
+            will_crash_by: None,
+            crashed_by: None,
             wrong_clocks: 0,
             drift_ppm: 0,
             left: Vec::new(),
@@ -582,7 +582,7 @@ impl<M: Clone> Simulation<M> {
                 ..
             } => {
                 let death = fault.death().unwrap_or(Death::Kill);
-                self.doom_or_restart(index, (node, nth, death), begins)
+                self.crash_at_file_operation(index, (node, nth, death), begins)
             }
             FaultKind::Pause { node } => self.pause_or_resume(node, begins),
             FaultKind::Remove { node } if begins => self.remove(index, node),
@@ -612,7 +612,7 @@ impl<M: Clone> Simulation<M> {
         event
     }
 
-    fn doom_or_restart(
+    fn crash_at_file_operation(
         &mut self,
         index: usize,
         (node, nth, death): (u32, u32, Death),
@@ -620,22 +620,22 @@ impl<M: Clone> Simulation<M> {
     ) -> Option<Event<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         if begins {
-            if state.doomed.is_some() || state.fallen.is_some() {
+            if state.will_crash_by.is_some() || state.crashed_by.is_some() {
                 self.nemesis.had_no_occasion(index);
                 return None;
             }
-            state.doomed = Some(index);
+            state.will_crash_by = Some(index);
             return Some(Event::Doom { node, nth, death });
         }
-        if state.fallen == Some(index) {
-            state.fallen = None;
+        if state.crashed_by == Some(index) {
+            state.crashed_by = None;
             return self.end_or_restart(node, false, Some(death));
         }
         self.nemesis.had_no_occasion(index);
-        if state.doomed != Some(index) {
+        if state.will_crash_by != Some(index) {
             return None;
         }
-        state.doomed = None;
+        state.will_crash_by = None;
         Some(Event::Spare(node))
     }
 
@@ -644,11 +644,11 @@ impl<M: Clone> Simulation<M> {
         let Some(state) = self.nodes.get_mut(node as usize) else {
             return;
         };
-        let Some(index) = state.doomed.take() else {
+        let Some(index) = state.will_crash_by.take() else {
             return;
         };
-        state.fallen = Some(index);
-        let death = self.nemesis.fell(index, self.now);
+        state.crashed_by = Some(index);
+        let death = self.nemesis.crashed(index, self.now);
         if let Some(Event::Die { node, death }) = self.end_or_restart(node, true, death) {
             self.note(Happening::Death(node, death));
         }
@@ -724,7 +724,7 @@ impl<M: Clone> Simulation<M> {
                 return None;
             }
             state.left.push(index);
-            self.nemesis.told(index);
+            self.nemesis.asked_to_leave(index);
             return (state.left.len() == 1).then_some(Event::Leave(node));
         }
         let before = state.left.len();
@@ -748,7 +748,7 @@ impl<M: Clone> Simulation<M> {
             return None;
         };
         self.nodes.get_mut(node as usize)?.left.push(index);
-        self.nemesis.told(index);
+        self.nemesis.asked_to_leave(index);
         Some(Event::Remove { node, by })
     }
 
@@ -760,7 +760,7 @@ impl<M: Clone> Simulation<M> {
             return None;
         }
         if state.crashed > 0 || state.paused > 0 {
-            let again = self.now + TOLD_AGAIN;
+            let again = self.now + JOIN_RETRY;
             self.queue.push(again, Scheduled::Join(node));
             return None;
         }

@@ -164,7 +164,7 @@ impl Nemesis {
     }
 
     /// Records that a fault that was already active has now killed its node. Returns how the node dies.
-    pub(super) fn fell(&mut self, index: usize, now: Nanos) -> Option<Death> {
+    pub(super) fn crashed(&mut self, index: usize, now: Nanos) -> Option<Death> {
         let Tracked { fault, record, .. } = &mut self.faults[index];
         record.began = Some(now);
         record.fell = true;
@@ -172,7 +172,7 @@ impl Nemesis {
     }
 
     /// Records that a fault made a node leave the cluster.
-    pub(super) fn told(&mut self, index: usize) {
+    pub(super) fn asked_to_leave(&mut self, index: usize) {
         self.faults[index].record.told = true;
     }
 

@@ -17,7 +17,7 @@ use crate::{
     },
 };
 
-use super::{FolderFault, HEADER, told};
+use super::{FolderFault, HEADER, printable};
 
 /// The format of the folder. Each version of this program reads and writes only one.
 const FORMAT: u64 = 2;
@@ -75,7 +75,7 @@ impl Header {
         };
         let damaged = |error: serde_json::Error| FolderFault::Damaged {
             file: HEADER,
-            what: told(error),
+            what: printable(error),
         };
         let AnyFormat {
             sibcheck_node_format: theirs,
@@ -129,8 +129,8 @@ fn same(what: &'static str, theirs: &str, ours: &str) -> Result<(), FolderFault>
     }
     Err(FolderFault::Foreign {
         what,
-        theirs: told(theirs),
-        ours: told(ours),
+        theirs: printable(theirs),
+        ours: printable(ours),
     })
 }
 

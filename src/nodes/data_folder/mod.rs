@@ -217,7 +217,7 @@ impl DataFolder {
 }
 
 /// An error about a file, as text that is safe to print.
-fn told(error: impl std::fmt::Display) -> String {
+fn printable(error: impl std::fmt::Display) -> String {
     Outside(error).to_string()
 }
 

@@ -14,7 +14,7 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::stores::{Found, Storage};
 
-use super::{DataFolder, FolderError, FolderFault, RECORDS as FILE, told};
+use super::{DataFolder, FolderError, FolderFault, RECORDS as FILE, printable};
 
 /// Maps places to records, both as JSON.
 const RECORDS: TableDefinition<&[u8], &[u8]> = TableDefinition::new("records");
@@ -77,12 +77,12 @@ fn fault(doing: &'static str) -> impl Fn(redb::Error) -> FolderFault {
         redb::Error::PreviousIo | redb::Error::DatabaseClosed | redb::Error::LockPoisoned(_) => {
             FolderFault::Failed {
                 doing,
-                error: std::io::Error::other(told(error)),
+                error: std::io::Error::other(printable(error)),
             }
         }
         error => FolderFault::Damaged {
             file: FILE,
-            what: told(error),
+            what: printable(error),
         },
     }
 }
@@ -105,7 +105,7 @@ impl<P, R> Records<P, R> {
             {
                 FolderFault::Damaged {
                     file: FILE,
-                    what: told(error),
+                    what: printable(error),
                 }
             }
             error => fault("open the records")(error.into()),
@@ -157,8 +157,8 @@ impl<P: DeserializeOwned, R: DeserializeOwned> Records<P, R> {
                     file: FILE,
                     what: format!(
                         "the record of {}: {}",
-                        told(String::from_utf8_lossy(place.value())),
-                        told(error)
+                        printable(String::from_utf8_lossy(place.value())),
+                        printable(error)
                     ),
                 })
             });

@@ -108,13 +108,13 @@ impl<W: Workload> External<'_, W> {
     ) {
         self.hear_time(node);
         self.route_written(node, lines, result.is_err(), out);
-        let fell = self.members[node as usize]
+        let crashed = self.members[node as usize]
             .process
             .as_ref()
             .is_some_and(Process::fell);
-        if result.is_err() && fell {
+        if result.is_err() && crashed {
             let set_back = self.end(node, self.members[node as usize].death);
-            self.fallen.push((node, set_back));
+            self.crashed.push((node, set_back));
             return;
         }
         match result {

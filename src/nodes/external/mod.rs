@@ -106,7 +106,7 @@ pub struct External<'p, W: Workload> {
     time: Pace,
     /// Nodes that died like that since the last [`Nodes::take_fallen`], and the number of their files that
     /// were set back.
-    fallen: Vec<(u32, Option<u64>)>,
+    crashed: Vec<(u32, Option<u64>)>,
     /// Whether nodes receive all messages of one time before they are allowed to become idle.
     together: bool,
     /// Who is beside whom.
@@ -114,7 +114,7 @@ pub struct External<'p, W: Workload> {
     /// The services that nodes may ask.
     services: Services,
     /// The number of requests to join or to leave.
-    told: u64,
+    membership_requests: u64,
     /// The number of messages delivered to nodes, from clients and from nodes.
     pub delivered: u64,
     /// How many messages of each type nodes have sent to each other.
@@ -174,11 +174,11 @@ impl<'p, W: Workload> External<'p, W> {
             lull: Lull::default(),
             hurried: false,
             time: Pace::of(plan),
-            fallen: Vec::new(),
+            crashed: Vec::new(),
             together: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
             topology: plan.topology,
             services: Services::new(plan.network.seed),
-            told: 0,
+            membership_requests: 0,
             delivered: 0,
             sent: BTreeMap::new(),
             first_error: None,
@@ -357,7 +357,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn take_fallen(&mut self) -> Vec<(u32, Option<u64>)> {
-        std::mem::take(&mut self.fallen)
+        std::mem::take(&mut self.crashed)
     }
 
     fn stop(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
@@ -439,9 +439,9 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         let Some(words) = self.words.members() else {
             return;
         };
-        self.told += 1;
+        self.membership_requests += 1;
         let mut body = words.body(change);
-        body.insert("msg_id".into(), self.told.into());
+        body.insert("msg_id".into(), self.membership_requests.into());
         let message = json!({"src": OPERATOR, "dest": self.names[node as usize], "body": body});
         let line = Wire::Line(message.to_string().into());
         // The operator is local to the node: there is no network between them.

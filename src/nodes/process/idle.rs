@@ -118,7 +118,7 @@ pub(super) struct Watch {
     moment: Moment,
     stirred: Moment,
     /// All new threads are reported through [`Watch::learn`].
-    told: bool,
+    learns_threads: bool,
 }
 
 /// How long a thread has waited for a processor.
@@ -147,7 +147,7 @@ impl Watch {
     /// Watches process `root`, which leads its own group and was started after `before`. Without `before`,
     /// all new threads must be reported through [`Watch::learn`].
     pub(super) fn new(root: u32, variable: Vec<u8>, before: Option<Before>) -> io::Result<Self> {
-        let told = before.is_none();
+        let learns_threads = before.is_none();
         // The program's own number shows whether the last number can be trusted.
         let before = before.and_then(|before| before.last_number);
         let trusted = before.and_then(|(last, start)| {
@@ -170,7 +170,7 @@ impl Watch {
             buried: BTreeSet::new(),
             moment: 0,
             stirred: 0,
-            told,
+            learns_threads,
         };
         watch.add(root, root)?;
         Ok(watch)
@@ -231,7 +231,7 @@ impl Watch {
                 Activity::Asleep => {}
                 other => return Ok(other),
             }
-            if self.told {
+            if self.learns_threads {
                 return Ok(Activity::Asleep);
             }
             let last = self.last_number.as_ref().map_or(Some(0), LastNumber::read);
@@ -291,7 +291,7 @@ impl Watch {
     /// any.
     pub(super) fn refresh(&mut self) -> io::Result<bool> {
         let last = self.last_number.as_ref().and_then(LastNumber::read);
-        if self.told || (last.is_some() && self.complete_to == last) {
+        if self.learns_threads || (last.is_some() && self.complete_to == last) {
             return Ok(false);
         }
         self.look_for_new(last.unwrap_or(0))
@@ -319,7 +319,7 @@ impl Watch {
 
     /// Tries to find an instant after the last invalidation at which all known threads slept.
     fn look_at_known(&mut self, held: &dyn Fn(u32) -> bool) -> io::Result<Activity> {
-        let told = self.told;
+        let learns_threads = self.learns_threads;
         let looked_up = self.looked_up.map_or(0, |(_, then)| then);
         let mut after = self.latest_off().max(self.stirred).max(looked_up);
         // The first thread has most likely run; its run counts alone show that, without a full check.
@@ -337,7 +337,7 @@ impl Watch {
                     continue;
                 }
                 let had_run = known.off.is_none();
-                let stopped = if told {
+                let stopped = if learns_threads {
                     Stopped::Told(held(known.thread.number))
                 } else {
                     Stopped::Rests

@@ -151,7 +151,7 @@ pub(super) trait Served<K>:
     fn ok(word: Self::Word) -> Map<String, Json>;
 
     /// The body of the answer to a request.
-    fn told(
+    fn answer_body(
         word: Self::Word,
         key: &Key,
         answer: Self::Answer,
@@ -193,7 +193,7 @@ where
         word.ok()
     }
 
-    fn told(
+    fn answer_body(
         word: Word,
         key: &Key,
         answer: SiblingAnswer<Content, S>,
@@ -407,7 +407,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
                         to: asked.client,
                         // A request without `msg_id` expects no answer.
                         msg_id: asked.msg_id?,
-                        body: N::told(asked.word, &asked.key, answer, &surroundings),
+                        body: N::answer_body(asked.word, &asked.key, answer, &surroundings),
                     })
                 }));
             }

@@ -413,7 +413,7 @@ impl Served<Registers> for Raft {
         object(json!({"type": format!("{}_ok", word.name())}))
     }
 
-    fn told(
+    fn answer_body(
         word: Word,
         key: &Key,
         Answered { answer, basis }: Answered,

@@ -50,7 +50,7 @@ pub(super) trait WireStamp: Stamp + Serialize + DeserializeOwned {
     fn written(&self, key: &Key, body: &mut Map<String, Json>);
 
     /// The field that holds a sibling's version, with its value.
-    fn told(&self) -> (&'static str, Json);
+    fn field(&self) -> (&'static str, Json);
 }
 
 impl WireStamp for VectorClock {
@@ -65,7 +65,7 @@ impl WireStamp for VectorClock {
         body.insert("vc".into(), json!(self));
     }
 
-    fn told(&self) -> (&'static str, Json) {
+    fn field(&self) -> (&'static str, Json) {
         ("vc", json!(self))
     }
 }
@@ -89,7 +89,7 @@ impl WireStamp for DottedVersionVector {
         body.insert("version_vector".into(), json!(self.past()));
     }
 
-    fn told(&self) -> (&'static str, Json) {
+    fn field(&self) -> (&'static str, Json) {
         ("dot", json!(self.dot()))
     }
 }
@@ -283,7 +283,7 @@ impl Word {
 
     /// The JSON of a sibling; `None` for a tombstone if this request does not show them.
     fn sibling<S: WireStamp>(self, sibling: &Sibling<Content, S>) -> Option<Json> {
-        let (name, version) = sibling.stamp.told();
+        let (name, version) = sibling.stamp.field();
         match &sibling.value {
             Content::Value(value) => Some(json!({"value": value, name: version})),
             Content::Tombstone(mark) => self

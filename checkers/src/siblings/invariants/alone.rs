@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Found, Subject, clocks, dots};
+use super::{Findings, Subject, clocks, dots};
 use crate::{
     history::{Action, OpId, Read, ReportedClock, Status, TimeNs, Version},
     siblings::{
@@ -97,7 +97,7 @@ impl<'h> Alone<'h> {
 impl Subject<'_, '_> {
     /// Counts the tests that were made of single operations. False when one failed, or when some
     /// reads must not be tested: then nothing is counted.
-    pub(super) fn passed(&self, tally: Tally, found: &mut Found) -> bool {
+    pub(super) fn passed(&self, tally: Tally, found: &mut Findings) -> bool {
         let passed = !tally.failed && self.all_sound;
         if passed {
             found.tested_times(tally.tested);

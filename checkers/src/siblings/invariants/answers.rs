@@ -22,14 +22,14 @@
 //! one answer. A read that fails either is reported for that and ignored by the other read
 //! invariants. Those of its siblings that do have a write still count as seen by its client.
 
-use super::{Found, Subject};
+use super::{Findings, Subject};
 use crate::{
     history::Sibling,
     siblings::{provenance::Origin, write_set::WriteSet},
     verdict::{Finding, ThinAir},
 };
 
-pub(super) fn no_thin_air(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn no_thin_air(subject: &Subject<'_, '_>, found: &mut Findings) {
     for read in &subject.view.reads {
         if read.sound {
             found.tested_times(read.siblings.len() as u64);
@@ -59,7 +59,7 @@ pub(super) fn no_thin_air(subject: &Subject<'_, '_>, found: &mut Found) {
     }
 }
 
-pub(super) fn no_duplicate_sibling(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn no_duplicate_sibling(subject: &Subject<'_, '_>, found: &mut Findings) {
     for read in &subject.view.reads {
         if read.siblings.len() < 2 {
             continue;

@@ -31,7 +31,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::{Found, Subject};
+use super::{Findings, Subject};
 use crate::{
     history::{OpId, Status, TimeNs},
     siblings::causality::KeyView,
@@ -57,7 +57,7 @@ struct Span {
     end: Option<TimeNs>,
 }
 
-pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     if view.leaves_deletes_open() {
         return found.leave_open(Reason::HiddenTombstones);
@@ -84,7 +84,7 @@ pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Found) {
 }
 
 /// The clusters that have to be in the order. The empty register comes first.
-fn clusters(view: &KeyView<'_>, found: &mut Found) -> Vec<Cluster> {
+fn clusters(view: &KeyView<'_>, found: &mut Findings) -> Vec<Cluster> {
     let mut clusters = vec![Cluster::default(); view.writes.len() + 1];
     for (number, write) in view.writes.iter().enumerate() {
         let cluster = &mut clusters[number + 1];

@@ -28,7 +28,7 @@
 
 mod pasts;
 
-use super::{Found, Subject, missing_write::MissingWrite};
+use super::{Findings, Subject, missing_write::MissingWrite};
 use crate::{
     history::OpId,
     index::number,
@@ -44,7 +44,7 @@ use crate::{
 };
 use pasts::Pasts;
 
-pub(super) fn causality(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn causality(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let Some(causes) = subject.causes else { return };
     let chain_clocks = causes.chain_clocks();
@@ -245,7 +245,7 @@ fn note(
     before: &HappensBefore,
     read: &ReadView<'_>,
     answer: Answer,
-    found: &mut Found,
+    found: &mut Findings,
 ) {
     if answer != Answer::NothingAsked {
         found.tested();
@@ -257,7 +257,7 @@ fn note(
 
 /// Reports the nearest write, among those that happened before a read or before what it returned,
 /// that the read lacks.
-fn report(view: &KeyView<'_>, before: &HappensBefore, read: &ReadView<'_>, found: &mut Found) {
+fn report(view: &KeyView<'_>, before: &HappensBefore, read: &ReadView<'_>, found: &mut Findings) {
     found.violated_if(|| {
         let missing = |op: OpId| match view.node(op) {
             Some(Node::Write(number, _)) if !read.visible_may().contains(number) => Some(number),

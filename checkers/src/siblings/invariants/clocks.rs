@@ -42,7 +42,7 @@
 
 mod above_past;
 
-use super::{Found, Subject};
+use super::{Findings, Subject};
 use crate::{
     history::{OpId, Read, ReportedClock, Version, Write},
     object_model::ObjectModel,
@@ -57,7 +57,7 @@ use crate::{
 };
 use above_past::AbovePast;
 
-pub(super) fn soundness(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn soundness(subject: &Subject<'_, '_>, found: &mut Findings) {
     let (view, clocks) = (subject.view, subject.clocks);
     for (upper, write) in view.writes.iter().enumerate() {
         for edge in view.edges(upper) {
@@ -86,7 +86,7 @@ pub(super) fn soundness(subject: &Subject<'_, '_>, found: &mut Found) {
     }
 }
 
-pub(super) fn precision(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn precision(subject: &Subject<'_, '_>, found: &mut Findings) {
     let (view, clocks) = (subject.view, subject.clocks);
     if clocks.actors() == 0 {
         return;
@@ -266,7 +266,7 @@ pub(super) fn reports(subject: &Subject<'_, '_>, read: OpId, write: usize) -> bo
     })
 }
 
-pub(super) fn advance(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn advance(subject: &Subject<'_, '_>, found: &mut Findings) {
     if subject.passed(subject.alone.advances, found) {
         return;
     }
@@ -298,7 +298,7 @@ pub(super) fn advances(write: &Write) -> Option<bool> {
     })
 }
 
-pub(super) fn identity(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn identity(subject: &Subject<'_, '_>, found: &mut Findings) {
     let (view, clocks) = (subject.view, subject.clocks);
     found.tested_times((clocks.len() as u64).saturating_sub(1));
     let writes = if clocks.may_share_versions() {
@@ -342,7 +342,7 @@ pub(super) fn identity(subject: &Subject<'_, '_>, found: &mut Found) {
     }
 }
 
-pub(super) fn answer_antichain(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn answer_antichain(subject: &Subject<'_, '_>, found: &mut Findings) {
     if subject.passed(subject.alone.antichains, found) {
         return;
     }

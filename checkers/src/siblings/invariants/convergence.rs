@@ -18,7 +18,7 @@
 //! c2                  final read at n2 ─ ok []
 //! ```
 
-use super::{Found, Subject};
+use super::{Findings, Subject};
 use crate::{
     siblings::{
         causality::ReadView,
@@ -28,7 +28,7 @@ use crate::{
     verdict::{Difference, Finding},
 };
 
-pub(super) fn convergence<'h>(subject: &Subject<'_, 'h>, found: &mut Found) {
+pub(super) fn convergence<'h>(subject: &Subject<'_, 'h>, found: &mut Findings) {
     let view = subject.view;
     let writes = view.records().map(|(_, record)| record);
     let writes = writes.filter(|record| record.kind == Kind::Write);

@@ -30,7 +30,7 @@
 //! ([`WriteChains`]). Sources: Parker et al. 1983; Preguiça et al. 2010; sibling explosion: Riak
 //! `kv#746`.
 
-use super::{Found, Subject};
+use super::{Findings, Subject};
 use crate::{
     siblings::{
         provenance::Kind,
@@ -39,7 +39,7 @@ use crate::{
     verdict::Finding,
 };
 
-pub(super) fn dominance(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn dominance(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     for read in view.sound_reads() {
         if read.returned.len() != read.visible_must.len() {
@@ -69,7 +69,7 @@ pub(super) fn dominance(subject: &Subject<'_, '_>, found: &mut Found) {
     }
 }
 
-pub(super) fn bounded_siblings(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn bounded_siblings(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let mut chains: Vec<WriteChains> = Vec::new();
     let mut begun = BegunChains::default();

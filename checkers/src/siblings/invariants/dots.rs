@@ -25,7 +25,7 @@
 //! a clock; a final read whose context shrank is compared with all reads before it. Sources:
 //! Preguiça et al. 2010, Almeida et al. 2014; Riak `kv#679` for counters that restart.
 
-use super::{Found, Subject};
+use super::{Findings, Subject};
 use crate::{
     history::{Name, OpId, ReportedClock, Sibling, TimeNs, Version},
     siblings::{
@@ -37,7 +37,7 @@ use crate::{
     verdict::Finding,
 };
 
-pub(super) fn context_covers(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn context_covers(subject: &Subject<'_, '_>, found: &mut Findings) {
     if !subject.passed(subject.alone.contexts_include, found) {
         look_for_omitted_dots(subject.view, found);
     }
@@ -46,7 +46,7 @@ pub(super) fn context_covers(subject: &Subject<'_, '_>, found: &mut Found) {
     }
 }
 
-fn look_for_omitted_dots(view: &KeyView<'_>, found: &mut Found) {
+fn look_for_omitted_dots(view: &KeyView<'_>, found: &mut Findings) {
     for read in view.sound_reads() {
         let answer = read.read();
         let Some(context) = &answer.context else {
@@ -82,7 +82,7 @@ pub(super) fn includes_returned(context: &ReportedClock, sibling: &Sibling) -> O
     }
 }
 
-fn look_for_shrunk_contexts(subject: &Subject<'_, '_>, found: &mut Found) {
+fn look_for_shrunk_contexts(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let is_sound = |read: OpId| match view.node(read) {
         Some(Node::Read(_, read)) => read.sound,
@@ -185,7 +185,7 @@ impl<'h> Joined<'h> {
     }
 }
 
-pub(super) fn dot_discipline(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn dot_discipline(subject: &Subject<'_, '_>, found: &mut Findings) {
     let (view, clocks) = (subject.view, subject.clocks);
     let mut growth = DotGrowth::new(clocks.actors());
     for (number, write) in view.writes.iter().enumerate() {

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Found;
+use super::Findings;
 use crate::{
     history::TimeNs,
     siblings::{
@@ -33,19 +33,19 @@ pub(super) trait MissingWrites<'h> {
     fn missing(&self, read: &ReadView<'h>, write: usize) -> Option<Self::Missing>;
 
     /// Reports the first read with missing writes, and all of these.
-    fn report(&self, read: &ReadView<'h>, missing: &[Self::Missing], found: &mut Found);
+    fn report(&self, read: &ReadView<'h>, missing: &[Self::Missing], found: &mut Findings);
 }
 
 /// Judges every final read, and tells `judged` of each whether something is missing from it.
 pub(super) fn judge<'h, M: MissingWrites<'h>>(
     view: &KeyView<'h>,
     invariant: &M,
-    found: &mut Found,
-    mut judged: impl FnMut(&ReadView<'h>, bool, &mut Found),
+    found: &mut Findings,
+    mut judged: impl FnMut(&ReadView<'h>, bool, &mut Findings),
 ) {
     let all = every_write(view.traced);
     let mut due: Option<Due> = None;
-    let mut told = vec![0; all.len()];
+    let mut reported = vec![0; all.len()];
     let mut answers: BTreeMap<u32, Answer<'_, 'h>> = BTreeMap::new();
     for read in view.final_reads() {
         // In a healthy store, a final read lacks nothing at all. Then it does not matter what is due.
@@ -62,10 +62,10 @@ pub(super) fn judge<'h, M: MissingWrites<'h>>(
         } else if found.has_violation() {
             let mut new = 0;
             for (at, word) in invariant.candidates(read, &due.words) {
-                let word = word & !told[at];
+                let word = word & !reported[at];
                 let missing = |bit: &usize| invariant.missing(read, at * BITS + bit).is_some();
                 new += ones(word).filter(missing).count() as u64;
-                told[at] |= word;
+                reported[at] |= word;
             }
             found.violated_more(new);
             new > 0 || missing(invariant, read, &due.words).next().is_some()
@@ -73,7 +73,7 @@ pub(super) fn judge<'h, M: MissingWrites<'h>>(
             let lacking: Vec<_> = missing(invariant, read, &due.words).collect();
             if !lacking.is_empty() {
                 for (at, word) in invariant.candidates(read, &due.words) {
-                    told[at] |= word;
+                    reported[at] |= word;
                 }
                 invariant.report(read, &lacking, found);
             }

@@ -49,7 +49,7 @@ mod graph;
 
 use std::borrow::Cow;
 
-use super::{Found, Subject};
+use super::{Findings, Subject};
 use crate::{
     history::{OpId, Status},
     siblings::{
@@ -62,7 +62,7 @@ use crate::{
     verdict::{Finding, Reason},
 };
 
-pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     if view.leaves_deletes_open() {
         return found.leave_open(Reason::HiddenTombstones);
@@ -70,7 +70,7 @@ pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Found) {
     let mut reads = considered(view);
     reads.sort_by_key(|read| read.seen.len());
     found.tested_times(reads.len() as u64);
-    let mut conflicts = Found::default();
+    let mut conflicts = Findings::default();
     let mut nested = true;
     for pair in reads.windows(2) {
         let [smaller, larger] = pair else { continue };
@@ -141,7 +141,7 @@ fn report_crossing(
     view: &KeyView<'_>,
     smaller: &Considered<'_, '_>,
     larger: &Considered<'_, '_>,
-    found: &mut Found,
+    found: &mut Findings,
 ) {
     if smaller.read.returned.is_subset(&larger.seen) {
         let in_time = |write: &usize| view.precedes(view.writes[*write].id, larger.read.id);
@@ -201,7 +201,7 @@ impl<'v, 'h> Ranking<'v, 'h> {
     /// Returns false when it finds one.
     ///
     /// At equal times only a client's own order and the sources of a context order operations.
-    fn sweep(&self, found: &mut Found) -> bool {
+    fn sweep(&self, found: &mut Findings) -> bool {
         let (provenance, key) = (self.view.provenance(), self.view.key);
         let (ids, ops) = provenance.records(key);
         let rank = |place: Place| {
@@ -231,7 +231,7 @@ impl<'v, 'h> Ranking<'v, 'h> {
     }
 
     /// Reports that `first` completed before `second` was invoked, but has the larger rank.
-    fn report(&self, first: OpId, second: OpId, found: &mut Found) {
+    fn report(&self, first: OpId, second: OpId, found: &mut Findings) {
         let view = self.view;
         let (Some(first_node), Some(second_node)) = (view.node(first), view.node(second)) else {
             return;
@@ -299,7 +299,12 @@ impl<'v, 'h> Ranking<'v, 'h> {
 }
 
 /// Reports that a read lacks a write that was acknowledged before it was invoked.
-fn missed_write(write: &WriteView<'_>, read: &ReadView<'_>, view: &KeyView<'_>, found: &mut Found) {
+fn missed_write(
+    write: &WriteView<'_>,
+    read: &ReadView<'_>,
+    view: &KeyView<'_>,
+    found: &mut Findings,
+) {
     found.violated(|| {
         let mut evidence = vec![write.id, read.id];
         evidence.extend(view.ids(&read.returned));

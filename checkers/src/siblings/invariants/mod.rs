@@ -1,7 +1,7 @@
 //! The invariants, one file for each family, and the table of their checks.
 //!
 //! Each is a small function over the visible sets of one key ([`KeyView`]) that reports to a
-//! [`Found`]. A file's header is the specification of what it checks.
+//! [`Findings`]. A file's header is the specification of what it checks.
 
 mod alone;
 mod answers;
@@ -68,7 +68,7 @@ impl<'v, 'h> Subject<'v, 'h> {
 }
 
 /// Tests one invariant on one key.
-type Check = fn(&Subject<'_, '_>, &mut Found);
+type Check = fn(&Subject<'_, '_>, &mut Findings);
 
 /// Every check, in the order of [`Invariant::OF_SIBLINGS`].
 const REGISTRY: [(Invariant, Check); Invariant::OF_SIBLINGS.len()] = [
@@ -122,7 +122,7 @@ pub(crate) fn check(promises: &[Promise], subject: &Subject<'_, '_>) -> Vec<(Inv
             ObjectModel::Context => check,
             ObjectModel::Replica => in_replica_model(invariant).unwrap_or(check),
         };
-        let mut found = Found::default();
+        let mut found = Findings::default();
         check(subject, &mut found);
         let violation = found.first.map(|(evidence, finding)| Violation {
             invariant,
@@ -151,14 +151,14 @@ pub(crate) struct Tested {
 
 /// What a check found: the first violation in full, and the number of further ones.
 #[derive(Default)]
-pub(crate) struct Found {
+pub(crate) struct Findings {
     tested: u64,
     first: Option<(Vec<OpId>, Finding)>,
     more: u64,
     open: Option<Reason>,
 }
 
-impl Found {
+impl Findings {
     /// Records that something may be wrong, but cannot be decided.
     pub(crate) fn leave_open(&mut self, reason: Reason) {
         self.open = Some(reason);

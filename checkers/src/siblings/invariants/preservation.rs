@@ -41,7 +41,7 @@
 //! aphyr.com/posts/285.
 
 use super::{
-    Found, Subject,
+    Findings, Subject,
     final_reads::{self, MissingWrites},
     missing_write::{MissingWrite, excused},
 };
@@ -92,12 +92,12 @@ impl<'h> MissingWrites<'h> for Lost<'_, 'h> {
         })
     }
 
-    fn report(&self, read: &ReadView<'h>, missing: &[Missing], found: &mut Found) {
+    fn report(&self, read: &ReadView<'h>, missing: &[Missing], found: &mut Findings) {
         report(self.view, read, missing, found);
     }
 }
 
-pub(super) fn sibling_preservation(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn sibling_preservation(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let counts = |missing: Missing| missing.beside.is_some().then_some(missing);
     final_reads::judge(view, &Lost { view, counts }, found, |read, lacks, found| {
@@ -107,7 +107,7 @@ pub(super) fn sibling_preservation(subject: &Subject<'_, '_>, found: &mut Found)
     });
 }
 
-pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let counts = |missing: Missing| {
         let is_lost = missing.seen_by.is_none() || missing.beside.is_none();
@@ -123,7 +123,7 @@ pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Found) {
     });
 }
 
-pub(super) fn no_resurrection(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn no_resurrection(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let showed_any = |read: &ReadView<'_>| read.visible_must.len() != read.returned.len();
     let returns_any = |read: &ReadView<'_>| read.returned.len() > 0;
@@ -131,13 +131,13 @@ pub(super) fn no_resurrection(subject: &Subject<'_, '_>, found: &mut Found) {
         return;
     }
     let superseded = superseded(view);
-    let mut told = WriteSet::EMPTY;
+    let mut reported = WriteSet::EMPTY;
     for read in view.final_reads() {
         found.tested();
         for write in read.returned.iter() {
             let shown = superseded.binary_search_by_key(&write, |(write, _)| *write);
             let shown = shown.is_ok_and(|at| superseded[at].1 <= read.invoked);
-            if !shown || told.contains(write) {
+            if !shown || reported.contains(write) {
                 continue;
             }
             let showed = |earlier: &&ReadView<'_>| {
@@ -149,7 +149,7 @@ pub(super) fn no_resurrection(subject: &Subject<'_, '_>, found: &mut Found) {
             let mut above = earlier.returned.iter();
             let by = above.find(|by| view.writes[*by].covers_must.contains(write));
             let Some(by) = by else { continue };
-            told.insert(write);
+            reported.insert(write);
             found.violated(|| {
                 let mut evidence = view.proof(write, by);
                 evidence.extend([earlier.id, read.id]);
@@ -219,7 +219,7 @@ pub(super) fn due(view: &KeyView<'_>, read: &ReadView<'_>, write: usize) -> Opti
 /// Reports the most informative missing write, and counts the others. That is the first one that no
 /// other missing write supersedes; writes that are [`excused`] come last, since their proof is
 /// longer.
-fn report(view: &KeyView<'_>, read: &ReadView<'_>, missing: &[Missing], found: &mut Found) {
+fn report(view: &KeyView<'_>, read: &ReadView<'_>, missing: &[Missing], found: &mut Findings) {
     let mut superseded = WriteSet::EMPTY;
     for other in missing {
         if !excused(view, read, other.write) {

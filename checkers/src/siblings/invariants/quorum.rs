@@ -17,7 +17,7 @@
 //! Lamport 1986 (regular registers); `DeCandia` et al. 2007.
 
 use super::{
-    Found, Subject,
+    Findings, Subject,
     missing_write::MissingWrite,
     required::{Required, acknowledged_before},
 };
@@ -26,7 +26,7 @@ use crate::siblings::{
     pending::{AtOnce, Pending},
 };
 
-pub(super) fn regular_reads(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn regular_reads(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let mut pending = Pending::default();
     let mut past = Required::default();

@@ -22,7 +22,7 @@
 //! Source: Burckhardt et al. 2014; see [`object_model`](crate::object_model).
 
 use super::{
-    Found, Subject,
+    Findings, Subject,
     clocks::reports,
     final_reads::{self, MissingWrites},
     preservation::{due, follows_a_write},
@@ -62,7 +62,7 @@ impl<'h> MissingWrites<'h> for Lost<'_, '_, 'h> {
         Some((write, seen_by??))
     }
 
-    fn report(&self, read: &ReadView<'h>, missing: &[Self::Missing], found: &mut Found) {
+    fn report(&self, read: &ReadView<'h>, missing: &[Self::Missing], found: &mut Findings) {
         for &(write, seen_by) in missing {
             found.violated(|| {
                 let finding = Finding::UpdateLost {
@@ -77,7 +77,7 @@ impl<'h> MissingWrites<'h> for Lost<'_, '_, 'h> {
     }
 }
 
-pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     final_reads::judge(view, &Lost(subject), found, |read, _, found| {
         if follows_a_write(view, read) {

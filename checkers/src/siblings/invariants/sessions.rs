@@ -37,7 +37,7 @@ use std::{
     collections::{BTreeMap, BinaryHeap},
 };
 
-use super::{Found, Subject, missing_write::MissingWrite, required::Required};
+use super::{Findings, Subject, missing_write::MissingWrite, required::Required};
 use crate::{
     history::{OpId, Status, TimeNs},
     siblings::{
@@ -48,7 +48,7 @@ use crate::{
     verdict::Finding,
 };
 
-pub(super) fn read_your_writes(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn read_your_writes(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let add = |node: &Node<'_, '_>, past: &mut Required| {
         if let Node::Write(number, _) = node {
@@ -70,7 +70,7 @@ pub(super) fn read_your_writes(subject: &Subject<'_, '_>, found: &mut Found) {
     });
 }
 
-pub(super) fn monotonic_reads(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn monotonic_reads(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let before = subject.before.get_or_init(|| Before::of(view));
     for (read, seen) in view.reads.iter().zip(&before.reads) {
@@ -83,20 +83,20 @@ pub(super) fn monotonic_reads(subject: &Subject<'_, '_>, found: &mut Found) {
     }
 }
 
-pub(super) fn monotonic_replicas(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn monotonic_replicas(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     // What a client was told by a node counts for its next request to that node, even at the same
     // instant.
-    let mut told: BTreeMap<(u32, u32), BTreeMap<TimeNs, WriteSet>> = BTreeMap::new();
+    let mut answered: BTreeMap<(u32, u32), BTreeMap<TimeNs, WriteSet>> = BTreeMap::new();
     sweep(view, Of::Node, seen, |past, op| {
         let Node::Read(_, read) = op else { return };
         if !read.sound {
             return;
         }
-        let told = told.entry((read.client, read.node)).or_default();
-        *told = told.split_off(&read.invoked);
-        let at_once = told.get(&read.invoked).cloned().unwrap_or_default();
-        let seen = told.entry(read.completed).or_default();
+        let answered = answered.entry((read.client, read.node)).or_default();
+        *answered = answered.split_off(&read.invoked);
+        let at_once = answered.get(&read.invoked).cloned().unwrap_or_default();
+        let seen = answered.entry(read.completed).or_default();
         seen.union_with(&read.visible_must);
         if past.is_empty() && at_once.is_empty() {
             return;
@@ -113,7 +113,7 @@ fn went_back(
     view: &KeyView<'_>,
     read: &ReadView<'_>,
     is_of_session: impl Fn(&ReadView<'_>) -> bool,
-    found: &mut Found,
+    found: &mut Findings,
 ) {
     found.violated_if(|| {
         let mut earlier = view.sound_reads().filter(|earlier| is_of_session(earlier));
@@ -134,7 +134,7 @@ fn went_back(
     });
 }
 
-pub(super) fn monotonic_writes(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn monotonic_writes(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let any_before = &subject.before.get_or_init(|| Before::of(view)).wrote;
     let mut before = None;
@@ -162,7 +162,7 @@ pub(super) fn monotonic_writes(subject: &Subject<'_, '_>, found: &mut Found) {
     }
 }
 
-pub(super) fn writes_follow_reads(subject: &Subject<'_, '_>, found: &mut Found) {
+pub(super) fn writes_follow_reads(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
     let before = &subject.before.get_or_init(|| Before::of(view)).writes;
     for_each_returned(view, before, found, |read, saw, found| {
@@ -237,8 +237,8 @@ fn written_before(view: &KeyView<'_>) -> Vec<WriteSet> {
 pub(super) fn for_each_returned<'v, 'h>(
     view: &'v KeyView<'h>,
     before: &[WriteSet],
-    found: &mut Found,
-    mut visit: impl FnMut(&'v ReadView<'h>, usize, &mut Found),
+    found: &mut Findings,
+    mut visit: impl FnMut(&'v ReadView<'h>, usize, &mut Findings),
 ) {
     for read in view.sound_reads() {
         for write in read.returned.iter() {

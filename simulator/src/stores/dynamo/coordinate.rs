@@ -501,7 +501,7 @@ impl<V: StoredValue> Dynamo<V> {
                     answer(id, key, Outcome::Unknown, effects);
                 }
                 Some(Task::HandOff { to, .. }) => {
-                    self.told.remove(&to);
+                    self.handing_off_to.remove(&to);
                     self.suspected.insert(to);
                 }
                 None => {}

@@ -92,12 +92,12 @@ impl<V: StoredValue> Dynamo<V> {
     /// Sends hinted keys to each owner to which no hand-off is under way.
     pub(super) fn hand_off(&mut self, effects: &mut Effects<V>) {
         let due = self.hinted.iter();
-        let due = due.filter(|(owner, _)| !self.told.contains(owner));
+        let due = due.filter(|(owner, _)| !self.handing_off_to.contains(owner));
         let due: Vec<(u32, Vec<_>)> = due
             .map(|(owner, keys)| (*owner, self.fitting(keys.iter().take(AT_ONCE))))
             .collect();
         for (to, sets) in due {
-            self.told.insert(to);
+            self.handing_off_to.insert(to);
             let op = self.begin(Task::HandOff {
                 to,
                 sets: sets.clone(),
@@ -161,7 +161,7 @@ impl<V: StoredValue> Dynamo<V> {
         else {
             return;
         };
-        self.told.remove(&to);
+        self.handing_off_to.remove(&to);
         for (key, set) in sets {
             let owner = self.owns(self.position, &key);
             let Some(kept) = self.kept.get_mut(&key) else {

@@ -159,7 +159,7 @@ impl<V: StoredValue> Dynamo<V> {
             || before.removed != self.view.removed;
         self.ready.clear();
         self.emptied.clear();
-        self.told.clear();
+        self.handing_off_to.clear();
         if moved {
             self.form_rings();
         }

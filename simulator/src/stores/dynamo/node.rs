@@ -86,7 +86,7 @@ pub struct Dynamo<V> {
     /// Unfinished operations.
     pub(super) pending: BTreeMap<OpId, Pending<V>>,
     /// Owners to which a hand-off is under way.
-    pub(super) told: BTreeSet<u32>,
+    pub(super) handing_off_to: BTreeSet<u32>,
     /// Writes that others forwarded, with the round in which each arrived, so that none is done twice.
     pub(super) forwarded: BTreeMap<(u32, OpId), u64>,
     /// The latest known life of each other node.
@@ -162,7 +162,7 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
             shared: None,
             tree: Tree::default(),
             pending: BTreeMap::new(),
-            told: BTreeSet::new(),
+            handing_off_to: BTreeSet::new(),
             forwarded: BTreeMap::new(),
             lives: BTreeMap::new(),
             gossip: None,
