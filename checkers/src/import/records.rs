@@ -118,6 +118,21 @@ struct Record {
     swapped: bool,
 }
 
+/// How an operation ended, by its status and by whether it has an error.
+fn completion(status: Option<Json>, failed: bool) -> Result<Kind, String> {
+    let Some(status) = status else {
+        // An error alone does not say that nothing happened.
+        return Ok(if failed { Kind::Info } else { Kind::Ok });
+    };
+    let kind = Kind::of(&status).filter(|kind| *kind != Kind::Invoke);
+    kind.ok_or_else(|| {
+        format!(
+            "expected a status of ok, fail or info, found {}",
+            Outside(status)
+        )
+    })
+}
+
 impl Record {
     /// The outer error is one that prevents any verdict.
     fn of(line: u64, mut parts: Parts) -> Result<Result<Self, Fault>, ImportError> {
@@ -149,20 +164,9 @@ impl Record {
         let failed = parts.take(Column::Error).is_some_and(says_something);
         let status = parts.take(Column::Status);
         let says_how = status.is_some() || failed;
-        let mut kind = match status {
-            _ if end.is_none() => Kind::Info,
-            // An error alone does not say that nothing happened.
-            None if failed => Kind::Info,
-            None => Kind::Ok,
-            Some(status) => match Kind::of(&status) {
-                Some(kind) if kind != Kind::Invoke => kind,
-                _ => {
-                    return fault(format!(
-                        "expected a status of ok, fail or info, found {}",
-                        Outside(status)
-                    ));
-                }
-            },
+        let mut kind = match end.map_or(Ok(Kind::Info), |_| completion(status, failed)) {
+            Ok(kind) => kind,
+            Err(problem) => return fault(problem),
         };
         let output = parts.take(Column::Output);
         let refused = function == Function::CompareAndSet && output == Some(false.into());

@@ -7,7 +7,7 @@ use sibcheck_checkers::Claim;
 
 use crate::{
     choices::{Choices, narrow},
-    simulation::{FaultKind, Latency, Link, Nanos, NetworkPlan, Purpose},
+    simulation::{Fault, FaultKind, Latency, Link, Nanos, NetworkPlan, Purpose},
     stores::Key,
     workloads::{
         Act, Acts, Drawing, Values, Wording, Workload, siblings, with_words, with_workload,
@@ -41,7 +41,7 @@ struct Ways {
     in_a_row_ns: Option<u64>,
     /// The percentage of operations after which the client immediately uses the answer's context at another
     /// node, if the operation allows it.
-    outrunning_percent: u64,
+    passing_on_percent: u64,
 }
 
 impl Ways {
@@ -52,7 +52,7 @@ impl Ways {
             hot_key_percent: weight(20, 80),
             think_ns: [2_000_000, 200_000, 10_000_000][usize::try_from(weight(0, 2)).unwrap_or(0)],
             in_a_row_ns: None,
-            outrunning_percent: 0,
+            passing_on_percent: 0,
         }
     }
 
@@ -67,13 +67,13 @@ impl Ways {
     }
 
     /// Applies the behaviour that a stratum prescribes.
-    fn lay_down(&mut self, stratum: Stratum) {
+    fn impose(&mut self, stratum: Stratum) {
         match stratum {
             Stratum::Free | Stratum::Alike => {}
             Stratum::Staying => self.roaming_percent = 0,
             Stratum::Roaming => self.roaming_percent = 80,
             Stratum::Outrunning => {
-                self.outrunning_percent = 60;
+                self.passing_on_percent = 60;
                 self.think_ns = 1_000_000;
             }
             Stratum::HotKey => self.hot_key_percent = 95,
@@ -119,7 +119,7 @@ impl<W: Workload> Group<W> {
     ) -> Self {
         let mut drawing = W::Drawing::draw(choices);
         let mut ways = Ways::draw(choices);
-        ways.lay_down(stratum);
+        ways.impose(stratum);
         if let Some(habit) = stratum.habit() {
             drawing.lay_down(habit);
         }
@@ -136,7 +136,7 @@ impl<W: Workload> Group<W> {
             let between = 1_000_000_000 / u64::from(rate.max(1));
             (ways.think_ns, ways.in_a_row_ns) = (2 * between * u64::from(shape.clients), None);
             // What follows at once would come on top.
-            ways.outrunning_percent = 0;
+            ways.passing_on_percent = 0;
         }
         Self { ways, drawing }
     }
@@ -182,6 +182,33 @@ fn network_for<W: Workload>(
     network
 }
 
+/// Draws the faults, and fits the clients and the network to them. Also returns how much longer clients have to wait for
+/// answers.
+fn add_faults<W: Workload>(
+    shape: &Shape,
+    clients: &mut [Vec<Step>],
+    network: &mut NetworkPlan,
+    choices: &mut impl Choices,
+) -> (Vec<Fault>, Nanos) {
+    let mut length = expected_length(clients, network);
+    if let Some(period) = shape.period {
+        // Faults that end before a timer fires cannot affect what it does.
+        length = length.max(period);
+    }
+    let mut faults = faults::faults(shape, shape.nodes.max(1), length, choices);
+    if let (Some(period), None, true) = (shape.period, shape.recovery, shape.program.is_some())
+        && shape.conditions.latency.is_none()
+        && faults.iter().any(|fault| fault.what == FaultKind::Reorder)
+    {
+        // Messages of one period would hardly ever overtake others.
+        network.node_latency = overtaking::<W>(shape, period);
+    }
+    let patience = shape.recovery.map_or(Nanos::ZERO, |recovery| {
+        leaders::replace_leaders(shape, (recovery, length), clients, &mut faults, choices)
+    });
+    (faults, patience)
+}
+
 fn generate_of<W: Workload>(
     shape: &Shape,
     words: Option<&W::Words>,
@@ -209,29 +236,7 @@ fn generate_of<W: Workload>(
         habits.push(group);
     }
     let mut clients = clients(shape, (nodes, keys), &habits, &mut values, choices);
-    let anti_entropy_ns = ANTI_ENTROPY;
-    let mut length = expected_length(&clients, &network);
-    if let Some(period) = shape.period {
-        // Faults that end before a timer fires cannot affect what it does.
-        length = length.max(period);
-    }
-    let mut faults = faults::faults(shape, nodes, length, choices);
-    if let (Some(period), None, true) = (shape.period, shape.recovery, shape.program.is_some())
-        && shape.conditions.latency.is_none()
-        && faults.iter().any(|fault| fault.what == FaultKind::Reorder)
-    {
-        // Messages of one period would hardly ever overtake others.
-        network.node_latency = overtaking::<W>(shape, period);
-    }
-    let patience = shape.recovery.map_or(Nanos::ZERO, |recovery| {
-        leaders::replace_leaders(
-            shape,
-            (recovery, length),
-            &mut clients,
-            &mut faults,
-            choices,
-        )
-    });
+    let (faults, patience) = add_faults::<W>(shape, &mut clients, &mut network, choices);
     let mut plan = Plan {
         sibcheck_plan: PLAN_VERSION,
         origin,
@@ -245,7 +250,7 @@ fn generate_of<W: Workload>(
         values: values.into_table(),
         numbered_values: false,
         timeout_ns: Nanos::ZERO,
-        anti_entropy_ns,
+        anti_entropy_ns: ANTI_ENTROPY,
         settle_ns: Nanos::ZERO,
         network,
         topology: shape.conditions.topology,
@@ -480,12 +485,12 @@ fn clients<W: Workload>(
                 };
                 steps.push(step.clone());
                 // Choices are only drawn if they can have an effect, so that other plans stay the same.
-                let outruns = left > 0
-                    && ways.outrunning_percent > 0
+                let passes_on = left > 0
+                    && ways.passing_on_percent > 0
                     && drawing.passed_on(act, 0).is_some()
-                    && choices.percent(Purpose::Operations, ways.outrunning_percent);
-                let value =
-                    outruns.then(|| values.position(choices.below(Purpose::Operations, u64::MAX)));
+                    && choices.percent(Purpose::Operations, ways.passing_on_percent);
+                let value = passes_on
+                    .then(|| values.position(choices.below(Purpose::Operations, u64::MAX)));
                 if let Some(passed_on) = value.and_then(|value| drawing.passed_on(act, value)) {
                     left -= 1;
                     let further = choices.between(Purpose::Operations, 1, u64::from(nodes) - 1);

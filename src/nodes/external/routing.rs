@@ -116,6 +116,29 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
+    fn route_to_service(
+        &mut self,
+        node: u32,
+        service: &'static str,
+        body: Body,
+        out: &mut Vec<Output<Wire>>,
+    ) {
+        // The message goes to the node itself, as services have no address of their own: no fault between nodes
+        // affects it.
+        if !self.members[node as usize].initialised {
+            // It may wait for this before it answers, and no time passes until then.
+            let name = self.names[node as usize].as_str();
+            let answer = self.services.answer(service, name, &body);
+            self.members[node as usize].owed.push(answer);
+            return;
+        }
+        let body = Arc::new(body);
+        out.push(Output::Send(
+            Address::Node(node),
+            Wire::Service { service, body },
+        ));
+    }
+
     fn route_message(
         &mut self,
         node: u32,
@@ -169,20 +192,7 @@ impl<W: Workload> External<'_, W> {
         {
             self.wrong_client(node, &to, request, taken);
         } else if let Some(service) = Services::named(&to) {
-            // The message goes to the node itself, as services have no address of their own: no fault between nodes
-            // affects it.
-            if !self.members[node as usize].initialised {
-                // It may wait for this before it answers, and no time passes until then.
-                let name = self.names[node as usize].as_str();
-                let answer = self.services.answer(service, name, &body);
-                self.members[node as usize].owed.push(answer);
-                return;
-            }
-            let body = Arc::new(body);
-            out.push(Output::Send(
-                Address::Node(node),
-                Wire::Service { service, body },
-            ));
+            self.route_to_service(node, service, body, out);
         } else {
             self.deviation(node, Deviation::NoReceiver, taken);
         }

@@ -108,6 +108,32 @@ fn start(
     Ok(process)
 }
 
+/// Delivers a line, and returns what the node answers; `None` when it did not become idle.
+fn exchange(
+    process: &mut Process,
+    services: &mut Services,
+    node: &str,
+    line: &str,
+) -> Result<Option<Vec<Line>>, ExternalError> {
+    let mut lines = Vec::new();
+    if let Idle::Never(_) = process.deliver(line, &mut lines)? {
+        return Ok(None);
+    }
+    ask_services(process, services, node, &mut lines)?;
+    // Let time pass for anything that it waits for before it answers.
+    let end = process.time().unwrap_or_default() + LEFT_ALONE;
+    while lines.is_empty() {
+        match act(process, end, &mut lines)? {
+            Acted::At(_) => {
+                ask_services(process, services, node, &mut lines)?;
+            }
+            Acted::Nothing => break,
+            Acted::Restless => return Ok(None),
+        }
+    }
+    Ok(Some(lines))
+}
+
 /// Lets a client write to a node, then leaves it alone; `None` when the node did not become idle.
 fn watch<W: Workload>(
     program: &Program,
@@ -162,25 +188,11 @@ fn watch<W: Workload>(
         questions.is_empty()
     };
     let mut answers = false;
-    let mut lines: Vec<Line> = Vec::new();
     for (client, body) in said {
         let line = json!({"src": client, "dest": node, "body": body}).to_string();
-        lines.clear();
-        if let Idle::Never(_) = process.deliver(&line, &mut lines)? {
+        let Some(lines) = exchange(&mut process, &mut services, node.as_str(), &line)? else {
             return Ok(None);
-        }
-        ask_services(&mut process, &mut services, node.as_str(), &mut lines)?;
-        // Let time pass for anything that it waits for before it answers.
-        let end = process.time().unwrap_or_default() + LEFT_ALONE;
-        while lines.is_empty() {
-            match act(&mut process, end, &mut lines)? {
-                Acted::At(_) => {
-                    ask_services(&mut process, &mut services, node.as_str(), &mut lines)?;
-                }
-                Acted::Nothing => break,
-                Acted::Restless => return Ok(None),
-            }
-        }
+        };
         answers |= hear(&lines);
     }
     let moments = leave_alone(&mut process, &mut services, node.as_str(), |lines| {

@@ -18,6 +18,7 @@ mod crowd;
 mod files;
 mod guardian;
 mod idle;
+mod launch;
 mod lines;
 mod running;
 mod shims;

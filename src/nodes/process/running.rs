@@ -2,14 +2,11 @@
 
 use std::{
     collections::VecDeque,
-    fmt, fs,
+    fmt,
     io::{self, Read, Write},
-    os::{
-        fd::OwnedFd,
-        unix::process::{CommandExt, ExitStatusExt},
-    },
-    path::{self, Path, PathBuf},
-    process::{Child, ChildStdin, ChildStdout, Command, ExitStatus, Stdio},
+    os::{fd::OwnedFd, unix::process::ExitStatusExt},
+    path::{Path, PathBuf},
+    process::{Child, ChildStdin, ChildStdout, ExitStatus},
     time::{Duration, Instant},
 };
 
@@ -20,15 +17,15 @@ use rustix::{
 };
 
 use super::{
-    DATA_DIR_VARIABLE, DEFAULT_PATIENCE, ExternalError, GUARD_COMMAND, Idle, Launch, Limits, Line,
-    Unsettled, Waited,
+    DATA_DIR_VARIABLE, DEFAULT_PATIENCE, ExternalError, Idle, Launch, Limits, Line, Unsettled,
+    Waited,
     crowd::{self, Crowd},
-    files::{append_to, last_words, locate},
+    files::{last_words, locate},
     guardian::Guardian,
     idle::{self, Activity, Before, Watch},
     lines::{Lines, Storm},
     nanos, now,
-    tracer::{self, Leaks, Tracer},
+    tracer::{Leaks, Tracer},
 };
 use crate::{interrupt::Interrupt, simulation::NodeClock};
 
@@ -166,44 +163,14 @@ impl Process {
     /// errors that only `exec` detects (such as a script without `#!`) appear as the program's death instead.
     pub fn spawn(launch: &Launch) -> Result<Self, ExternalError> {
         let name = &launch.name;
-        let create = |path: &Path| {
-            let path = path.to_owned();
-            move |source| ExternalError::Create {
-                name: name.clone(),
-                path,
-                source,
-            }
-        };
         let (program, arguments) = launch
             .argv
             .split_first()
             .ok_or_else(|| ExternalError::NoProgram { name: name.clone() })?;
         let found = locate(name, program)?;
-        fs::create_dir_all(&launch.folder).map_err(create(&launch.folder))?;
-        let folder = path::absolute(&launch.folder).map_err(create(&launch.folder))?;
-        let stderr = append_to(&launch.stderr_file).map_err(create(&launch.stderr_file))?;
-
-        let mut command = match &launch.guard {
-            // A traced program dies with its tracer anyway.
-            _ if launch.tracing.is_some() => tracer::command(&found),
-            None => Command::new(&found),
-            Some(guard) => {
-                let mut command = Command::new(guard);
-                command
-                    .arg(GUARD_COMMAND)
-                    .arg(std::process::id().to_string())
-                    .arg(&found);
-                command
-            }
-        };
-        command
-            .args(arguments)
-            .current_dir(&folder)
-            .env(DATA_DIR_VARIABLE, &folder)
-            .process_group(0)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(stderr);
+        let (folder, stderr) = launch.create_files()?;
+        let mut command = launch.command(&found, &folder);
+        command.args(arguments).stderr(stderr);
         let guardian = launch.guard.as_deref().and_then(Guardian::of_this_process);
         if let Some(guardian) = guardian {
             let (name, token) = guardian.variable();
@@ -340,7 +307,7 @@ impl Process {
     pub fn doom(&mut self, nth: Option<u32>) -> bool {
         match &mut self.tracer {
             Some(tracer) => {
-                tracer.doom(nth);
+                tracer.crash_at_file_operation(nth);
                 true
             }
             None => false,
@@ -349,7 +316,7 @@ impl Process {
 
     /// Whether it died because of [`Process::doom`].
     pub fn fell(&self) -> bool {
-        self.tracer.as_ref().is_some_and(Tracer::fell)
+        self.tracer.as_ref().is_some_and(Tracer::has_crashed)
     }
 
     /// Simulates a loss of power after it was killed: resets its folder to what is guaranteed to be on

@@ -67,15 +67,8 @@ pub(super) fn write_check(
     last.map_or(Ok(()), |last| writeln!(out, "{last}"))
 }
 
-fn write_checked(
-    out: &mut String,
-    checked: &Checked,
-    report: &Report,
-    room: Option<usize>,
-    (canvas, width): (Option<Canvas>, usize),
-) -> fmt::Result {
-    let verbose = room.is_none();
-    let shape = &checked.shape;
+/// The line with the subject and its verdict.
+fn write_headline(out: &mut String, checked: &Checked, report: &Report) -> fmt::Result {
     let outcome = checked.outcome();
     write!(
         out,
@@ -88,7 +81,7 @@ fn write_checked(
         } else {
             verdict_word(outcome)
         },
-        shape.claim
+        checked.shape.claim
     )?;
     let inconclusive = checked.tally.runs(Outcome::Unknown);
     if inconclusive > 0 {
@@ -99,7 +92,19 @@ fn write_checked(
         let runs = count(checked.runs, "run");
         write!(out, ", interrupted after {} of {runs}", thousands(after))?;
     }
-    writeln!(out, ")")?;
+    writeln!(out, ")")
+}
+
+fn write_checked(
+    out: &mut String,
+    checked: &Checked,
+    report: &Report,
+    room: Option<usize>,
+    (canvas, width): (Option<Canvas>, usize),
+) -> fmt::Result {
+    let verbose = room.is_none();
+    let shape = &checked.shape;
+    write_headline(out, checked, report)?;
     if let Some(because) = checked.claim_because() {
         let because = format!("{}, since {because}", shape.claim);
         writeln!(out, "{}", row("claim", &because, width))?;

@@ -154,21 +154,26 @@ impl Trials {
         if let Some(not_judged) = not_judged {
             return Err(Undetected::NotJudged(not_judged));
         }
-        let mut told = String::new();
+        Err(self.no_dialect(tried))
+    }
+
+    /// The failure that lists what came, each with the requests that it came of.
+    fn no_dialect(&self, tried: Vec<(String, Vec<String>)>) -> Undetected {
+        let mut list = String::new();
         for (came, kinds) in tried {
             let came = came.trim_end().replace('\n', "\n    ");
             // Writing to a string cannot fail.
-            let _ = write!(told, "\n  {}: {came}", kinds.join(", "));
+            let _ = write!(list, "\n  {}: {came}", kinds.join(", "));
         }
-        Err(Undetected::Failed(NodeFailure::new(
+        Undetected::Failed(NodeFailure::new(
             FailureKind::Output,
             self.program.names.of(0).as_str(),
             "it answers the read of no dialect that is known here",
             &format!(
                 "give --dialect NAME if it speaks one of them all the same, or describe its own in a \
-                 file (docs/custom-dialects.md) and give --dialect FILE. What came of each:{told}"
+                 file (docs/custom-dialects.md) and give --dialect FILE. What came of each:{list}"
             ),
-        )))
+        ))
     }
 
     /// Asks one node after the other in the words of a dialect, until an answer is clear.

@@ -52,11 +52,11 @@ impl Tracer {
         match *self {}
     }
 
-    pub(in crate::nodes::process) fn doom(&mut self, _: Option<u32>) {
+    pub(in crate::nodes::process) fn crash_at_file_operation(&mut self, _: Option<u32>) {
         match *self {}
     }
 
-    pub(in crate::nodes::process) fn fell(&self) -> bool {
+    pub(in crate::nodes::process) fn has_crashed(&self) -> bool {
         match *self {}
     }
 

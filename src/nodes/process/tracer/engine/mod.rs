@@ -311,12 +311,12 @@ impl Tracer {
     }
 
     /// Makes the program crash just before its n-th file operation from now; `None` cancels that.
-    pub(in crate::nodes::process) fn doom(&mut self, nth: Option<u32>) {
+    pub(in crate::nodes::process) fn crash_at_file_operation(&mut self, nth: Option<u32>) {
         self.planned_crash = nth.map_or(PlannedCrash::None, PlannedCrash::AtFileOperation);
     }
 
     /// Whether it was made to crash.
-    pub(in crate::nodes::process) fn fell(&self) -> bool {
+    pub(in crate::nodes::process) fn has_crashed(&self) -> bool {
         matches!(self.planned_crash, PlannedCrash::Happened)
     }
 

@@ -1,0 +1,52 @@
+//! What is prepared before a program starts: its files and its command.
+
+use std::{
+    fs,
+    os::unix::process::CommandExt,
+    path::{self, Path, PathBuf},
+    process::{Command, Stdio},
+};
+
+use super::{DATA_DIR_VARIABLE, ExternalError, GUARD_COMMAND, Launch, files::append_to, tracer};
+
+impl Launch {
+    /// Creates the program's folder, and opens the file for its stderr. The path is absolute.
+    pub(super) fn create_files(&self) -> Result<(PathBuf, fs::File), ExternalError> {
+        let create = |path: &Path| {
+            let path = path.to_owned();
+            move |source| ExternalError::Create {
+                name: self.name.clone(),
+                path,
+                source,
+            }
+        };
+        fs::create_dir_all(&self.folder).map_err(create(&self.folder))?;
+        let folder = path::absolute(&self.folder).map_err(create(&self.folder))?;
+        let stderr = append_to(&self.stderr_file).map_err(create(&self.stderr_file))?;
+        Ok((folder, stderr))
+    }
+
+    /// The command that starts a program under its tracer or guard, in a process group of its own.
+    pub(super) fn command(&self, program: &Path, folder: &Path) -> Command {
+        let mut command = match &self.guard {
+            // A traced program dies with its tracer anyway.
+            _ if self.tracing.is_some() => tracer::command(program),
+            None => Command::new(program),
+            Some(guard) => {
+                let mut command = Command::new(guard);
+                command
+                    .arg(GUARD_COMMAND)
+                    .arg(std::process::id().to_string())
+                    .arg(program);
+                command
+            }
+        };
+        command
+            .current_dir(folder)
+            .env(DATA_DIR_VARIABLE, folder)
+            .process_group(0)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped());
+        command
+    }
+}
