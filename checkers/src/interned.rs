@@ -42,7 +42,7 @@ impl NameTable {
             hasher.finish()
         };
         let names = &self.names;
-        let same = |number: &u32| names[*number as usize] == name;
+        let same = |number: &u32| names[*number as usize].is(name.as_bytes());
         let hashed = |number: &u32| hash(names[*number as usize].as_str());
         match self.numbers.entry(hash(name), same, hashed) {
             Entry::Occupied(number) => *number.get(),

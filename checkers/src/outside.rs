@@ -80,8 +80,16 @@ impl Name {
     }
 
     /// The unchanged name, for comparing, saving or sending. Do not print it.
+    #[inline]
     pub fn as_str(&self) -> &str {
         &self.0
+    }
+
+    /// Whether the name has these bytes. Most names have so few that a call of `memcmp` costs more than this loop.
+    #[inline]
+    pub(crate) fn is(&self, bytes: &[u8]) -> bool {
+        let own = self.0.as_bytes();
+        own.len() == bytes.len() && (0..own.len()).all(|at| own[at] == bytes[at])
     }
 }
 

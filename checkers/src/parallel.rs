@@ -5,6 +5,8 @@
 //!
 //! Tasks reach rayon as `dyn` closures, so that it is compiled once and not for each caller.
 
+use std::ops::Range;
+
 /// From so many operations on, work is divided.
 const MANY: usize = 50_000;
 
@@ -53,6 +55,19 @@ pub(crate) fn both<A: Send, B: Send>(
         );
     }
     (a.unwrap_or_else(one), b.unwrap_or_else(other))
+}
+
+/// Divides the numbers below `items` among threads each of which has to go through all operations. Beyond a few threads
+/// that takes longer than their work.
+pub(crate) fn shares(operations: usize, items: usize) -> impl Iterator<Item = Range<usize>> {
+    let shares = if operations < MANY {
+        1
+    } else {
+        threads().min(4)
+    };
+    let size = items.div_ceil(shares).max(1);
+    let starts = (0..items).step_by(size);
+    starts.map(move |start| start..items.min(start + size))
 }
 
 /// How many tasks can run at once.

@@ -10,6 +10,9 @@ use crate::{bounded, parallel};
 /// The size of a piece in bytes, without the rest of its last line.
 const PIECE: usize = 1 << 20;
 
+/// The fewest pieces that are parsed together. Threads wait for the last piece of each batch.
+const BATCH: usize = 8;
+
 /// Some whole lines.
 pub(crate) struct Piece {
     pub(crate) text: Vec<u8>,
@@ -110,7 +113,7 @@ impl<R: BufRead> Pieces<R> {
                     .drain(..)
                     .try_for_each(|(result, piece)| join(piece, result));
                 if joined.is_ok() {
-                    next.extend((0..parallel::threads()).map_while(|_| self.next()));
+                    next.extend((0..parallel::threads().max(BATCH)).map_while(|_| self.next()));
                 }
             };
             parsed =

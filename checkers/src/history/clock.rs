@@ -3,12 +3,11 @@
 
 use std::{fmt, hash::Hasher as _, iter::Zip, slice::Iter, sync::Arc};
 
-use crate::sorting::Order;
-
 use hashbrown::{HashTable, hash_table::Entry};
 use rustc_hash::FxHasher;
 
 use super::Name;
+use crate::sorting::Order;
 
 /// A vector of counters as a store reported it: sorted by name, without zeros. Data only.
 ///
@@ -55,6 +54,7 @@ impl Counters {
 }
 
 impl Vector {
+    #[inline]
     fn counters(&self) -> &[u64] {
         match &self.counters {
             Counters::Few(few) => few.get(..self.names.len()).unwrap_or(few),
@@ -95,6 +95,7 @@ impl ReportedClock {
     }
 
     /// The entries, sorted by name.
+    #[inline]
     pub fn entries(&self) -> Entries<'_> {
         Entries {
             names: &self.0.names,
@@ -105,10 +106,14 @@ impl ReportedClock {
     /// The counter of `name`; 0 without an entry.
     pub fn get(&self, name: &str) -> u64 {
         let names = &self.0.names;
-        names
-            .binary_search_by(|entry| entry.as_str().cmp(name))
-            .ok()
-            .and_then(|at| self.0.counters().get(at).copied())
+        let at = if names.len() <= FEW {
+            names.iter().position(|entry| entry.is(name.as_bytes()))
+        } else {
+            names
+                .binary_search_by(|entry| entry.as_str().cmp(name))
+                .ok()
+        };
+        at.and_then(|at| self.0.counters().get(at).copied())
             .unwrap_or(0)
     }
 
@@ -215,9 +220,9 @@ impl ClockPool {
         counters: &[u64],
     ) -> Option<ReportedClock> {
         let is = |list: &[Name]| {
-            list.iter()
-                .map(|name| name.as_str().as_bytes())
-                .eq(names.clone())
+            let mut names = names.clone();
+            let is_next = |name: &Name| names.next().is_some_and(|next| name.is(next));
+            list.iter().all(is_next) && names.next().is_none()
         };
         let mut hasher = FxHasher::default();
         for &counter in counters {
@@ -225,7 +230,7 @@ impl ClockPool {
         }
         let place = usize::try_from(hasher.finish() >> 32).unwrap_or(0) % self.recent.len();
         let recent = &mut self.recent[place];
-        if recent.0.counters() == counters && is(&recent.0.names) {
+        if recent.0.counters().iter().eq(counters) && is(&recent.0.names) {
             return Some(recent.clone());
         }
         if !is(&self.latest) {

@@ -5,6 +5,7 @@
 //! from sorting, are therefore O(entries of all versions), however many different entries the key
 //! has. This is plain arithmetic on reported versions; it decides nothing about causality.
 
+mod actors;
 mod candidates;
 mod ranks;
 mod rows;
@@ -22,6 +23,7 @@ use crate::{
     },
 };
 
+use actors::{Actors, parts, position};
 pub(crate) use candidates::Candidates;
 pub(crate) use ranks::Ranks;
 use rows::{Row, Rows};
@@ -48,13 +50,31 @@ pub(crate) struct Known<'h> {
     has_row: bool,
 }
 
+/// The versions that the writes of a key reported themselves, collected in the order of the history.
+#[derive(Default)]
+pub(crate) struct Acknowledged<'h> {
+    versions: Vec<Option<&'h Version>>,
+    actors: Actors<'h>,
+}
+
+impl<'h> Acknowledged<'h> {
+    /// Takes the version of the next write that may have been applied.
+    pub(crate) fn push(&mut self, version: Option<&'h Version>) {
+        self.versions.push(version);
+        if let Some(version) = version {
+            self.actors.add(version);
+        }
+    }
+}
+
 impl<'h> ClockTable<'h> {
-    pub(crate) fn new(view: &KeyView<'h>) -> Self {
-        let mut reported: Vec<Option<(&'h Version, OpId)>> = view
-            .writes
-            .iter()
-            .map(|write| Some((write.write().version.as_ref()?, write.id)))
-            .collect();
+    /// The table of a key. A write whose acknowledgement had no version gets the first that a read reported.
+    pub(crate) fn new(view: &KeyView<'h>, acknowledged: &Acknowledged<'h>) -> Self {
+        let mut actors = acknowledged.actors.clone();
+        let mut reported = vec![None; view.writes.len()];
+        for (write, version) in view.in_order().zip(&acknowledged.versions) {
+            reported[write] = version.map(|version| (version, view.writes[write].id));
+        }
         for read in &view.reads {
             // The recorded answer is far away in memory, so it is only looked at where it is needed.
             if read
@@ -65,19 +85,30 @@ impl<'h> ClockTable<'h> {
                 continue;
             }
             for (sibling, write) in read.read().siblings.iter().zip(read.siblings.iter()) {
-                if let (Some(version), Some(write)) = (&sibling.version, write) {
-                    reported[write].get_or_insert((version, read.id));
+                if let (Some(version), Some(write)) = (&sibling.version, write)
+                    && reported[write].is_none()
+                {
+                    reported[write] = Some((version, read.id));
+                    actors.add(version);
                 }
             }
         }
-        Self::of(&reported)
+        Self::with_actors(&reported, actors)
     }
 
     /// Builds the table from versions, each with the operation that reported it.
     pub(crate) fn of(reported: &[Option<(&'h Version, OpId)>]) -> Self {
-        let versions = || reported.iter().flatten().map(|(version, _)| *version);
-        let (actors, largest) = actors(versions());
-        let counters = Counters::of(largest, versions());
+        let mut actors = Actors::default();
+        for (version, _) in reported.iter().flatten() {
+            actors.add(version);
+        }
+        Self::with_actors(reported, actors)
+    }
+
+    fn with_actors(reported: &[Option<(&'h Version, OpId)>], actors: Actors<'h>) -> Self {
+        let versions = reported.iter().flatten().map(|(version, _)| *version);
+        let counters = Counters::of(actors.largest, versions);
+        let actors = actors.into_sorted();
         let mut columns = Columns::default();
         let mut rows = Rows::with_capacity(reported.len());
         let mut known = Vec::with_capacity(reported.len());
@@ -278,6 +309,9 @@ struct Columns<'h> {
 
 impl<'h> Columns<'h> {
     fn of(&mut self, names: &'h [Name], actors: &[&Name]) -> &[u32] {
+        if names.is_empty() {
+            return &[];
+        }
         if !std::ptr::eq(self.names, names) {
             let mut at = 0;
             let numbers = names.iter().map(|name| {
@@ -324,75 +358,4 @@ impl Counters {
             Self::Sorted(sorted) => number(sorted.partition_point(|known| *known < counter)) + 1,
         }
     }
-}
-
-/// The clock, or the dot and its past.
-fn parts(version: &Version) -> (Option<&ReportedClock>, Option<(&Name, u64)>) {
-    match version {
-        Version::Clock(clock) => (Some(clock), None),
-        Version::Dotted {
-            actor,
-            counter,
-            past,
-        } => (past.as_ref(), Some((actor, *counter))),
-    }
-}
-
-/// The number of new names that are searched one by one before they are merged into the sorted
-/// list.
-const FEW: usize = 16;
-
-/// All entry names, sorted, and the largest counter. New names are merged in batches, so that a key
-/// with an entry for each of its clients costs no more than sorting the names.
-fn actors<'h>(versions: impl Iterator<Item = &'h Version>) -> (Vec<&'h Name>, u64) {
-    let (mut names, mut new) = (Vec::new(), Vec::new());
-    let mut largest = 0;
-    let mut last: &[Name] = &[];
-    for version in versions {
-        let (clock, dot) = parts(version);
-        let entries = clock.map(ReportedClock::entries).unwrap_or_default();
-        largest = entries.counters().iter().copied().fold(largest, u64::max);
-        // Most clocks share one list of names.
-        if !std::ptr::eq(last, entries.names()) {
-            last = entries.names();
-            let mut at = 0;
-            for name in last {
-                at = position(&names, at, name);
-                if names.get(at) != Some(&name) {
-                    new.push(name);
-                }
-            }
-        }
-        if let Some((actor, counter)) = dot {
-            largest = largest.max(counter);
-            if names.get(position(&names, 0, actor)) != Some(&actor) {
-                new.push(actor);
-            }
-        }
-        if new.len() > FEW + names.len() / 4 {
-            sort_in(&mut names, &mut new);
-        }
-    }
-    sort_in(&mut names, &mut new);
-    (names, largest)
-}
-
-fn sort_in<'h>(names: &mut Vec<&'h Name>, new: &mut Vec<&'h Name>) {
-    new.sort_unstable();
-    names.append(new);
-    // Both parts are already sorted, which makes this sort cheap.
-    names.sort();
-    names.dedup();
-}
-
-/// The position of `name` among sorted names, or where it would be inserted, searching from
-/// `start`.
-fn position(names: &[&Name], start: usize, name: &Name) -> usize {
-    if names.get(start).is_some_and(|first| *first == name) {
-        return start;
-    }
-    if names.get(start + 1).is_some_and(|next| *next == name) {
-        return start + 1;
-    }
-    start + names[start..].partition_point(|known| *known < name)
 }

@@ -156,7 +156,7 @@ impl ExaminedKey {
         promises: &[Promise],
     ) -> Self {
         let view = KeyView::new(provenance, key);
-        let clocks = ClockTable::new(&view);
+        let clocks = ClockTable::new(&view, &alone.acknowledged);
         let subject = Subject::new(&view, &clocks, causes, alone);
         let (situations, tested) = both(
             view.writes.len() + view.reads.len(),

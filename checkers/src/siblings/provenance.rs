@@ -69,6 +69,10 @@ pub(crate) struct Provenance<'h> {
     spans: Vec<Option<(OpId, OpId)>>,
     /// The number of writes with an unknown outcome.
     unknown_writes: u64,
+    /// Whether any write that is no delete has a tag.
+    pub(crate) has_tags: bool,
+    /// When the first final read was invoked.
+    final_reads_from: Option<TimeNs>,
     /// Records in the order of `by_key`: the operations of a key are read together, but are far
     /// apart in the history.
     records: Vec<OpRecord>,
@@ -239,6 +243,8 @@ impl<'h> Provenance<'h> {
             traced: vec![0; history.keys.len()],
             spans: vec![None; history.clients.len()],
             unknown_writes: 0,
+            has_tags: false,
+            final_reads_from: None,
             records: vec![nothing; many],
         }
     }
@@ -319,6 +325,11 @@ impl<'h> Provenance<'h> {
     pub(crate) fn spans(&self) -> impl Iterator<Item = (usize, (OpId, OpId))> {
         let spans = self.spans.iter().enumerate();
         spans.filter_map(|(client, span)| Some((client, (*span)?)))
+    }
+
+    /// Whether there are final reads, and all were invoked after this time.
+    pub(crate) fn is_before_final_reads(&self, time: TimeNs) -> bool {
+        self.final_reads_from.is_some_and(|from| time < from)
     }
 
     /// The number of writes with an unknown outcome.

@@ -535,6 +535,16 @@ const CONTROLS: &[Control] = &[
         &[ContextCovers],
     ),
     eventual(
+        "a context that shrinks after the final reads have begun",
+        "c1@n1 write a -> n1.1/{}\nc2@n1 final a=n1.1 context {n1:1}\nc2@n1 read a=n1.1 context {n1:1,n2:1}\nc2@n1 final a=n1.1 context {n1:1}",
+        &[ContextCovers],
+    ),
+    eventual(
+        "the context of a value out of thin air obliges nobody",
+        "c1@n1 write a -> n1.1/{}\nc2@n1 read b=n2.1 context {n1:1,n2:1}\nc2@n1 final a=n1.1 context {n1:1}",
+        &[NoThinAir],
+    ),
+    eventual(
         "a context that covers",
         "c1@n1 write a -> n1.1/{}\nc2@n1 read a=n1.1 context {n1:1}\nc2@n1 final a=n1.1 context {n1:1}",
         &[],

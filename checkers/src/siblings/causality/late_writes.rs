@@ -57,8 +57,10 @@ impl FirstReads {
 impl LateWrites {
     pub(super) fn of(view: &KeyView<'_>) -> Self {
         let unfinished = |write: &WriteView<'_>| {
-            let previous = write.previous().map(|previous| view.writes[previous].id);
-            previous.is_some_and(|previous| !view.precedes(previous, write.id))
+            let previous = write
+                .previous()
+                .map(|previous| view.writes[previous].record);
+            previous.is_some_and(|previous| !previous.precedes(write.record, true))
         };
         let mut late = Self::default();
         if !view.writes.iter().any(unfinished) {

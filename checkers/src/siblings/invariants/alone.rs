@@ -2,14 +2,17 @@
 //!
 //! Some tests need one operation at a time. The operations of a key are far apart in a history, so these tests are made
 //! in the order of the history, before anything is judged by key. Only counts are kept. Where a test failed, its
-//! invariant goes through the operations of the key again to find the evidence. O(operations).
+//! invariant goes through the operations of the key again to find the evidence. For the same reason, the versions and
+//! contexts of each key are gathered here. O(operations).
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::Range};
 
 use super::{Findings, Subject, clocks, dots};
 use crate::{
-    history::{Action, OpId, Read, ReportedClock, Status, TimeNs, Version},
+    history::{Action, OpId, Read, Status, Version},
+    parallel,
     siblings::{
+        clock_table::Acknowledged,
         provenance::{Origin, Provenance},
         same_clock::same_version,
     },
@@ -42,23 +45,39 @@ pub(crate) struct Alone<'h> {
     pub(super) antichains: Tally,
     /// Whether each context includes the dots that were returned with it.
     pub(super) contexts_include: Tally,
-    /// The contexts of all reads, each with its read and when that completed.
-    pub(super) contexts: Vec<(TimeNs, OpId, &'h ReportedClock)>,
+    /// The contexts of the reads that completed before the final reads began.
+    pub(super) early_contexts: dots::Joined<'h>,
+    pub(crate) acknowledged: Acknowledged<'h>,
 }
 
 impl<'h> Alone<'h> {
     /// Tests every operation. The result has an element for each key.
     pub(crate) fn of_keys(provenance: &Provenance<'h>) -> Vec<Self> {
         let history = provenance.history;
-        let mut keys: Vec<Self> = history.keys.iter().map(|_| Self::default()).collect();
+        let (operations, keys) = (history.operations.len(), history.keys.len());
+        let shares = parallel::shares(operations, keys);
+        let shares =
+            parallel::map_each(operations, shares, |keys| Self::of_share(provenance, keys));
+        shares.into_iter().flatten().collect()
+    }
+
+    fn of_share(provenance: &Provenance<'h>, share: Range<usize>) -> Vec<Self> {
+        let history = provenance.history;
+        let mut keys: Vec<Self> = share.clone().map(|_| Self::default()).collect();
         // The first version that a read reported, for writes whose acknowledgement reported none.
         let mut reported: BTreeMap<OpId, &Version> = BTreeMap::new();
         for (id, op, origins) in provenance.with_origins() {
-            let own = &mut keys[op.key as usize];
+            if !share.contains(&(op.key as usize)) {
+                continue;
+            }
+            let own = &mut keys[op.key as usize - share.start];
             let read = match &op.action {
                 Action::Write(write) => {
                     let advances = clocks::advances(write).filter(|_| op.status == Status::Ok);
                     own.advances.add_all(advances);
+                    if op.status != Status::Fail {
+                        own.acknowledged.push(write.version.as_ref());
+                    }
                     continue;
                 }
                 Action::Read(read) if op.status == Status::Ok => read,
@@ -71,20 +90,24 @@ impl<'h> Alone<'h> {
                     own.same_versions.add_all([same_version(version, known)]);
                 }
             }
-            own.take_answer(id, op.completed, read);
+            let is_early = op
+                .completed
+                .is_some_and(|at| provenance.is_before_final_reads(at));
+            own.take_answer(id, is_early, read);
         }
         keys
     }
 
-    fn take_answer(&mut self, id: OpId, completed: Option<TimeNs>, read: &'h Read) {
+    fn take_answer(&mut self, id: OpId, is_early: bool, read: &'h Read) {
         if read.siblings.len() > 1 {
             let (tested, ordered) = clocks::compared(read, id);
             self.antichains.tested += tested;
             self.antichains.failed |= !ordered.is_empty();
         }
         if let Some(context) = &read.context {
-            let completed = completed.unwrap_or(TimeNs::MAX);
-            self.contexts.push((completed, id, context));
+            if is_early {
+                self.early_contexts.add(context);
+            }
             let included = read
                 .siblings
                 .iter()

@@ -94,7 +94,6 @@ pub(super) fn precision(subject: &Subject<'_, '_>, found: &mut Findings) {
     let kinds = [clocks.of_kind(false), clocks.of_kind(true)];
     let mut candidates = Candidates::new(clocks);
     let plain = plain_writes(subject, &candidates);
-    let (mut first, mut pairs) = (None, 0);
     let mut others = Vec::new();
     for upper in (0..view.writes.len()).filter(|write| clocks.has_row(*write)) {
         let may = view.writes[upper].covers_may();
@@ -111,17 +110,13 @@ pub(super) fn precision(subject: &Subject<'_, '_>, found: &mut Findings) {
             others.push(upper);
         }
     }
+    if others.is_empty() {
+        return;
+    }
     clocks.sort_by_row(&mut others);
-    let by_row = if others.is_empty() {
-        Vec::new()
-    } else {
-        clocks.clocks_by_row()
-    };
-    let certain = if others.is_empty() {
-        Default::default()
-    } else {
-        [false, true].map(|dotted| clocks.certain(dotted))
-    };
+    let by_row = clocks.clocks_by_row();
+    let certain = [false, true].map(|dotted| clocks.certain(dotted));
+    let (mut first, mut pairs) = (None, 0);
     let mut equals = Equals::default();
     for upper in others {
         let may = view.writes[upper].covers_may();

@@ -27,9 +27,9 @@
 
 use super::{Findings, Subject};
 use crate::{
-    history::{Name, OpId, ReportedClock, Sibling, TimeNs, Version},
+    history::{Name, ReportedClock, Sibling, TimeNs, Version},
     siblings::{
-        causality::{KeyView, Node},
+        causality::KeyView,
         clock_table::Known,
         dot_growth::DotGrowth,
         same_clock::{includes, includes_dot},
@@ -41,7 +41,7 @@ pub(super) fn context_covers(subject: &Subject<'_, '_>, found: &mut Findings) {
     if !subject.passed(subject.alone.contexts_include, found) {
         look_for_omitted_dots(subject.view, found);
     }
-    if !subject.view.hides_deletes() {
+    if !subject.view.hides_deletes() && subject.view.final_reads().next().is_some() {
         look_for_shrunk_contexts(subject, found);
     }
 }
@@ -84,20 +84,22 @@ pub(super) fn includes_returned(context: &ReportedClock, sibling: &Sibling) -> O
 
 fn look_for_shrunk_contexts(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
-    let is_sound = |read: OpId| match view.node(read) {
-        Some(Node::Read(_, read)) => read.sound,
-        _ => false,
-    };
-    let contexts = subject.alone.contexts.iter().copied();
-    let contexts = contexts.filter(|(_, read, _)| subject.all_sound || is_sound(*read));
-    let mut contexts: Vec<_> = contexts.collect();
+    // What was joined beforehand includes the contexts of reads that are not sound, if there are any.
+    let early = subject.all_sound.then_some(&subject.alone.early_contexts);
+    let is_joined =
+        |completed| early.is_some() && view.provenance().is_before_final_reads(completed);
+    let mut contexts: Vec<_> = view
+        .sound_reads()
+        .filter(|read| !is_joined(read.completed))
+        .filter_map(|read| Some((read.completed, read.id, read.read().context.as_ref()?)))
+        .collect();
     contexts.sort_unstable_by_key(|(completed, id, _)| (*completed, *id));
     let mut finals: Vec<_> = view
         .final_reads()
         .filter_map(|read| Some((read, read.read().context.as_ref()?)))
         .collect();
     finals.sort_by_key(|(read, _)| read.invoked);
-    let (mut before, mut all) = (0, Joined::default());
+    let (mut before, mut all) = (0, early.cloned().unwrap_or_default());
     let mut shrunk = Vec::new();
     for (read, context) in finals {
         let completed = contexts[before..]
@@ -112,12 +114,12 @@ fn look_for_shrunk_contexts(subject: &Subject<'_, '_>, found: &mut Findings) {
             .take_while(|(completed, ..)| *completed == read.invoked);
         let at_once = at_once.filter(|(_, id, _)| view.precedes(*id, read.id));
         let mut covered = all.is_in(context);
-        let mut tested = before;
+        let mut tested = all.contexts;
         for (.., earlier) in at_once {
             tested += 1;
             covered &= includes(context, earlier);
         }
-        found.tested_times(tested as u64);
+        found.tested_times(tested);
         if !covered {
             shrunk.push((read, context));
         }
@@ -142,8 +144,10 @@ fn look_for_shrunk_contexts(subject: &Subject<'_, '_>, found: &mut Findings) {
 }
 
 /// The largest counter of each entry of several contexts.
-#[derive(Default)]
-struct Joined<'h> {
+#[derive(Clone, Default)]
+pub(super) struct Joined<'h> {
+    /// How many were joined.
+    contexts: u64,
     /// Sorted by name.
     entries: Vec<(&'h Name, u64)>,
     /// The names of the last context, which most contexts share, and their positions.
@@ -152,7 +156,8 @@ struct Joined<'h> {
 }
 
 impl<'h> Joined<'h> {
-    fn add(&mut self, context: &'h ReportedClock) {
+    pub(super) fn add(&mut self, context: &'h ReportedClock) {
+        self.contexts += 1;
         let names = context.entries().names();
         let find = |entries: &Vec<(&Name, u64)>, name: &Name| {
             entries.binary_search_by(|(known, _)| (*known).cmp(name))

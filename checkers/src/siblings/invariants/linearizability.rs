@@ -82,7 +82,9 @@ pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Findings) {
     let ordered = nested && Ranking::new(view, &reads).sweep(&mut conflicts);
     if !ordered && view.has_open_writes() {
         match graph::examine(view, &reads) {
-            graph::Shown::Acyclic => return,
+            graph::Shown::Acyclic => {
+                return;
+            }
             graph::Shown::Cycle(evidence, finding) => {
                 conflicts.first = None;
                 conflicts.violated(|| (evidence, finding));

@@ -57,6 +57,7 @@ impl<'h> Passes<'h> {
                 for &source_op in &write.sources {
                     validate_source(history, id, op, source_op)?;
                 }
+                self.provenance.has_tags |= write.value.tag.is_some() && !write.tombstone;
                 self.index.take(id, op, write)?;
             }
             self.noted += 1;
@@ -103,6 +104,9 @@ impl<'h> Passes<'h> {
         op: &'h Operation,
         read: &'h Read,
     ) -> Result<(Linked, Option<OpId>), HistoryFault> {
+        if read.last {
+            self.provenance.final_reads_from.get_or_insert(op.invoked);
+        }
         let begin = self.provenance.origins.len();
         for sibling in &*read.siblings {
             let mut origin = self.index.origin(id, op, sibling);

@@ -143,7 +143,7 @@ impl<'h> WriteIndex<'h> {
             first.map_or(Ok(()), |first| {
                 Err(HistoryFault::TagUsedTwice { op, first, tag })
             })
-        } else if is_told_by_value(write, self.shows_tombstones) {
+        } else if is_identified_by_value(write, self.shows_tombstones) {
             let first = self.take_value(op, operation, write);
             first.map_or(Ok(()), |first| {
                 Err(HistoryFault::ValueUsedTwice { op, first })
@@ -191,7 +191,7 @@ impl<'h> WriteIndex<'h> {
             }
             let mut hashed = HashTable::new();
             for (op, key, write) in writes(history, op) {
-                if is_told_by_value(write, self.shows_tombstones) {
+                if is_identified_by_value(write, self.shows_tombstones) {
                     by_value(&mut hashed, history, op, key, write);
                 }
             }
@@ -327,7 +327,7 @@ fn by_value(
 }
 
 /// True for a write without a tag that reads can return.
-fn is_told_by_value(write: &Write, shows_tombstones: bool) -> bool {
+fn is_identified_by_value(write: &Write, shows_tombstones: bool) -> bool {
     write.value.tag.is_none() && (!write.tombstone || shows_tombstones)
 }
 

@@ -55,7 +55,7 @@ impl Situations {
     /// none.
     fn observe_values(&mut self, view: &KeyView<'_>) {
         let written = || view.writes.iter().filter(|write| !write.tombstone);
-        if written().all(|write| write.write().value.tag.is_none()) {
+        if !view.provenance().has_tags || written().all(|write| write.write().value.tag.is_none()) {
             return;
         }
         let mut values = Values::default();
