@@ -65,6 +65,7 @@ impl<A: Lined> Operations<A> {
         let mut pieces = lines.pieces();
         pieces.parse(Self::of, |piece, next| {
             if !next.is_some_and(|next| self.join(next)) {
+                cov_mark::hit!(a_piece_is_read_again);
                 self.read(&piece)?;
             }
             let failed = |(line, source)| Err(FormatError::Io { line, source });
@@ -173,6 +174,7 @@ mod tests {
 
     #[test]
     fn pieces_are_read_as_line_by_line() {
+        cov_mark::check!(a_piece_is_read_again);
         let siblings = lines(|op| format!("\"write\":{{\"value\":{op}}}"));
         let registers = lines(|op| match op % 3 {
             0 => format!("\"write\":{{\"value\":{op}}}"),

@@ -339,6 +339,7 @@ impl Counters {
         if largest < u32::MAX.into() {
             return Self::Same;
         }
+        cov_mark::hit!(counters_exceed_32_bits);
         let counters = versions.flat_map(|version| {
             let (clock, dot) = parts(version);
             let entries = clock.map(ReportedClock::entries).unwrap_or_default().iter();

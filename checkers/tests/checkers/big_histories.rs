@@ -89,6 +89,7 @@ fn one_shape_is_one_history_and_shapes_that_cannot_be_are_refused() {
 /// More siblings than are compared each with each, every one with a clock entry of its own.
 #[test]
 fn what_is_wrong_among_many_siblings_is_found() {
+    cov_mark::check!(siblings_are_too_many_to_compare_in_pairs);
     let judged = |wrong: &dyn Fn(usize) -> Option<&'static str>| {
         let clock = |client| wrong(client).map_or(format!("{{c{client}:1}}"), str::to_owned);
         let mut text = String::new();
@@ -115,6 +116,32 @@ fn what_is_wrong_among_many_siblings_is_found() {
     assert_eq!((&violation.finding, violation.more), (&ordered, 0));
     let precision = |violation: &Violation| violation.invariant == Invariant::ClockPrecision;
     assert!(verdict.violations.iter().any(precision));
+}
+
+#[test]
+fn counters_beyond_32_bits_keep_their_order() {
+    cov_mark::check!(counters_exceed_32_bits);
+    let first = u64::from(u32::MAX) + 5;
+    for (second, is_sound) in [
+        (first + 1, true),
+        (u64::MAX, true),
+        (first - 1, false),
+        (7, false),
+    ] {
+        let text = format!(
+            "c1@n1 write a -> {{c1:{first}}}\nc1@n1 write b after 0 -> {{c1:{second}}}\nr@n1 final b={{c1:{second}}}"
+        );
+        let verdict = judge(&history(&text), Claim::Eventual).unwrap();
+        let mut broken = verdict
+            .violations
+            .iter()
+            .map(|violation| violation.invariant);
+        assert_eq!(
+            broken.all(|one| one != Invariant::ClockSoundness),
+            is_sound,
+            "{text}"
+        );
+    }
 }
 
 #[test]

@@ -32,6 +32,7 @@ fn impatient(reads: u64) -> History {
 /// It was once called violated with many reads and valid with few.
 #[test]
 fn what_is_too_large_for_the_graph_is_left_open_and_not_called_violated() {
+    cov_mark::check!(the_graph_clears_a_conflict);
     for (reads, outcome) in [
         (1, Outcome::Valid),
         (500, Outcome::Valid),

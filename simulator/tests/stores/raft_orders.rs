@@ -379,6 +379,7 @@ fn a_vote_that_was_forgotten_is_found_out() {
 
 #[test]
 fn a_node_leaves_and_joins_and_the_last_one_stays() {
+    cov_mark::check!(a_leader_has_left);
     let mut world = World::new("raft", 3, 0, 1);
     world.settle(20);
     for (node, members) in [(0, vec![1, 2]), (2, vec![1]), (1, vec![1])] {
@@ -431,6 +432,7 @@ fn a_lost_disk_is_replaced_and_a_lost_majority_ends_everything() {
 /// The change would need the node that is down, and nothing could be committed until it is back.
 #[test]
 fn a_node_that_leaves_waits_until_all_others_can_go_on_without_it() {
+    cov_mark::check!(too_few_are_up_to_end_a_change);
     let mut world = World::new("raft", 3, 0, 1);
     world.settle(20);
     world.crash(1);

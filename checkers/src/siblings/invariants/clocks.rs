@@ -377,6 +377,7 @@ fn ordered(versions: &[Option<&Version>], answer: OpId) -> Vec<[usize; 2]> {
     if versions.len() <= FEW {
         each_with_each(versions)
     } else {
+        cov_mark::hit!(siblings_are_too_many_to_compare_in_pairs);
         by_candidates(versions, answer)
     }
 }

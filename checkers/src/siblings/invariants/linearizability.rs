@@ -83,6 +83,7 @@ pub(super) fn linearizability(subject: &Subject<'_, '_>, found: &mut Findings) {
     if !ordered && view.has_open_writes() {
         match graph::examine(view, &reads) {
             graph::Shown::Acyclic => {
+                cov_mark::hit!(the_graph_clears_a_conflict);
                 return;
             }
             graph::Shown::Cycle(evidence, finding) => {

@@ -169,6 +169,7 @@ impl<'h> WriteIndex<'h> {
             for (op, _, write) in writes(self.history, op) {
                 write.value.tag.and_then(|tag| by_tag(&mut hashed, tag, op));
             }
+            cov_mark::hit!(tags_outgrow_their_list);
             self.tags = Tags::Hashed(hashed);
         }
         match &mut self.tags {
@@ -195,6 +196,7 @@ impl<'h> WriteIndex<'h> {
                     by_value(&mut hashed, history, op, key, write);
                 }
             }
+            cov_mark::hit!(values_outgrow_their_list);
             self.values = Values::Hashed(hashed);
         }
         match &mut self.values {
@@ -513,6 +515,8 @@ mod tests {
 
     #[test]
     fn what_is_used_twice_is_refused_whatever_comes_between() {
+        cov_mark::check!(values_outgrow_their_list);
+        cov_mark::check!(tags_outgrow_their_list);
         let fault = |operations: &[Json]| {
             Provenance::of(&history(operations))
                 .map(|_| ())

@@ -120,9 +120,12 @@ impl Raft {
         if let Some(members) = self.log.members().changing(member, change)
             && is_settled
             && is_ready
-            && leader.is_heard_by(&members, self.myself(), LOYALTY)
         {
-            self.propose(Command::Members(members), None, effects);
+            if leader.is_heard_by(&members, self.myself(), LOYALTY) {
+                self.propose(Command::Members(members), None, effects);
+            } else {
+                cov_mark::hit!(too_few_are_up_to_end_a_change);
+            }
         }
     }
 
@@ -165,6 +168,7 @@ impl Raft {
             }
             self.propose(Command::Members(members), None, effects);
         } else if !self.log.members().include(self.myself()) {
+            cov_mark::hit!(a_leader_has_left);
             // The others hear that the change is over before they elect the next leader.
             self.send_entries_to_all(effects);
             self.leader = None;
