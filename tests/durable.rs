@@ -344,7 +344,7 @@ fn crashes_lose_nothing_in_virtual_time() {
         let more = [
             "--faults", "crash", "--time", "virtual", "--runs", "4", "--seed", "1",
         ];
-        let claim = ["--claim", "quorum", "--shrink-for", "0s"];
+        let claim = ["--claim", "quorum", "--shrink-for", "0s", "--no-ladder"];
         let output = support::sibcheck(&folder, &[&words[..], &more, &claim].concat())
             .output()
             .unwrap();

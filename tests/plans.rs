@@ -83,7 +83,7 @@ fn plans_of_version_1_for_programs_run_as_they_did() {
         let node = format!("{}/{node}", env!("CARGO_MANIFEST_DIR"));
         let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("plans-{name}"));
         let program = Program::new(
-            vec!["python3".into(), node],
+            crate::support::python(&node, &[]),
             plan.program.clone().unwrap(),
             folder,
         );

@@ -94,7 +94,8 @@ impl Node {
     }
 
     fn python(program: &str) -> Option<Self> {
-        Self::start(&["python3", "-c", program])
+        let argv = crate::support::python("-c", &[program]);
+        Self::start(&argv.iter().map(String::as_str).collect::<Vec<_>>())
     }
 
     fn sh(program: &str) -> Option<Self> {

@@ -201,7 +201,10 @@ fn nodes_are_asked_with_their_peers_and_told_what_is_wrong() {
         ("topology", "3", 0, "dialect broadcast"),
     ];
     of_each(&nodes, |(node, many, code, told)| {
-        let said = check(node, &[&["--nodes", *many], &brief[..]].concat());
+        let said = check(
+            node,
+            &[&["--nodes", *many, "--shrink-for", "0s"], &brief[..]].concat(),
+        );
         assert_eq!(said.code, Some(*code), "{node}: {said:?}");
         let text = format!("{}{}", said.stdout, said.stderr);
         assert!(text.contains(told), "{node}: {said:?}");

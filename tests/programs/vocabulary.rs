@@ -117,6 +117,7 @@ fn a_context_of_another_key_replaces_nothing() {
         let mut check = vec!["check", "--bin", &bin, "--seed", "1", "--runs", "4"];
         check.extend(["--no-ladder", "--faults", "none", "--leave-out", "all"]);
         check.extend(["--nodes", "1", "--format", "json", "--dialect", dialect]);
+        check.extend(["--shrink-for", "0s"]);
         check.extend(flag.then_some("--mix-contexts"));
         let output = sibcheck(&folder, &check).output().unwrap();
         assert_eq!(

@@ -43,14 +43,22 @@ fn examples(folder: &Path) -> Vec<(String, &'static str, &'static str, &'static 
     all
 }
 
+/// Each example once, with its dialect.
+fn correct_examples(folder: &Path) -> Vec<(String, &'static str)> {
+    let all = examples(folder).into_iter();
+    let mut all: Vec<_> = all.map(|(bin, dialect, ..)| (bin, dialect)).collect();
+    all.dedup();
+    all
+}
+
 #[test]
 fn example_nodes_hold_and_their_mistakes_are_caught() {
     let folder = empty_folder("workloads-examples");
-    of_each(&examples(&folder), |(bin, dialect, mistake, invariant)| {
-        let check = |bin: &str, more: &[&str]| {
-            let check = ["check", "--bin", bin, "--seed", "1"];
-            Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()))
-        };
+    let check = |bin: &str, more: &[&str]| {
+        let check = ["check", "--bin", bin, "--seed", "1"];
+        Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()))
+    };
+    of_each(&correct_examples(&folder), |(bin, dialect)| {
         let right = check(bin, &["--runs", "3"]);
         // In few runs, some faults may affect nothing.
         assert!(matches!(right.code, Some(0 | 3)), "{bin}: {right:?}");
@@ -58,6 +66,8 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
             right.stdout.contains(&format!("(dialect {dialect})")),
             "{right:?}"
         );
+    });
+    of_each(&examples(&folder), |(bin, _, mistake, invariant)| {
         if mistake.is_empty() {
             return;
         }
@@ -154,7 +164,7 @@ fn a_finding_is_saved_verified_and_replayed() {
 #[test]
 fn example_nodes_conform() {
     let folder = empty_folder("workloads-conform");
-    of_each(&examples(&folder), |(bin, dialect, ..)| {
+    of_each(&correct_examples(&folder), |(bin, dialect)| {
         for nodes in ["1", "3"] {
             let conform = [
                 "conform",
