@@ -414,3 +414,17 @@ fn outcome(bytes: &mut Unstructured<'_>) -> Result<Outcome> {
         }
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    proptest! {
+        #![proptest_config(crate::property_tests::drawing(200))]
+
+        #[test]
+        fn no_message_does_harm(data in proptest::collection::vec(any::<u8>(), 0..512)) {
+            super::run(&data);
+        }
+    }
+}
