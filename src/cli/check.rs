@@ -32,7 +32,7 @@ pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
     };
     let shape = shape(arguments, None)?;
     can_save(arguments)?;
-    check_program(arguments, command_line, shape, &listen()?)
+    check_program(arguments, command_line, &shape, &listen()?)
 }
 
 /// Refuses a folder for results that no file can be written to.

@@ -7,7 +7,7 @@ use std::{
 };
 
 use clap::{ArgGroup, Args, ValueHint};
-use sibcheck_checkers::Claim;
+use sibcheck_checkers::{Claim, calls::Model};
 
 use crate::{
     campaign::{Limits, Shard},
@@ -15,7 +15,7 @@ use crate::{
     plans::{Conditions, Kinds, Shape},
     simulation::{Distribution, FaultName},
     stores::StoreName,
-    workloads::{Topology, WorkloadName},
+    workloads::{Dialect, Topology, WorkloadName},
 };
 
 use super::{
@@ -246,9 +246,27 @@ impl Arguments {
     }
 }
 
-/// The bounds of the plans for a store or, without one, for a program that the caller sets.
+/// The bounds of the plans for a store or, without one, for a program of which nothing is known yet.
 pub(super) fn shape(arguments: &Arguments, store: Option<StoreName>) -> Result<Shape, Failure> {
-    let nodes = nodes(arguments, store)?;
+    shape_of(arguments, store, None, nodes(arguments, store)?)
+}
+
+/// The bounds of the plans for a program that speaks a dialect. Nodes that have to agree or to replicate are three, if the
+/// command line says nothing else.
+pub(super) fn shape_for(arguments: &Arguments, dialect: &Dialect) -> Result<Shape, Failure> {
+    let nodes = match dialect.model() {
+        None | Some(Model::Echo) => nodes(arguments, None)?,
+        Some(_) => arguments.nodes.unwrap_or(Shape::NODES),
+    };
+    shape_of(arguments, None, Some(dialect.clone()), nodes)
+}
+
+fn shape_of(
+    arguments: &Arguments,
+    store: Option<StoreName>,
+    program: Option<Dialect>,
+    nodes: u32,
+) -> Result<Shape, Failure> {
     let clients = arguments.clients.unwrap_or(Shape::CLIENTS);
     let keys = store.map_or(Shape::KEYS, StoreName::keys);
     let keys = arguments.keys.unwrap_or(keys);
@@ -263,7 +281,7 @@ pub(super) fn shape(arguments: &Arguments, store: Option<StoreName>) -> Result<S
     let faults = faults(&arguments.faults, store, nodes)?;
     let mut shape = Shape {
         store,
-        program: None,
+        program,
         time: arguments.time.0.unwrap_or_default(),
         period: store.map_or(arguments.period.map(|period| period.0), StoreName::period),
         recovery: match store {

@@ -57,7 +57,7 @@ fn set_effort(
 pub(super) fn check_program(
     arguments: &Arguments,
     command_line: &str,
-    shape: Shape,
+    given: &Shape,
     listening: &Listening,
 ) -> Result<Exit, Failure> {
     let _results = IfEmpty::goes(&arguments.results);
@@ -72,7 +72,7 @@ pub(super) fn check_program(
         vocabulary,
         clock_refused,
         other_tasks,
-    } = prepare(arguments, command_line, shape, interrupt)?;
+    } = prepare(arguments, command_line, given, interrupt)?;
     let seed = arguments.seed.unwrap_or_else(check_flags::fresh_seed);
     let mut campaign = ProgramCampaign::new(&subject, shape, rungs, seed);
     let all = set_effort(&mut campaign, arguments)?;

@@ -2,8 +2,6 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use sibcheck_checkers::calls::Model;
-
 use crate::{
     campaign::{Rung, Wanted, ladder, without_ladder},
     interrupt::Interrupt,
@@ -16,8 +14,8 @@ use crate::{
 
 use super::{
     Failure, bin,
-    check_flags::Arguments,
-    faults::{self, asked_by_name, refuse_leaving},
+    check_flags::{Arguments, shape_for},
+    faults::{asked_by_name, refuse_leaving},
     runs,
     tasks::with_tasks,
 };
@@ -39,21 +37,28 @@ pub(super) struct Prepared {
     pub(super) other_tasks: Vec<String>,
 }
 
-/// Asks the program for all that the command line leaves open. `shape` has the bounds that it gives.
+/// Asks the program for all that the command line leaves open. `given` has the bounds that it gives.
 pub(super) fn prepare(
     arguments: &Arguments,
     command_line: &str,
-    mut shape: Shape,
+    given: &Shape,
     interrupt: &Interrupt,
 ) -> Result<Prepared, Failure> {
+    // Otherwise the dialect may ask for more nodes.
+    if arguments.nodes.is_some() || given.nodes == Shape::NODES {
+        enough_names(arguments, given)?;
+        enough_runs(arguments, given)?;
+    }
+    let (mut program, mut trials, named, other_tasks) =
+        program(arguments, command_line, given.nodes, interrupt)?;
+    let mut shape = shape_for(arguments, &program.dialect)?;
     enough_names(arguments, &shape)?;
     enough_runs(arguments, &shape)?;
-    let (mut program, mut trials, named, other_tasks) =
-        program(arguments, command_line, shape.nodes, interrupt)?;
-    let dialect = program.dialect.clone();
-    shape.program = Some(dialect.clone());
-    settle_nodes(arguments, &program, &mut shape, &mut trials)?;
-    settle_claim(arguments, &dialect, &mut shape)?;
+    demand_claim(arguments, &program.dialect, &shape)?;
+    if shape.nodes != given.nodes {
+        trials = Trials::new(&program, shape.nodes);
+    }
+    // The rest is measured, by requests and runs within the bounds so far.
     let vocabulary = vocabulary(arguments, &mut trials, &mut shape, interrupt)?;
     let (restless, clock_refused) = choose_time(arguments, trials, &mut program, &mut shape)?;
     let faults = faults(arguments, &program, &shape);
@@ -153,23 +158,6 @@ fn program(
     Ok((program, trials, named, others))
 }
 
-/// Takes three nodes for a workload whose nodes have to agree or to replicate, if the command line says nothing else.
-fn settle_nodes(
-    arguments: &Arguments,
-    program: &Program,
-    shape: &mut Shape,
-    trials: &mut Trials,
-) -> Result<(), Failure> {
-    let alone = matches!(program.dialect.model(), None | Some(Model::Echo));
-    if arguments.nodes.is_some() || alone {
-        return Ok(());
-    }
-    shape.nodes = Shape::NODES;
-    shape.faults = faults::faults(&arguments.faults, None, shape.nodes)?;
-    *trials = Trials::new(program, shape.nodes);
-    Ok(())
-}
-
 /// If `--runs` lists numbers one by one, there must be one for each rung.
 fn enough_runs(arguments: &Arguments, shape: &Shape) -> Result<(), Failure> {
     let rungs = rungs(arguments, &arguments.faults, shape);
@@ -189,12 +177,8 @@ fn enough_names(arguments: &Arguments, shape: &Shape) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Sets the claim to the one on the command line, or to the default of the dialect's workload.
-fn settle_claim(
-    arguments: &Arguments,
-    dialect: &Dialect,
-    shape: &mut Shape,
-) -> Result<(), Failure> {
+/// Refuses promises that make no sense of the dialect's workload.
+fn demand_claim(arguments: &Arguments, dialect: &Dialect, shape: &Shape) -> Result<(), Failure> {
     let workload = dialect.workload();
     let claims = dialect.claims(shape.nodes);
     if let Some(claim) = arguments.claim.filter(|claim| !claims.contains(claim)) {
@@ -205,9 +189,6 @@ fn settle_claim(
             workload.object(),
             known.join(", ")
         )));
-    }
-    if arguments.claim.is_none() {
-        shape.claim = shape.usual_claim();
     }
     if shape.replica_monotonic && workload == WorkloadName::Registers {
         return Err(Failure::usage(format!(

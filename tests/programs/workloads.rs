@@ -89,6 +89,21 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
 }
 
 #[test]
+fn names_and_runs_are_counted_against_the_nodes_of_the_workload() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("workloads-counted");
+    let bin = format!("python3 {NODES}/python/broadcast.py");
+    let check = ["check", "--bin", &bin, "--seed", "1", "--ops", "20"];
+    let with = |more: &[&str]| Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()));
+    let said = with(&["--node-names", "x,y,z", "--runs", "2,1,1"]);
+    assert!(said.stdout.contains("4 of 4: 4 valid"), "{said:?}");
+    with(&["--node-names", "x,y"]).expect(2, &["2 names for 3 nodes"]);
+    with(&["--runs", "1,1,1,1"]).expect(2, &["there are 3 rungs"]);
+}
+
+#[test]
 fn costs_are_measured_and_limited() {
     if !have("python3") {
         return;

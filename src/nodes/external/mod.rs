@@ -104,8 +104,8 @@ pub struct External<'p, W: Workload> {
     lull: Lull,
     hurried: bool,
     time: Pace,
-    /// Nodes that died like that since the last [`Nodes::take_fallen`], and the number of their files that
-    /// were set back.
+    /// Nodes that died at a file operation since the last [`Nodes::take_fallen`], and the number of their files
+    /// that were set back.
     crashed: Vec<(u32, Option<u64>)>,
     /// Whether nodes receive all messages of one time before they are allowed to become idle.
     together: bool,

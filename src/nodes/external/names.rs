@@ -25,7 +25,7 @@ impl Default for NodeNames {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{given:?} names no nodes: {why}; give the first name, as in n0 or n1, a prefix such as node, \
-     or a name for each node, as in a,b,c"
+     or a name for each node, as in x,y,z"
 )]
 pub struct BadNames {
     given: String,
