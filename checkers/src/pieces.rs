@@ -10,8 +10,8 @@ use crate::{bounded, parallel};
 /// The size of a piece in bytes, without the rest of its last line.
 const PIECE: usize = 1 << 20;
 
-/// The fewest pieces that are parsed together. Threads wait for the last piece of each batch.
-const BATCH: usize = 8;
+/// The fewest bytes that are parsed together. Threads wait for the last piece of each batch.
+const BATCH: usize = 8 * PIECE;
 
 /// Some whole lines.
 pub(crate) struct Piece {
@@ -86,6 +86,18 @@ impl<R: BufRead> Pieces<R> {
         })
     }
 
+    /// The next pieces, at least one for each thread.
+    fn batch(&mut self) -> Vec<Piece> {
+        let (mut batch, mut bytes) = (Vec::new(), 0);
+        while (batch.len() < parallel::threads() || bytes < BATCH)
+            && let Some(piece) = self.next()
+        {
+            bytes += piece.text.len();
+            batch.push(piece);
+        }
+        batch
+    }
+
     /// Gives each piece to `parse`, several at a time, and then to `join` with what came of it, one after the other.
     ///
     /// # Errors
@@ -113,7 +125,7 @@ impl<R: BufRead> Pieces<R> {
                     .drain(..)
                     .try_for_each(|(result, piece)| join(piece, result));
                 if joined.is_ok() {
-                    next.extend((0..parallel::threads().max(BATCH)).map_while(|_| self.next()));
+                    next = self.batch();
                 }
             };
             parsed =
