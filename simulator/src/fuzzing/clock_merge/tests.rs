@@ -495,6 +495,15 @@ fn simulation_fires() {
     );
 }
 
+proptest::proptest! {
+    #![proptest_config(crate::property_tests::drawing(2_000))]
+
+    #[test]
+    fn no_input_breaks_a_law(data in proptest::collection::vec(0..=u8::MAX, 0..128)) {
+        run(&data);
+    }
+}
+
 /// Decoding random inputs reaches every situation that a law distinguishes, and all of them pass.
 #[test]
 fn inputs_reach_every_situation() {
