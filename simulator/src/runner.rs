@@ -665,6 +665,11 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
     }
 
+    fn change_members(&mut self, node: u32, change: Change) {
+        self.nodes.change_members(node, change, &mut self.out);
+        self.flush(node);
+    }
+
     fn handle(&mut self, event: Event<N::Message>) {
         match event {
             Event::Deliver {
@@ -716,19 +721,12 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.nodes.clock_was_used(node);
                 self.nodes.change_clock(node, jump_ns, drift_ppm);
             }
-            Event::Leave(node) => {
-                self.nodes
-                    .change_members(node, Change::Leave, &mut self.out);
-                self.flush(node);
-            }
+            Event::Leave(node) => self.change_members(node, Change::Leave),
             Event::Remove { node, by } => {
                 self.nodes.remove_member(by, node, &mut self.out);
                 self.flush(by);
             }
-            Event::Join(node) => {
-                self.nodes.change_members(node, Change::Join, &mut self.out);
-                self.flush(node);
-            }
+            Event::Join(node) => self.change_members(node, Change::Join),
             Event::Restart(node) => {
                 self.nodes.start(node, &mut self.out);
                 self.flush(node);

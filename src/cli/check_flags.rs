@@ -310,12 +310,20 @@ fn shape_of(
         },
     };
     shape.claim = arguments.claim.unwrap_or_else(|| shape.usual_claim());
+    if let Some(store) = store {
+        demand_claim(store, &shape)?;
+    }
+    Ok(shape)
+}
+
+/// Refuses promises that make no sense of a store's object.
+fn demand_claim(store: StoreName, shape: &Shape) -> Result<(), Failure> {
     let mut claims = shape.claims();
     // No client of a store in this process says how old an answer may be.
-    claims.retain(|claim| store.is_none() || *claim != Claim::BoundedStaleness);
+    claims.retain(|claim| *claim != Claim::BoundedStaleness);
     let monotonic = shape.replica_monotonic && shape.workload() != WorkloadName::Siblings;
     let other_object = !claims.contains(&shape.claim) || monotonic;
-    if let Some(store) = store.filter(|_| other_object) {
+    if other_object {
         let object = shape.workload().object();
         let monotonic = if monotonic {
             ", and leave out --replica-monotonic"
@@ -331,7 +339,7 @@ fn shape_of(
                 .join(", ")
         )));
     }
-    Ok(shape)
+    Ok(())
 }
 
 /// The number of operations on the command line, or as many as clients make in the given time.

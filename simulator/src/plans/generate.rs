@@ -209,6 +209,15 @@ fn add_faults<W: Workload>(
     (faults, patience)
 }
 
+/// Replaces plain keys and values by unusual ones.
+fn draw_vocabulary(plan: &mut Plan, shape: &Shape, stratum: Stratum, choices: &mut impl Choices) {
+    let always = stratum == Stratum::Alike && shape.program.is_some();
+    vocabulary::draw(plan, shape.left_out, always, choices);
+    if let Some(bytes) = shape.conditions.big_values {
+        vocabulary::enlarge(plan, bytes);
+    }
+}
+
 fn generate_of<W: Workload>(
     shape: &Shape,
     words: Option<&W::Words>,
@@ -261,12 +270,8 @@ fn generate_of<W: Workload>(
     };
     plan.wait_for(shape);
     plan.timeout_ns = plan.timeout_ns + patience;
-    let always = stratum == Stratum::Alike && shape.program.is_some();
     if words.is_none_or(Wording::sends_anything) {
-        vocabulary::draw(&mut plan, shape.left_out, always, choices);
-        if let Some(bytes) = shape.conditions.big_values {
-            vocabulary::enlarge(&mut plan, bytes);
-        }
+        draw_vocabulary(&mut plan, shape, stratum, choices);
     }
     if shape.conditions.mixes_contexts {
         mix_contexts(&mut plan.clients);
