@@ -25,6 +25,8 @@
 //! a clock; a final read whose context shrank is compared with all reads before it. Sources:
 //! Preguiça et al. 2010, Almeida et al. 2014; Riak `kv#679` for counters that restart.
 
+use std::collections::BTreeMap;
+
 use super::{Findings, Subject};
 use crate::{
     history::{Name, ReportedClock, Sibling, TimeNs, Version},
@@ -148,8 +150,9 @@ fn look_for_shrunk_contexts(subject: &Subject<'_, '_>, found: &mut Findings) {
 pub(super) struct Joined<'h> {
     /// How many were joined.
     contexts: u64,
-    /// Sorted by name.
-    entries: Vec<(&'h Name, u64)>,
+    /// The position of each name in `highest`.
+    known: BTreeMap<&'h Name, usize>,
+    highest: Vec<u64>,
     /// The names of the last context, which most contexts share, and their positions.
     names: &'h [Name],
     positions: Vec<usize>,
@@ -159,33 +162,26 @@ impl<'h> Joined<'h> {
     pub(super) fn add(&mut self, context: &'h ReportedClock) {
         self.contexts += 1;
         let names = context.entries().names();
-        let find = |entries: &Vec<(&Name, u64)>, name: &Name| {
-            entries.binary_search_by(|(known, _)| (*known).cmp(name))
-        };
         if !std::ptr::eq(self.names, names) {
+            self.positions.clear();
             for name in names {
-                if let Err(at) = find(&self.entries, name) {
-                    self.entries.insert(at, (name, 0));
-                }
+                let next = self.known.len();
+                self.positions.push(*self.known.entry(name).or_insert(next));
             }
-            let positions = names
-                .iter()
-                .filter_map(|name| find(&self.entries, name).ok());
-            self.positions = positions.collect();
+            self.highest.resize(self.known.len(), 0);
             self.names = names;
         }
-        for (at, counter) in self.positions.iter().zip(context.entries().counters()) {
-            let (_, most) = &mut self.entries[*at];
-            *most = (*most).max(*counter);
+        for (&at, &counter) in self.positions.iter().zip(context.entries().counters()) {
+            self.highest[at] = self.highest[at].max(counter);
         }
     }
 
     /// True when a context includes every entry.
     fn is_in(&self, context: &ReportedClock) -> bool {
         let mut entries = context.entries().iter();
-        self.entries.iter().all(|(name, most)| {
+        self.known.iter().all(|(name, &at)| {
             let entry = entries.find(|(known, _)| known >= name);
-            entry.is_some_and(|(known, counter)| known == *name && counter >= most)
+            entry.is_some_and(|(known, counter)| known == *name && *counter >= self.highest[at])
         })
     }
 }
