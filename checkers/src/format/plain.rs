@@ -27,8 +27,13 @@ const CLOCKS: usize = 1 << 12;
 /// The number of answers that are remembered.
 const ANSWERS: usize = 1 << 12;
 
+/// Until so many lines are read, only as many clocks and answers are remembered. Making room for all would take
+/// longer than reading a short history.
+const FEW: usize = 64;
+
 /// State that is kept from line to line: values that may recur, and reusable buffers.
 pub(super) struct Kept {
+    lines: usize,
     clocks: ClockPool,
     names: Vec<Range<usize>>,
     counters: Vec<u64>,
@@ -40,10 +45,11 @@ pub(super) struct Kept {
 impl Default for Kept {
     fn default() -> Self {
         Self {
-            clocks: ClockPool::remembering(CLOCKS),
+            lines: 0,
+            clocks: ClockPool::remembering(FEW),
             names: Vec::new(),
             counters: Vec::new(),
-            answers: Answers(vec![Siblings::NONE; ANSWERS]),
+            answers: Answers(vec![Siblings::NONE; FEW]),
             siblings: Vec::new(),
             sources: Vec::new(),
         }
@@ -57,6 +63,11 @@ pub(super) fn operation(
     names: &mut Interned,
     kept: &mut Kept,
 ) -> Option<Operation> {
+    kept.lines += 1;
+    if kept.lines == FEW {
+        kept.clocks = ClockPool::remembering(CLOCKS);
+        kept.answers = Answers(vec![Siblings::NONE; ANSWERS]);
+    }
     let fields = Fields::of(text, expected, |text, first| match first {
         b'w' if text.field(b"write\":") => text.write(false, kept),
         b'd' if text.field(b"delete\":") => text.write(true, kept),
@@ -412,7 +423,7 @@ impl Answers {
             _ => hasher.write_u64(first.value.tag.unwrap_or(0)),
         }
         hasher.write_usize(taken.len());
-        let place = usize::try_from(hasher.finish() >> 32).unwrap_or(0) % ANSWERS;
+        let place = usize::try_from(hasher.finish() >> 32).unwrap_or(0) % self.0.len();
         let recent = &mut self.0[place];
         if **recent != **taken {
             *recent = taken.drain(..).collect();
