@@ -24,6 +24,7 @@ pub(super) fn faults(
         if name.needs_peers() && nodes < 2 || elsewhere {
             continue;
         }
+        let forgets = name.loses_disks() && shape.recovery.is_none();
         // Swarm testing: each plan has about half of the kinds, some of them several times. Rare events, such
         // as those by timers, need more faults and longer ones.
         let (latest, shortest) = match shape.period {
@@ -31,15 +32,27 @@ pub(super) fn faults(
             Some(_) => (length.0 / 2, length.0 / 5),
         };
         let rare = shape.time == Time::Virtual || name == FaultName::Leave;
-        let counts = if rare {
+        let counts = if forgets {
+            [0, 1, 2, 2, 2]
+        } else if rare {
             [0, 1, 1, 1, 2]
         } else {
             [0, 0, 1, 1, 2]
         };
         let drawn = counts[usize::try_from(choices.below(Purpose::Faults, 5)).unwrap_or(0)];
         for _ in 0..drawn.min(most_of(name, shape, &faults)) {
-            let begin = choices.below(Purpose::Faults, latest);
-            let span = choices.between(Purpose::Faults, shortest, length.0 / 2);
+            let (begin, span) = if forgets {
+                // That shows only if the node had something to forget, and is back while clients still write.
+                (
+                    choices.between(Purpose::Faults, length.0 / 8, length.0 / 2),
+                    choices.between(Purpose::Faults, length.0 / 100, length.0 / 5),
+                )
+            } else {
+                (
+                    choices.below(Purpose::Faults, latest),
+                    choices.between(Purpose::Faults, shortest, length.0 / 2),
+                )
+            };
             let span = Nanos(begin)..Nanos(begin.saturating_add(span));
             one(&mut faults, name, span, (nodes, length), shape, choices);
         }
