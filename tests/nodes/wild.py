@@ -10,7 +10,6 @@ import os
 import select
 import signal
 import stat
-import subprocess
 import sys
 import threading
 import time
@@ -295,6 +294,8 @@ class Node:
     def children(self, client, answer):
         if self.count in (3, 5):
             # In its group, and in a session of its own.
+            import subprocess  # Takes as long as the rest of a start.
+
             subprocess.Popen(["sleep", "3600"], start_new_session=self.count == 5)
         self.say(self.name, client, answer)
 

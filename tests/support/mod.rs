@@ -74,7 +74,7 @@ pub(crate) fn have(program: &str) -> bool {
 }
 
 /// The value of `PATH` for programs. Its first folder has a Python that starts fast, since tests start it
-/// hundreds of times.
+/// thousands of times.
 pub(crate) fn path() -> OsString {
     static PATH: OnceLock<OsString> = OnceLock::new();
     let path = PATH.get_or_init(|| {
@@ -89,6 +89,7 @@ pub(crate) fn path() -> OsString {
 /// start scripts of version managers.
 #[cfg(unix)]
 fn interpreters() -> Option<PathBuf> {
+    const SHORT_LIVED: &str = include_str!("short_lived.py");
     let said = |python: &Path, program: &str| {
         let mut command = Command::new(python);
         let output = command.args(["-c", program]).output().ok()?;
@@ -105,23 +106,32 @@ fn interpreters() -> Option<PathBuf> {
     let environment = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("quick-python");
     let folder = environment.join("bin");
     let link = folder.join("python3");
-    if fs::read_link(&link).ok().as_ref() != Some(&python) {
+    // Under nextest each test is a process of its own.
+    let turn = fs::File::create(environment.with_extension("lock")).unwrap();
+    turn.lock().unwrap();
+    let stamp = environment.join("made-of");
+    let made_of = format!("{}\n{SHORT_LIVED}", python.display());
+    if fs::read_to_string(&stamp).ok().as_ref() != Some(&made_of) {
         fs::create_dir_all(&folder).unwrap();
         let home = python.parent()?.display();
         let settings = format!("home = {home}\ninclude-system-site-packages = false\n");
         fs::write(environment.join("pyvenv.cfg"), settings).unwrap();
         let _ = fs::remove_file(&link);
         std::os::unix::fs::symlink(&python, &link).ok()?;
-        // Collecting garbage during imports and at the end takes a sixth of a short life.
         let packages = PathBuf::from(said(
             &link,
             "import site; print(site.getsitepackages()[0])",
         )?);
-        let at_start = "import atexit, gc; gc.set_threshold(100_000); atexit.register(gc.freeze)\n";
         if packages.starts_with(&environment) {
             fs::create_dir_all(&packages).unwrap();
-            fs::write(packages.join("short-lived.pth"), at_start).unwrap();
+            fs::write(packages.join("short_lived.py"), SHORT_LIVED).unwrap();
+            fs::write(packages.join("short-lived.pth"), "import short_lived\n").unwrap();
+            said(
+                &link,
+                "import py_compile, short_lived; py_compile.compile(short_lived.__file__)",
+            )?;
         }
+        fs::write(stamp, made_of).unwrap();
     }
     // This does not work with every installation.
     said(&link, "import json, threading").map(|_| folder)
