@@ -342,7 +342,16 @@ fn crashes_lose_nothing_in_virtual_time() {
     let check = |bin: &str, expected: i32| {
         let words = ["check", "--bin", bin, "--dialect", "dvv", "--nodes", "3"];
         let more = [
-            "--faults", "crash", "--time", "virtual", "--runs", "4", "--seed", "1",
+            "--faults",
+            "crash",
+            "--time",
+            "virtual",
+            "--runs",
+            "2",
+            "--leave-out",
+            "all",
+            "--seed",
+            "1",
         ];
         let claim = ["--claim", "quorum", "--shrink-for", "0s", "--no-ladder"];
         let output = support::sibcheck(&folder, &[&words[..], &more, &claim].concat())

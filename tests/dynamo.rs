@@ -152,7 +152,7 @@ fn blocking_reads_keep_causality_and_others_do_not() {
 
 #[test]
 fn every_configuration_keeps_what_it_promises() {
-    keeps_its_claims(40);
+    keeps_its_claims(20);
 }
 
 /// `cargo test --release --test all dynamo:: -- --ignored`

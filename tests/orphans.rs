@@ -119,14 +119,14 @@ fn start(folder: &PathBuf, token: &str, end: End, time: &str) -> Child {
     fs::write(folder.join("node.py"), NODE).unwrap();
     let how = end.of_node();
     let bin = format!("python3 node.py {token} {how}");
-    let (ops, runs) = if end.signal().is_some() {
-        ("900", "90")
+    let (ops, runs, shrink) = if end.signal().is_some() {
+        ("900", "90", "3s")
     } else {
-        ("30", "1")
+        ("30", "1", "500ms")
     };
     let check = format!(
         "--dialect vc --faults none --leave-out all --time {time} --nodes 2 --ops {ops} --runs {runs} \
-         --patience-ms 60 --shrink-for 3s"
+         --patience-ms 60 --shrink-for {shrink}"
     );
     let arguments: Vec<&str> = ["check", "--bin", &bin]
         .into_iter()

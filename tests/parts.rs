@@ -81,8 +81,21 @@ fn parts_of_a_check_of_a_program_make_up_the_whole() {
     let node = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/nodes/python/vc_store.py");
     let bin = python(node.to_str().unwrap(), &[]).join(" ");
     let command = [
-        "check", "--bin", &bin, "--nodes", "3", "--seed", "1", "--runs", "4", "--ops", "40",
-        "--time", "lockstep",
+        "check",
+        "--bin",
+        &bin,
+        "--dialect",
+        "vc",
+        "--nodes",
+        "2",
+        "--seed",
+        "1",
+        "--runs",
+        "4",
+        "--ops",
+        "40",
+        "--time",
+        "lockstep",
     ];
     is_the_same_in_parts(&folder, &command, 0);
 }

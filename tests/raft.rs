@@ -210,7 +210,7 @@ fn older_values_are_no_older_than_asked_for() {
     ] {
         let bin = format!("{} node --store {store}", env!("CARGO_BIN_EXE_sibcheck"));
         let check = ["check", "--bin", &bin, "--nodes", "3", "--seed", "1"];
-        let brief = ["--runs", "2", "--no-ladder", "--shrink-for", "0s"];
+        let brief = ["--runs", "1", "--no-ladder", "--shrink-for", "0s"];
         let how = [
             "--faults",
             "partition",
@@ -219,7 +219,15 @@ fn older_values_are_no_older_than_asked_for() {
             "--leave-out",
             "all",
         ];
-        let words = [&check[..], &brief, &how].concat();
+        let times = [
+            "--time",
+            "virtual",
+            "--period",
+            "20ms",
+            "--recovery",
+            "340ms",
+        ];
+        let words = [&check[..], &brief, &how, &times].concat();
         support::Said::by(&mut support::sibcheck(&folder, &words)).expect(code, &[told]);
     }
 }

@@ -162,7 +162,7 @@ fn a_put_refused_in_any_way_was_not_carried_out() {
         return;
     };
     Place::new("kv-perhaps")
-        .check(&bin, &["--runs", "1"])
+        .check(&bin, &["--runs", "1", "--shrink-for", "0s"])
         .expect(4, &["its \"status\" is \"perhaps\"", "its answer to kv_"]);
 }
 
@@ -181,7 +181,7 @@ fn a_correct_mv_store_holds_alone_and_in_a_cluster() {
             "siblings: on one node",
         ],
     );
-    let several = ["--runs", "2", "--nodes", "3", "--save-first"];
+    let several = ["--runs", "2", "--no-ladder", "--nodes", "3", "--save-first"];
     let said = place
         .check(&bin, &several)
         .expect(0, &["VALID (claim eventual)"]);
@@ -277,7 +277,7 @@ fn clocks_are_read_and_sent_back_in_the_form_of_the_node() {
             "dvv" => ("2", &["VALID", "clock advance", "context covers"][..]),
             _ => ("1", &["VALID", "clock advance"][..]),
         };
-        let brief = ["--runs", "2", "--leave-out", "all"];
+        let brief = ["--runs", "2", "--no-ladder", "--leave-out", "all"];
         let flags = [&["--dialect", dialect, "--nodes", nodes], &brief[..]].concat();
         let place = Place::new(&format!("{dialect}-{form}"));
         place.check(&bin, &flags).expect(0, words);
@@ -298,6 +298,7 @@ fn contexts_that_nobody_can_read_are_carried_back_unread() {
             nodes,
             "--runs",
             "2",
+            "--no-ladder",
             "--save-first",
         ];
         let said = place.check(&bin, &flags).expect(
@@ -420,7 +421,16 @@ fn tombstones_may_be_removed_where_the_file_says_so() {
     let reaped = shown.replace("[write]", "reaped = true\n\n[write]");
     assert_ne!(reaped, shown);
     fs::write(place.0.join("reaped.toml"), reaped).unwrap();
-    let runs = ["--runs", "12", "--claim", "eventual", "--nodes", "1"];
+    let runs = [
+        "--runs",
+        "12",
+        "--shrink-for",
+        "0s",
+        "--claim",
+        "eventual",
+        "--nodes",
+        "1",
+    ];
     let said = |dialect| place.check(&bin, &[&["--dialect", dialect], &runs[..]].concat());
     // If the dialect says that all tombstones are shown, a removed one looks like a lost update.
     said("shown.toml").expect(1, &["no lost update"]);

@@ -334,7 +334,7 @@ fn handlers_that_race_are_seen_in_bursts_only() {
         "--keys",
         "1",
         "--shrink-for",
-        "1s",
+        "0s",
     ];
     let one_by_one = sibcheck("race", &[&check[..], &brief, &["--runs", "2"]].concat());
     assert_eq!(one_by_one.code, Some(0), "{one_by_one:?}");

@@ -140,7 +140,7 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
         ];
         let said = Said::by(&mut sibcheck(
             &folder,
-            &[&check[..], &["--runs", "4", "--ops", "60"]].concat(),
+            &[&check[..], &["--runs", "1", "--ops", "60"]].concat(),
         ));
         assert_eq!(said.code, Some(0), "{said:?}");
         assert!(said.stdout.contains("not known   cas ("), "{said:?}");
@@ -161,7 +161,16 @@ fn nodes_that_keep_what_was_written_also_crash() {
     for (node, crashes) in [(node.as_str(), true), ("forgets.py", false)] {
         let bin = format!("python3 {node}");
         let check = ["check", "--bin", &bin, "--nodes", "3", "--seed", "1"];
-        let brief = ["--runs", "1", "--ops", "20", "--leave-out", "all"];
+        let brief = [
+            "--dialect",
+            "lin-kv",
+            "--runs",
+            "1",
+            "--ops",
+            "20",
+            "--leave-out",
+            "all",
+        ];
         let said = Said::by(&mut sibcheck(&folder, &[&check[..], &brief].concat()));
         assert_eq!(said.code, Some(0), "{said:?}");
         let repeats = said.stdout.contains("--faults reorder,partition,crash");

@@ -409,6 +409,7 @@ fn check_example(name: &str, bin: &str) -> [Option<i32>; 2] {
             "1",
             "--runs",
             "2",
+            "--no-ladder",
             "--ops",
             "40",
             "--leave-out",

@@ -134,7 +134,13 @@ fn assert_reported(found: Found, source: Option<Source>, whose: &str) {
         judgement: Ok(Judgement { found, source }),
     };
     for format in FORMATS {
-        for width in [40, 100] {
+        // Only text for people is wrapped.
+        let widths = if format.name == "human" {
+            &[40, 100][..]
+        } else {
+            &[100]
+        };
+        for &width in widths {
             let page = Page {
                 width,
                 verbose: false,

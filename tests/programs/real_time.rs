@@ -81,7 +81,16 @@ fn a_correct_node_holds_in_real_time() {
 #[test]
 fn a_faulty_node_is_caught_in_real_time() {
     let node = NODE.replace("[o for o in old if not covers(vc, o[\"vc\"])]", "[]");
-    let flags = ["--time", "real", "--runs", "3", "--shrink-for", "5s"];
+    let flags = [
+        "--time",
+        "real",
+        "--runs",
+        "3",
+        "--ops",
+        "20",
+        "--shrink-for",
+        "5s",
+    ];
     let Some(Checked {
         output,
         report,

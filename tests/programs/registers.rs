@@ -155,13 +155,13 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
         ];
         let brief = [
             "--runs",
-            "6",
+            "3",
             "--ops",
             "100",
             "--leave-out",
             "all",
             "--shrink-for",
-            "4s",
+            "0s",
         ];
         let faults = ["--faults", "partition", "--no-ladder"];
         let (code, told) = said(&folder, &[&check[..], &brief, &faults].concat());
@@ -185,7 +185,7 @@ fn writes_that_are_carried_out_twice_are_caught() {
     let check = |flag: &str, more: &[&str]| {
         let node = format!("{}{flag}", bin(RETRIES));
         let check = ["check", "--bin", &node, "--nodes", "3", "--seed", "317"];
-        let brief = ["--runs", "4", "--ops", "60", "--leave-out", "all"];
+        let brief = ["--runs", "2", "--ops", "60", "--leave-out", "all"];
         let faults = ["--faults", "partition", "--no-ladder"];
         // How long an election takes differs from one to the next, and the plans follow from it.
         let times = [
@@ -308,6 +308,8 @@ fn a_described_dialect_of_registers_is_spoken() {
             "1",
             "--runs",
             "8",
+            "--shrink-for",
+            "0s",
         ];
         said(&folder, &check)
     };

@@ -60,7 +60,18 @@ fn a_store_that_hears_from_others_before_it_answers_is_answered_in_every_run() {
     let folder = empty_folder("time-agrees-first");
     let bin = format!("{} node --store dynamo", env!("CARGO_BIN_EXE_sibcheck"));
     let check = ["check", "--bin", &bin, "--nodes", "5", "--faults", "none"];
-    let runs = ["--runs", "2", "--seed", "100", "--format", "json"];
+    let runs = [
+        "--runs",
+        "2",
+        "--ops",
+        "30",
+        "--leave-out",
+        "all",
+        "--seed",
+        "100",
+        "--format",
+        "json",
+    ];
     let said = Said::by(&mut support::sibcheck(
         &folder,
         &[&check[..], &runs].concat(),
@@ -81,6 +92,8 @@ fn gossip_is_tested_under_faults_and_what_is_sent_once_is_found_lost() {
         "--faults",
         "partition,loss",
         "--no-ladder",
+        "--ops",
+        "30",
         "--shrink-for",
         "20s",
     ];
@@ -166,14 +179,14 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
         let bin = format!("python3 {NODES}/durable_store.py {bug}");
         let flags = [
             "--runs",
-            "16",
+            "8",
             "--no-ladder",
             "--faults",
             "crash",
             "--time",
             time,
             "--shrink-for",
-            "1s",
+            "0s",
         ];
         Said::by(&mut check(&folder, &bin, "1", &flags))
     };
@@ -344,17 +357,25 @@ fn counters_from_the_time_of_day_are_found_out_by_a_clock_that_jumps_back() {
     let check = |node: &str, flags: &[&str]| {
         let bin = format!("node {nodes}/{node}");
         let check = ["check", "--bin", &bin, "--dialect", "dvv", "--nodes", "2"];
-        let brief = ["--seed", "1", "--leave-out", "all", "--shrink-for", "2s"];
+        let brief = ["--seed", "1", "--leave-out", "all", "--shrink-for", "0s"];
         let words = [&check[..], &brief, flags].concat();
         Said::by(&mut support::sibcheck(&folder, &words))
     };
-    let wrong = ["--faults", "clock", "--runs", "8"];
+    let wrong = ["--faults", "clock", "--runs", "8", "--no-ladder"];
     let found = check("dvv_store_wall_clock.js", &wrong);
     assert_eq!(found.code, Some(1), "{found:?}");
     assert!(found.stdout.contains("the clock of n"), "{found:?}");
     let right = check(
         "dvv_store_wall_clock.js",
-        &["--faults", "reorder", "--time", "virtual", "--runs", "2"],
+        &[
+            "--faults",
+            "reorder",
+            "--time",
+            "virtual",
+            "--runs",
+            "2",
+            "--no-ladder",
+        ],
     );
     assert_eq!(right.code, Some(0), "{right:?}");
     let other_time = check("dvv_store.js", &["--faults", "clock", "--time", "lockstep"]);

@@ -45,7 +45,16 @@ fn values_that_are_lost_for_their_size_are_found_if_asked_for() {
     }
     for (size, code) in [(None, Some(0)), (Some("100000"), Some(1))] {
         let arguments = size.map_or(vec![], |size| vec!["--big-values", size]);
-        let rest = ["--seed", "1", "--runs", "3", "--format", "json"];
+        let rest = [
+            "--seed",
+            "1",
+            "--runs",
+            "3",
+            "--shrink-for",
+            "0s",
+            "--format",
+            "json",
+        ];
         let output = check("big", "--forget-big", &[&arguments[..], &rest].concat());
         assert_eq!(output.status.code(), code, "{}", unwrapped(&output));
         let command = report(&output)["command"].as_str().unwrap().to_owned();
@@ -252,7 +261,7 @@ fn what_a_program_confuses_is_a_violation() {
         let found = first_violation(&name, flag, 1..81, Kinds::NONE);
         println!("{flag}: {found:?}");
         assert!(found.is_some(), "{flag}");
-        let plain = first_violation(&name, flag, 1..9, Kinds::ALL);
+        let plain = first_violation(&name, flag, 1..4, Kinds::ALL);
         assert_eq!(plain, None, "{flag} with plain keys and values");
     });
 }

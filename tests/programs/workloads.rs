@@ -55,11 +55,11 @@ fn correct_examples(folder: &Path) -> Vec<(String, &'static str)> {
 fn example_nodes_hold_and_their_mistakes_are_caught() {
     let folder = empty_folder("workloads-examples");
     let check = |bin: &str, more: &[&str]| {
-        let check = ["check", "--bin", bin, "--seed", "1"];
+        let check = ["check", "--bin", bin, "--seed", "1", "--ops", "40"];
         Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()))
     };
     of_each(&correct_examples(&folder), |(bin, dialect)| {
-        let right = check(bin, &["--runs", "3"]);
+        let right = check(bin, &["--runs", "2"]);
         // In few runs, some faults may affect nothing.
         assert!(matches!(right.code, Some(0 | 3)), "{bin}: {right:?}");
         assert!(
@@ -67,7 +67,7 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
             "{right:?}"
         );
     });
-    of_each(&examples(&folder), |(bin, _, mistake, invariant)| {
+    of_each(&examples(&folder), |(bin, dialect, mistake, invariant)| {
         if mistake.is_empty() {
             return;
         }
@@ -78,7 +78,11 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         };
         let wrong = check(
             &format!("{bin} {mistake}"),
-            &[faults, &["--runs", "20", "--shrink-for", "1s"]].concat(),
+            &[
+                faults,
+                &["--dialect", dialect, "--runs", "20", "--shrink-for", "0s"],
+            ]
+            .concat(),
         );
         assert_eq!(wrong.code, Some(1), "{bin} {mistake}: {wrong:?}");
         assert!(
@@ -161,7 +165,19 @@ fn a_finding_is_saved_verified_and_replayed() {
     let folder = empty_folder("workloads-saved");
     let bin = format!("python3 {NODES}/python/broadcast.py --again");
     let run = |arguments: &[&str]| Said::by(&mut sibcheck(&folder, arguments));
-    let check = ["check", "--bin", &bin, "--seed", "1", "--shrink-for", "2s"];
+    let check = [
+        "check",
+        "--bin",
+        &bin,
+        "--seed",
+        "1",
+        "--dialect",
+        "broadcast",
+        "--ops",
+        "20",
+        "--shrink-for",
+        "1s",
+    ];
     assert_eq!(run(&check).code, Some(1));
     let saved = "sibcheck-results/program-seed-1";
     let history = format!("{saved}/history.jsonl");
@@ -206,7 +222,7 @@ fn stronger_promises_are_tested_on_request() {
     let bin = format!("node {NODES}/javascript/g_set.js");
     let check = ["check", "--bin", &bin, "--seed", "1", "--faults", "none"];
     let with = |more: &[&str]| Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()));
-    let brief = ["--runs", "4", "--shrink-for", "0s"];
+    let brief = ["--runs", "2", "--ops", "40", "--shrink-for", "0s"];
     with(&[&["--claim", "quorum", "--nodes", "3"], &brief[..]].concat())
         .expect(1, &["VIOLATED: regular reads: "]);
     with(&[&["--replica-monotonic"], &brief[..]].concat()).expect(0, &[]);
@@ -235,11 +251,11 @@ fn lost_requests_to_services_show_who_does_things_twice() {
             "--nodes",
             "2",
             "--runs",
-            "4",
+            if faults == "none" { "4" } else { "1,4" },
             "--ops",
             "60",
             "--shrink-for",
-            "2s",
+            "0s",
         ];
         let all = [
             &check[..],

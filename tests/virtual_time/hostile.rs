@@ -102,7 +102,7 @@ fn what_never_rests_is_waited_for_as_long_as_the_patience() {
         );
         // The wait may be longer if other tests slow it down.
         assert!(waited < 12 * patience, "{row}: {waited:?}");
-        let ended = traced.process.stop(patience, &mut traced.out);
+        let ended = traced.process.stop(patience / 10, &mut traced.out);
         assert!(ended.killed, "{row}: {ended:?}");
         assert!(began.elapsed() < 200 * patience, "{row}: ended late");
     }

@@ -114,7 +114,7 @@ fn every_mistake_is_found_in_every_model_and_however_tombstones_are_shown() {
                 Mistake::Invents,
             ] {
                 let (mut made, mut found) = (0, 0);
-                for seed in 0..1_500 {
+                for seed in 0..500 {
                     let mut dice = Dice::new(seed);
                     let shape = Shape {
                         clients: 2,

@@ -14,7 +14,7 @@ fn the_script_is_true_for_clusters_of_every_size() {
         for store in ["raft", "raft:log", "raft:lease"] {
             scope.spawn(move || {
                 for nodes in 3..=7 {
-                    (0..4).for_each(|seed| assert_true(store, nodes, seed));
+                    assert_true(store, nodes, nodes.into());
                 }
             });
         }

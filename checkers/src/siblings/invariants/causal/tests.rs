@@ -201,7 +201,7 @@ impl Rows {
 
     /// The writes of a key that happened before one of its operations.
     fn past(&self, view: &KeyView<'_>, op: OpId) -> BTreeSet<usize> {
-        let mut past = BTreeSet::new();
+        let mut past = Vec::new();
         for (other, record) in view.records() {
             let known = self.of_operations[op.at()][record.client as usize];
             if self.positions[other.at()].is_none_or(|position| known <= position) {
@@ -209,7 +209,7 @@ impl Rows {
             }
             match view.node_of(record) {
                 Some(Node::Write(number, _)) => {
-                    past.insert(number);
+                    past.push(number);
                 }
                 Some(Node::Read(_, read)) if read.sound => {
                     let told =
@@ -219,7 +219,11 @@ impl Rows {
                 _ => {}
             }
         }
-        past
+        let mut is_in = vec![false; view.writes.len()];
+        for write in past {
+            is_in[write] = true;
+        }
+        (0..is_in.len()).filter(|write| is_in[*write]).collect()
     }
 }
 
