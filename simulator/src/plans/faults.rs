@@ -41,8 +41,9 @@ pub(super) fn faults(
         };
         let drawn = counts[usize::try_from(choices.below(Purpose::Faults, 5)).unwrap_or(0)];
         for _ in 0..drawn.min(most_of(name, shape, &faults)) {
-            let (begin, span) = if forgets {
-                // That shows only if the node had something to forget, and is back while clients still write.
+            // A node repeats its dots only if it has given some, and is back while clients still write. Other
+            // mistakes need a late loss, or a long one.
+            let (begin, span) = if forgets && choices.percent(Purpose::Faults, 75) {
                 (
                     choices.between(Purpose::Faults, length.0 / 8, length.0 / 2),
                     choices.between(Purpose::Faults, length.0 / 100, length.0 / 5),
