@@ -143,10 +143,11 @@ fn compiled_apart(compiler: &str, words: &[&str], name: &str) -> Option<String> 
     compiled(compiler, &words).then_some(folder)
 }
 
-fn calls() -> Option<String> {
+/// Each test has its own copy, since compiling removes the last one.
+fn calls(name: &str) -> Option<String> {
     let source = file("calls.c");
     let words = ["-O1", "-o", "OUT/calls", &source, "-lrt", "-lpthread"];
-    Some(compiled_apart("cc", &words, "c")? + "/calls")
+    Some(compiled_apart("cc", &words, name)? + "/calls")
 }
 
 /// The tests in `calls.c`: how many milliseconds each one waits, and its result.
@@ -217,7 +218,7 @@ const ROWS: [(&str, u64, i64); 59] = [
 
 #[test]
 fn every_call_waits_exactly_as_long_as_it_should() {
-    let Some(calls) = calls() else { return };
+    let Some(calls) = calls("waits") else { return };
     let mut argv = vec![calls.as_str()];
     argv.extend(ROWS.map(|(name, _, _)| name));
     let left = Traced::start("calls", &argv, 1).leave();
@@ -231,7 +232,9 @@ fn every_call_waits_exactly_as_long_as_it_should() {
 
 #[test]
 fn who_looks_at_the_clock_again_and_again_sees_it_move() {
-    let Some(calls) = calls() else { return };
+    let Some(calls) = calls("looking") else {
+        return;
+    };
     let row = "waiting_by_looking_at_the_clock";
     let left = Traced::start("looking", &[&calls, row], 1).leave();
     assert!(
@@ -265,7 +268,9 @@ fn a_main_loop_that_polls_lets_time_pass() {
 
 #[test]
 fn what_is_not_covered_is_named() {
-    let Some(calls) = calls() else { return };
+    let Some(calls) = calls("not-covered") else {
+        return;
+    };
     for (row, name) in [("by_mq_timedreceive", "mq_timedreceive")] {
         let mut traced = Traced::start("not-covered", &[&calls, row], 1);
         let mut lines = Vec::new();
