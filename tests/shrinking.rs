@@ -20,8 +20,8 @@ use sibcheck_checkers::Invariant;
 
 use crate::support::of_each;
 
-/// Shrinks the first failure from a seed on while `go_on(tries, operations)`, and returns it with its invariant.
-fn shrunk(flaw: Flaw, nodes: u32, seed: u64, go_on: fn(u64, usize) -> bool) -> (Shrunk, Invariant) {
+/// Shrinks the first failure from a seed on with at most `most` tries, and returns it with its invariant.
+fn shrunk(flaw: Flaw, nodes: u32, seed: u64, most: u64) -> (Shrunk, Invariant) {
     let store = StoreName::Faulty(flaw);
     let mut shape = Shape::with_nodes(store, nodes);
     if flaw.basis() == Basis::Raft {
@@ -38,7 +38,7 @@ fn shrunk(flaw: Flaw, nodes: u32, seed: u64, go_on: fn(u64, usize) -> bool) -> (
     let (_, failure) = campaign.run(&Interrupt::default(), |_| {}).unwrap();
     let plan = failure.expect("every planted bug is found").plan;
     let invariant = run_and_judge(store, &plan).unwrap().gravest();
-    let shrunk = shrink_failure(store, plan, invariant, go_on);
+    let shrunk = shrink_failure(store, plan, invariant, |tries, _| tries < most);
     (shrunk, invariant.expect("it failed"))
 }
 
@@ -51,8 +51,7 @@ fn every_planted_bug_ends_in_a_few_operations() {
     let flaws = Flaw::ALL.into_iter();
     let flaws: Vec<_> = flaws.filter(|flaw| flaw.basis() != Basis::Raft).collect();
     of_each(&flaws, |&flaw| {
-        let (shrunk, invariant) =
-            shrunk(flaw, StoreName::Faulty(flaw).nodes(), 0, |_, left| left > 5);
+        let (shrunk, invariant) = shrunk(flaw, StoreName::Faulty(flaw).nodes(), 0, u64::MAX);
         let judged = run_and_judge(StoreName::Faulty(flaw), &shrunk.plan).unwrap();
         let violates = judged.violates(Some(invariant));
         assert!(violates, "{}: {invariant}", flaw.name());
@@ -65,7 +64,7 @@ fn every_planted_bug_ends_in_a_few_operations() {
 #[test]
 fn a_write_that_a_leader_answered_too_early_is_shown_by_a_few_operations() {
     let sizes = [0, 10_000, 20_000].map(|seed| {
-        let (shrunk, _) = shrunk(Flaw::AckBeforeCommit, 3, seed, |tries, _| tries < 600);
+        let (shrunk, _) = shrunk(Flaw::AckBeforeCommit, 3, seed, 600);
         shrunk.plan.operations()
     });
     assert!(
@@ -82,9 +81,7 @@ fn mistakes_of_leaders_end_in_ten_operations_in_the_median() {
     let flaws: Vec<_> = flaws.filter(|flaw| flaw.basis() == Basis::Raft).collect();
     of_each(&flaws, |&flaw| {
         let mut sizes = [0, 10_000, 20_000].map(|seed| {
-            let (shrunk, _) = shrunk(flaw, StoreName::Faulty(flaw).nodes(), seed, |tries, _| {
-                tries < 10_000
-            });
+            let (shrunk, _) = shrunk(flaw, StoreName::Faulty(flaw).nodes(), seed, 10_000);
             shrunk.plan.operations()
         });
         sizes.sort_unstable();
@@ -97,7 +94,7 @@ fn mistakes_of_leaders_end_in_ten_operations_in_the_median() {
 /// crash.
 #[test]
 fn a_lost_write_is_shown_with_the_crash_that_lost_it_and_little_else() {
-    let (shrunk, _) = shrunk(Flaw::AckBeforeDurable, 3, 77, |_, _| true);
+    let (shrunk, _) = shrunk(Flaw::AckBeforeDurable, 3, 77, u64::MAX);
     let (operations, faults) = shape_of(&shrunk.plan);
     assert!(
         operations <= 4 && (1..=2).contains(&faults),
@@ -108,12 +105,12 @@ fn a_lost_write_is_shown_with_the_crash_that_lost_it_and_little_else() {
 
 #[test]
 fn the_same_failure_is_always_shrunk_to_the_same_plan() {
-    let once = || shrunk(Flaw::MergeEqualValues, 3, 5, |_, _| true);
+    let once = || shrunk(Flaw::MergeEqualValues, 3, 5, u64::MAX);
     assert_eq!(once().0.plan, once().0.plan);
 }
 
 #[test]
 fn a_node_alone_has_small_failures_too() {
-    let (shrunk, _) = shrunk(Flaw::LastWriterWins, 1, 0, |_, _| true);
+    let (shrunk, _) = shrunk(Flaw::LastWriterWins, 1, 0, u64::MAX);
     assert_eq!(shape_of(&shrunk.plan), (2, 0));
 }

@@ -179,7 +179,7 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
         let bin = format!("python3 {NODES}/durable_store.py {bug}");
         let flags = [
             "--runs",
-            "8",
+            "16",
             "--no-ladder",
             "--faults",
             "crash",

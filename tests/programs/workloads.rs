@@ -76,11 +76,13 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         } else {
             &[]
         };
+        // Only compiled programs start quickly enough to be shrunk in a moment.
+        let shrink = if Path::new(bin).is_file() { "1s" } else { "0s" };
         let wrong = check(
             &format!("{bin} {mistake}"),
             &[
                 faults,
-                &["--dialect", dialect, "--runs", "20", "--shrink-for", "0s"],
+                &["--dialect", dialect, "--runs", "20", "--shrink-for", shrink],
             ]
             .concat(),
         );

@@ -201,27 +201,23 @@ impl Rows {
 
     /// The writes of a key that happened before one of its operations.
     fn past(&self, view: &KeyView<'_>, op: OpId) -> BTreeSet<usize> {
-        let mut past = Vec::new();
+        let mut is_in = vec![false; view.writes.len()];
         for (other, record) in view.records() {
             let known = self.of_operations[op.at()][record.client as usize];
             if self.positions[other.at()].is_none_or(|position| known <= position) {
                 continue;
             }
             match view.node_of(record) {
-                Some(Node::Write(number, _)) => {
-                    past.push(number);
-                }
+                Some(Node::Write(number, _)) => is_in[number] = true,
                 Some(Node::Read(_, read)) if read.sound => {
                     let told =
                         |write: &usize| !self.is_plain(view.provenance(), view.writes[*write].id);
-                    past.extend(read.returned.iter().filter(told));
+                    for write in read.returned.iter().filter(told) {
+                        is_in[write] = true;
+                    }
                 }
                 _ => {}
             }
-        }
-        let mut is_in = vec![false; view.writes.len()];
-        for write in past {
-            is_in[write] = true;
         }
         (0..is_in.len()).filter(|write| is_in[*write]).collect()
     }
