@@ -45,7 +45,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut file = Vec::new();
     write_history(&generated, &mut file)?;
     drop(generated);
-    let (history, reading) = best_of_three(|| read_history(black_box(file.as_slice())));
+    let (history, reading) =
+        one_core.install(|| best_of_three(|| read_history(black_box(file.as_slice()))));
     let history = history?;
     let (verdict, judging) =
         one_core.install(|| best_of_three(|| judge(black_box(&history), claim)));
