@@ -316,7 +316,7 @@ fn an_interrupt_during_shrinking_keeps_the_smallest_within_a_moment() {
         "    import time; time.sleep(0.05); m = json",
     );
     fs::write(folder.join("node.py"), slow).unwrap();
-    let brief = ["--ops", "30", "--leave-out", "all"];
+    let brief = ["--ops", "60", "--leave-out", "all"];
     let check = [&CHECK_NODE[..], &["1"], &brief].concat();
     let child = start(&folder, &check);
     await_word(

@@ -140,7 +140,7 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
         ];
         let said = Said::by(&mut sibcheck(
             &folder,
-            &[&check[..], &["--runs", "1", "--ops", "60"]].concat(),
+            &[&check[..], &["--runs", "4", "--ops", "60"]].concat(),
         ));
         assert_eq!(said.code, Some(0), "{said:?}");
         assert!(said.stdout.contains("not known   cas ("), "{said:?}");
