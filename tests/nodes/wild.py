@@ -293,9 +293,9 @@ class Node:
 
     def children(self, client, answer):
         if self.count in (3, 5):
-            # In its group, and in a session of its own.
-            import subprocess  # Takes as long as the rest of a start.
+            import subprocess  # Only here, since it would slow down every start.
 
+            # In its group, and in a session of its own.
             subprocess.Popen(["sleep", "3600"], start_new_session=self.count == 5)
         self.say(self.name, client, answer)
 

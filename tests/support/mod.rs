@@ -106,7 +106,7 @@ fn interpreters() -> Option<PathBuf> {
     let environment = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("quick-python");
     let folder = environment.join("bin");
     let link = folder.join("python3");
-    // Under nextest each test is a process of its own.
+    // Under nextest each test is a process. The lock keeps two from making the environment at once.
     let turn = fs::File::create(environment.with_extension("lock")).unwrap();
     turn.lock().unwrap();
     let stamp = environment.join("made-of");

@@ -27,8 +27,8 @@ const CLOCKS: usize = 1 << 12;
 /// The number of answers that are remembered.
 const ANSWERS: usize = 1 << 12;
 
-/// Until so many lines are read, only as many clocks and answers are remembered. Making room for all would take
-/// longer than reading a short history.
+/// The first size of both caches, and the number of lines after which they get their full size. Allocating that
+/// takes longer than reading a short history.
 const FEW: usize = 64;
 
 /// State that is kept from line to line: values that may recur, and reusable buffers.

@@ -24,6 +24,7 @@ pub(super) fn faults(
         if name.needs_peers() && nodes < 2 || elsewhere {
             continue;
         }
+        // In clusters that follow a leader, `leaders.rs` chooses when a disk is lost.
         let forgets = name.loses_disks() && shape.recovery.is_none();
         // Swarm testing: each plan has about half of the kinds, some of them several times. Rare events, such
         // as those by timers, need more faults and longer ones.
@@ -41,8 +42,8 @@ pub(super) fn faults(
         };
         let drawn = counts[usize::try_from(choices.below(Purpose::Faults, 5)).unwrap_or(0)];
         for _ in 0..drawn.min(most_of(name, shape, &faults)) {
-            // A node repeats its dots only if it has given some, and is back while clients still write. Other
-            // mistakes need a late loss, or a long one.
+            // Most disks are lost early and briefly: to reuse a dot, a node must take writes before and after.
+            // The others are drawn like any fault, since some mistakes need a late loss or a long one.
             let (begin, span) = if forgets && choices.percent(Purpose::Faults, 75) {
                 (
                     choices.between(Purpose::Faults, length.0 / 8, length.0 / 2),
