@@ -11,3 +11,9 @@
 
 #[path = "released/as_of_1205d08.rs"]
 mod as_of_1205d08;
+
+// Generated on this platform, where the API is largest.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[rustfmt::skip]
+#[path = "released/as_of_0ceaf82.rs"]
+mod as_of_0ceaf82;
