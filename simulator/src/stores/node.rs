@@ -325,7 +325,7 @@ pub enum RegisterAct {
 
 /// The answer of a store of registers.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[serde(from = "EncodedAnswer", into = "EncodedAnswer")]
 pub enum RegisterAnswer {
     /// The value of the key, if it has one.
     Value(Option<Json>),
@@ -344,4 +344,52 @@ pub enum RegisterAnswer {
     Unavailable,
     /// It is not known whether the request took effect or will do so.
     Unknown,
+}
+
+/// A [`RegisterAnswer`] in messages and snapshots. JSON writes `None` and `Some(Json::Null)` alike, so a stored null has
+/// variants of its own.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum EncodedAnswer {
+    Value(Option<Json>),
+    NullValue,
+    Done,
+    Mismatch(Option<Json>),
+    NullMismatch,
+    Each {
+        index: u64,
+        answers: Vec<RegisterAnswer>,
+    },
+    Unavailable,
+    Unknown,
+}
+
+impl From<RegisterAnswer> for EncodedAnswer {
+    fn from(answer: RegisterAnswer) -> Self {
+        match answer {
+            RegisterAnswer::Value(Some(Json::Null)) => Self::NullValue,
+            RegisterAnswer::Value(value) => Self::Value(value),
+            RegisterAnswer::Done => Self::Done,
+            RegisterAnswer::Mismatch(Some(Json::Null)) => Self::NullMismatch,
+            RegisterAnswer::Mismatch(found) => Self::Mismatch(found),
+            RegisterAnswer::Each { index, answers } => Self::Each { index, answers },
+            RegisterAnswer::Unavailable => Self::Unavailable,
+            RegisterAnswer::Unknown => Self::Unknown,
+        }
+    }
+}
+
+impl From<EncodedAnswer> for RegisterAnswer {
+    fn from(answer: EncodedAnswer) -> Self {
+        match answer {
+            EncodedAnswer::Value(value) => Self::Value(value),
+            EncodedAnswer::NullValue => Self::Value(Some(Json::Null)),
+            EncodedAnswer::Done => Self::Done,
+            EncodedAnswer::Mismatch(found) => Self::Mismatch(found),
+            EncodedAnswer::NullMismatch => Self::Mismatch(Some(Json::Null)),
+            EncodedAnswer::Each { index, answers } => Self::Each { index, answers },
+            EncodedAnswer::Unavailable => Self::Unavailable,
+            EncodedAnswer::Unknown => Self::Unknown,
+        }
+    }
 }
