@@ -3,6 +3,7 @@
 mod cluster;
 mod nodes;
 mod orders;
+mod raft_late_messages;
 mod raft_mistakes;
 mod raft_orders;
 mod raft_reads;

@@ -116,7 +116,8 @@ impl Raft {
         let is_settled = self.committed >= leader.began.max(self.log.members_index());
         let is_ready = change == Change::Leave
             || member == self.myself()
-            || leader.is_close(member, self.committed);
+            || leader.is_close(member, self.committed)
+                && leader.is_confirmed_since(member, self.log.members(), self.myself());
         if let Some(members) = self.log.members().changing(member, change)
             && is_settled
             && is_ready

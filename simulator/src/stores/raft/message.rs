@@ -133,7 +133,7 @@ pub enum Consensus {
     },
     /// The answer of a follower that lacks the entry before those that were sent, or has another one.
     Mismatch {
-        /// The index from which on the leader should send.
+        /// The index from which on the leader should send; 0 if the request was of an earlier term.
         from: u64,
         /// The round of the message that is answered.
         round: u64,

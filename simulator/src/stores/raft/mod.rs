@@ -342,9 +342,10 @@ impl Raft {
                 Consensus::RequestVote { .. } | Consensus::SoundOut { .. } => {
                     self.send(from.node, Consensus::Vote { granted: false }, effects);
                 }
-                Consensus::Append { round, .. } | Consensus::Install { round, .. } => {
-                    let round = *round;
-                    self.send(from.node, Consensus::Mismatch { from: 0, round }, effects);
+                Consensus::Append { .. } | Consensus::Install { .. } => {
+                    // Nothing of the request is echoed: its sender may lead again, and rounds restart in each term.
+                    let rejection = Consensus::Mismatch { from: 0, round: 0 };
+                    self.send(from.node, rejection, effects);
                 }
                 _ => {}
             }
@@ -372,6 +373,8 @@ impl Raft {
             Consensus::Appended { matched, round } => {
                 self.hear_of(from, Ok(*matched), *round, effects);
             }
+            // It rejects a request of an earlier term, so it says nothing about this term's log or rounds.
+            Consensus::Mismatch { from: 0, .. } => {}
             Consensus::Mismatch { from: index, round } => {
                 self.hear_of(from, Err(*index), *round, effects);
             }

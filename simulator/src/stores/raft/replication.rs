@@ -17,8 +17,8 @@ use crate::stores::{Effect, RegisterAct, RegisterAnswer};
 /// The most entries in a message.
 const MOST_ENTRIES: usize = 64;
 
-/// A snapshot is taken after at least this many entries, or as many as there are keys, so that it costs no more than
-/// they do.
+/// A snapshot is taken after at least this many entries, or as many as there are keys and clients, so that it costs no
+/// more than they do.
 const FEWEST_IN_SNAPSHOT: u64 = 32;
 
 /// After how many ticks without an answer from a majority a leader gives up.
@@ -46,6 +46,8 @@ pub(super) struct Leader {
 struct Progress {
     /// The number of its disk, of which alone the rest is true.
     disk: u64,
+    /// The first round that began after the leader had heard from this disk.
+    first_round: u64,
     /// The first entry that was not sent yet.
     next: u64,
     /// Up to this entry its log is equal to the leader's.
@@ -61,6 +63,7 @@ impl Leader {
     pub(super) fn new(nodes: u32, last: u64) -> Self {
         let unknown = Progress {
             disk: Member::FIRST_DISK,
+            first_round: 0,
             next: last + 1,
             matched: 0,
             round: 0,
@@ -119,6 +122,20 @@ impl Leader {
     pub(super) fn is_close(&self, member: Member, committed: u64) -> bool {
         let progress = self.progress(member);
         progress.is_some_and(|follower| follower.matched + MOST_ENTRIES as u64 > committed)
+    }
+
+    /// Whether a majority has confirmed this term since the leader first heard from a node's disk.
+    ///
+    /// If so, no earlier disk of that node has won a later term. Otherwise the new disk could stand for such a term, and
+    /// count late copies of the votes for the old one: a vote does not name the candidate's disk.
+    pub(super) fn is_confirmed_since(
+        &self,
+        disk: Member,
+        members: &Members,
+        myself: Member,
+    ) -> bool {
+        let progress = self.progress(disk);
+        progress.is_some_and(|follower| follower.first_round <= self.confirmed(members, myself))
     }
 }
 
@@ -242,6 +259,7 @@ impl Raft {
         if follower.disk != from.disk {
             // What the disk before had is lost.
             (follower.disk, follower.matched, follower.round) = (from.disk, 0, 0);
+            follower.first_round = leader.round + 1;
         }
         follower.unheard = 0;
         let is_late = round < follower.round;
@@ -313,7 +331,7 @@ impl Raft {
     /// Puts a snapshot in the place of the entries that were carried out, if they are many.
     fn shorten(&mut self, effects: &mut Effects) {
         let many = if self.rules.snapshots_have_answers {
-            FEWEST_IN_SNAPSHOT.max(self.state.len() as u64)
+            FEWEST_IN_SNAPSHOT.max(self.state.size() as u64)
         } else {
             // Where a snapshot loses something, many of them show it soon.
             FEWEST_IN_SNAPSHOT / 8

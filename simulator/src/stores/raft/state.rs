@@ -35,7 +35,7 @@ pub enum Command {
     Members(Members),
 }
 
-/// For how many clients the last numbered write is remembered.
+/// For how many clients the answer to the last numbered write is remembered.
 const MOST_CLIENTS: usize = 10_000;
 
 /// The state after some entry of the log. It depends on the entries only.
@@ -52,6 +52,10 @@ pub struct State {
     /// By client: the last write that it has numbered.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     clients: BTreeMap<String, LastWrite>,
+    /// By client: the number of its last write, if it was evicted from `clients`. Clients do not register, so nothing else
+    /// tells the retry of an evicted client from the first write of a new one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    evicted: BTreeMap<String, u64>,
     /// How many numbered writes were carried out. It orders clients by their last one.
     #[serde(default, skip_serializing_if = "is_zero")]
     numbered: u64,
@@ -103,11 +107,17 @@ impl State {
         self.registers.len()
     }
 
+    /// The number of keys and clients, which determines the cost of a snapshot.
+    pub(super) fn size(&self) -> usize {
+        self.registers.len() + self.clients.len() + self.evicted.len()
+    }
+
     /// Forgets which requests were carried out.
     pub(super) fn forget_requests(&mut self) {
         self.sessions.clear();
         self.earlier_disks.clear();
         self.clients.clear();
+        self.evicted.clear();
     }
 
     /// Carries out the command of the entry with this index, and returns the answer to it. `None` for a copy of an old
@@ -142,8 +152,10 @@ impl State {
         let carry_out = |registers: &mut _| act.carry_out(key, index, registers);
         let answer = match numbered {
             Some(write) => {
-                let (clients, after) = (&mut self.clients, &mut self.numbered);
-                once(write, clients, after, || carry_out(&mut self.registers))
+                let clients = (&mut self.clients, &mut self.evicted);
+                once(write, clients, &mut self.numbered, || {
+                    carry_out(&mut self.registers)
+                })
             }
             None => carry_out(&mut self.registers),
         };
@@ -169,7 +181,7 @@ impl Session {
 /// remember the same clients.
 fn once(
     write: &NumberedWrite,
-    clients: &mut BTreeMap<String, LastWrite>,
+    (clients, evicted): (&mut BTreeMap<String, LastWrite>, &mut BTreeMap<String, u64>),
     after: &mut u64,
     carry_out: impl FnOnce() -> RegisterAnswer,
 ) -> RegisterAnswer {
@@ -179,6 +191,11 @@ fn once(
         Some(last) if last.number > write.number => return RegisterAnswer::Unknown,
         _ => {}
     }
+    if evicted.get(&write.client) >= Some(&write.number) {
+        // The answer is gone, and the write must not run twice (Ongaro 2014, section 6.3).
+        return RegisterAnswer::Unknown;
+    }
+    evicted.remove(&write.client);
     let answer = carry_out();
     let last = LastWrite {
         number: write.number,
@@ -190,7 +207,8 @@ fn once(
     if clients.len() > MOST_CLIENTS {
         let oldest = clients.iter().min_by_key(|(_, last)| last.after);
         let oldest = oldest.map(|(client, _)| client.clone());
-        oldest.map(|client| clients.remove(&client));
+        let oldest = oldest.and_then(|client| clients.remove_entry(&client));
+        evicted.extend(oldest.map(|(client, last)| (client, last.number)));
     }
     answer
 }
@@ -295,6 +313,34 @@ mod tests {
         assert_eq!(value_after(2, 2, 99), (done, is(20)), "sent again");
         let late = Some(RegisterAnswer::Unknown);
         assert_eq!(value_after(1, 1, 99), (late, is(20)), "late");
+    }
+
+    #[test]
+    fn a_retry_of_an_evicted_client_is_refused_and_new_writes_are_not() {
+        let mut id = 0;
+        let mut apply = |state: &mut State, client: &str, number: u64, value: u64| {
+            id += 1;
+            let mut command = write(1, id, id, value);
+            if let Command::Act { numbered, .. } = &mut command {
+                let client = client.to_owned();
+                *numbered = Some(NumberedWrite { client, number });
+            }
+            let answer = state.apply(&command, id).unwrap();
+            (answer, state.registers[&Key::from("x")].as_u64().unwrap())
+        };
+        let mut state = State::default();
+        apply(&mut state, "evicted", 5, 1);
+        for client in 0..MOST_CLIENTS {
+            apply(&mut state, &client.to_string(), 1, 2);
+        }
+        let snapshot = serde_json::to_string(&state).unwrap();
+        let state = &mut serde_json::from_str(&snapshot).unwrap();
+        let (done, refused) = (RegisterAnswer::Done, RegisterAnswer::Unknown);
+        assert_eq!(apply(state, "evicted", 5, 1), (refused.clone(), 2));
+        assert_eq!(apply(state, "evicted", 4, 1), (refused, 2));
+        assert_eq!(apply(state, "new", 0, 3), (done.clone(), 3));
+        assert_eq!(apply(state, "evicted", 6, 4), (done.clone(), 4));
+        assert_eq!(apply(state, "evicted", 6, 9), (done, 4), "a retry");
     }
 
     #[test]
