@@ -163,6 +163,28 @@ fn what_was_acknowledged_is_there_after_a_kill() {
     }
 }
 
+/// Release 0ceaf82 wrote these folders, and then refused them as damaged. The value of `d` is nested 125 levels deep.
+#[test]
+fn folders_that_hold_a_value_beyond_the_depth_limit_open() {
+    for (store, read) in [("raft", "read"), ("dynamo", "get")] {
+        let saved = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/deep_value");
+        let folder = support::empty_folder(&format!("durable-deep-{store}"));
+        for (path, bytes) in files(&saved.join(store)) {
+            fs::write(folder.join(path.file_name().unwrap()), bytes).unwrap();
+        }
+        let mut node = Node::alone(store, &folder);
+        for key in ["k", "d"] {
+            node.send(&json!({"type": read, "msg_id": 2, "key": key}));
+        }
+        let output = node.end().output;
+        let deep = format!("{}1{}", "[".repeat(125), "]".repeat(125));
+        assert!(
+            output.contains("\"kept\"") && output.contains(&deep),
+            "{output}"
+        );
+    }
+}
+
 #[test]
 fn without_a_folder_nothing_is_kept_and_the_environment_names_one() {
     let folder = support::empty_folder("durable-environment");

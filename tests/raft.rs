@@ -177,6 +177,24 @@ fn a_served_node_speaks_maelstroms_lin_kv() {
     assert_eq!(conversation(&requests), answers);
 }
 
+#[test]
+fn a_retry_that_cannot_be_answered_gets_an_indefinite_error() {
+    let write =
+        |seq: u64| json!({"type": "write", "key": 1, "value": seq, "client_id": "a", "seq": seq});
+    let responses = conversation(&[write(1), write(2), write(1)]);
+    assert_eq!(responses[2], json!({"type": "error", "code": 13}));
+}
+
+#[test]
+fn a_lease_configuration_is_only_evaluated() {
+    let responses = conversation(&[json!({
+        "type": "lease_read_config",
+        "lease_duration_ms": 3000, "election_timeout_ms": 5000, "max_clock_skew_ms": 500,
+    })]);
+    assert_eq!(responses[0]["effective_lease_ms"], 2500);
+    assert_eq!(responses[0]["applied"], false);
+}
+
 /// Its nodes have timers, keep their data in a folder, and are killed.
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[test]

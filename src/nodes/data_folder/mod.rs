@@ -12,6 +12,7 @@
 //! writes.
 
 mod header;
+pub(super) mod nested;
 mod records;
 
 pub(super) use records::Records;

@@ -14,7 +14,7 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::stores::{Found, Storage};
 
-use super::{DataFolder, FolderError, FolderFault, RECORDS as FILE, printable};
+use super::{DataFolder, FolderError, FolderFault, RECORDS as FILE, nested, printable};
 
 /// Maps places to records, both as JSON.
 const RECORDS: TableDefinition<&[u8], &[u8]> = TableDefinition::new("records");
@@ -22,6 +22,9 @@ const RECORDS: TableDefinition<&[u8], &[u8]> = TableDefinition::new("records");
 /// The size of redb's cache. It can be small: the node keeps all records in memory itself, and the file is
 /// in the system's page cache.
 const CACHE_BYTES: usize = 16 << 20;
+
+/// The deepest record that is read. It has room for any value that a node takes from a client or a peer.
+const MAX_RECORD_DEPTH: usize = 256;
 
 /// The records of a node, by place.
 #[derive(Debug)]
@@ -150,7 +153,7 @@ impl<P: DeserializeOwned, R: DeserializeOwned> Records<P, R> {
                 let decode = || {
                     Ok((
                         serde_json::from_slice(place.value())?,
-                        serde_json::from_slice(record.value())?,
+                        nested::parse(record.value(), MAX_RECORD_DEPTH)?,
                     ))
                 };
                 decode().map_err(|error: serde_json::Error| FolderFault::Damaged {

@@ -5,19 +5,19 @@ use std::collections::VecDeque;
 
 use serde_json::{Map, Value as Json};
 
-use crate::stores::RequestId;
+use crate::stores::{RequestId, StoreNode};
 
-/// Makes an answer from results, one for each way to answer.
-type Report = Box<dyn Fn(&[Latencies]) -> Map<String, Json>>;
+/// Makes an answer from the latencies of each way to answer, and from the responses to all requests in order.
+type Report<A> = Box<dyn Fn(&[Latencies], &[A]) -> Map<String, Json>>;
 
-/// What is to be measured. `R` is a request to the store.
-pub(super) struct Benchmark<R> {
-    /// The requests that measure each way to answer.
-    pub(super) ways: Vec<Vec<R>>,
-    /// What is done afterwards, and not measured.
-    pub(super) last: R,
+/// What is to be measured on a node of type `N`.
+pub(super) struct Benchmark<N: StoreNode> {
+    /// The number of ways to answer.
+    pub(super) ways: usize,
+    /// The requests in order, each with the way that it measures, if any.
+    pub(super) requests: Vec<(Option<usize>, N::Request)>,
     /// Makes the answer.
-    pub(super) report: Report,
+    pub(super) report: Report<N::Answer>,
 }
 
 /// How long requests took, in nanoseconds, and how many failed.
@@ -29,35 +29,32 @@ pub(super) struct Latencies {
 }
 
 /// A measurement that is under way.
-pub(super) struct Measurement<R> {
+pub(super) struct Measurement<N: StoreNode> {
     /// Who has asked for it, and the `msg_id` of the request.
     pub(super) asked_by: (String, Option<Json>),
     /// The requests that are still to be made, each with its way.
-    waiting: VecDeque<(usize, R)>,
+    waiting: VecDeque<(Option<usize>, N::Request)>,
     /// The request that was made, its way and the time.
-    made: Option<(RequestId, usize, u64)>,
+    made: Option<(RequestId, Option<usize>, u64)>,
     results: Vec<Latencies>,
-    report: Report,
+    responses: Vec<N::Answer>,
+    report: Report<N::Answer>,
 }
 
-impl<R> Measurement<R> {
-    pub(super) fn new(asked_by: (String, Option<Json>), benchmark: Benchmark<R>) -> Self {
-        let Benchmark { ways, last, report } = benchmark;
-        let results = vec![Latencies::default(); ways.len()];
-        let requests = ways.into_iter().enumerate();
-        let requests = requests.flat_map(|(way, all)| all.into_iter().map(move |one| (way, one)));
+impl<N: StoreNode> Measurement<N> {
+    pub(super) fn new(asked_by: (String, Option<Json>), benchmark: Benchmark<N>) -> Self {
         Self {
             asked_by,
-            // The last one belongs to no way.
-            waiting: requests.chain([(results.len(), last)]).collect(),
+            waiting: benchmark.requests.into(),
             made: None,
-            results,
-            report,
+            results: vec![Latencies::default(); benchmark.ways],
+            responses: Vec::new(),
+            report: benchmark.report,
         }
     }
 
     /// The next request, unless the last one was not answered yet.
-    pub(super) fn next(&mut self, id: RequestId, now_ns: u64) -> Option<R> {
+    pub(super) fn next(&mut self, id: RequestId, now_ns: u64) -> Option<N::Request> {
         if self.made.is_some() {
             return None;
         }
@@ -67,11 +64,18 @@ impl<R> Measurement<R> {
     }
 
     /// Takes in an answer. Returns false if it belongs to another request.
-    pub(super) fn answered(&mut self, id: RequestId, succeeded: bool, now_ns: u64) -> bool {
+    pub(super) fn answered(
+        &mut self,
+        id: RequestId,
+        response: &N::Answer,
+        succeeded: bool,
+        now_ns: u64,
+    ) -> bool {
         let Some((_, way, began_ns)) = self.made.take_if(|(made, ..)| *made == id) else {
             return false;
         };
-        if let Some(result) = self.results.get_mut(way) {
+        self.responses.push(response.clone());
+        if let Some(result) = way.and_then(|way| self.results.get_mut(way)) {
             if succeeded {
                 result.sorted.push(now_ns.saturating_sub(began_ns));
             } else {
@@ -89,7 +93,7 @@ impl<R> Measurement<R> {
         for result in &mut self.results {
             result.sorted.sort_unstable();
         }
-        Some((self.report)(&self.results))
+        Some((self.report)(&self.results, &self.responses))
     }
 }
 
@@ -129,13 +133,18 @@ fn rounded(ms: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::stores::{RegisterAct, RegisterAnswer, RegisterRequest, raft::Raft};
 
     #[test]
     fn requests_are_made_one_after_the_other_and_measured_by_their_way() {
-        let benchmark = Benchmark {
-            ways: vec![vec!["a", "b"], vec!["c"]],
-            last: "z",
-            report: Box::new(|ways: &[Latencies]| {
+        let read = |key: &str| RegisterRequest::new(key.into(), RegisterAct::Read);
+        let requests = [(Some(0), "a"), (Some(0), "b"), (Some(1), "c"), (None, "z")];
+        let done = RegisterAnswer::Done.into();
+        let benchmark = Benchmark::<Raft> {
+            ways: 2,
+            requests: requests.map(|(way, key)| (way, read(key))).into(),
+            report: Box::new(|ways, responses| {
+                assert_eq!(responses.len(), 4);
                 assert_eq!((ways[0].mean_ms(), ways[0].percentile_ms(99)), (1.5, 1.0));
                 assert_eq!((ways[0].a_second(), ways[1].failed), (667.0, 1));
                 Map::new()
@@ -147,10 +156,10 @@ mod tests {
             made.extend(measurement.next(id, now));
             assert_eq!(measurement.next(id + 1, now), None, "one at a time");
             assert!(measurement.report().is_none());
-            assert!(!measurement.answered(id + 1, true, now));
-            assert!(measurement.answered(id, id != 3, now + id * 1_000_000));
+            assert!(!measurement.answered(id + 1, &done, true, now));
+            assert!(measurement.answered(id, &done, id != 3, now + id * 1_000_000));
         }
-        assert_eq!(made, ["a", "b", "c", "z"]);
+        assert_eq!(made, ["a", "b", "c", "z"].map(read));
         assert!(measurement.report().is_some());
     }
 }

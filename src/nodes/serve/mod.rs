@@ -11,6 +11,7 @@ mod benchmark;
 mod content;
 mod node;
 mod peers;
+mod read_benchmarks;
 mod registers;
 mod requests;
 #[cfg(test)]
@@ -39,7 +40,7 @@ use crate::{
 };
 
 use super::{
-    data_folder::{DataFolder, FolderError, Records},
+    data_folder::{DataFolder, FolderError, Records, nested},
     process::nanos,
     timers::Timers,
 };
@@ -63,6 +64,13 @@ pub enum ServeError {
 /// Longer lines are skipped, to limit the memory used. Messages of nodes are shorter, as a key has no more siblings
 /// than fit (`MOST_BYTES_OF_KEY` in `simulator/src/stores/dynamo/coordinate.rs`).
 const LONGEST_LINE: usize = 256 << 20;
+
+/// How many levels of arrays and objects a field of a request may have. A message between nodes adds fewer than 20, and so
+/// stays within the 128 levels at which common JSON parsers stop.
+const MAX_FIELD_DEPTH: usize = 100;
+
+/// The deepest message that is read from a peer, which may hold deeper values from an earlier release.
+const MAX_PEER_DEPTH: usize = 192;
 
 /// How many lines may wait between the reading thread and the node.
 const LINES_WAITING: usize = 1_024;
@@ -259,7 +267,8 @@ impl Server {
         if line.trim_ascii().is_empty() {
             return;
         }
-        let answered = parse_line(line).and_then(|envelope| self.message(&envelope));
+        let parsed = self.parse(line);
+        let answered = parsed.and_then(|envelope| self.message(&envelope));
         if let Err(fault) = answered {
             let Malformed { what, reply_to } = fault;
             match reply_to {
@@ -270,6 +279,39 @@ impl Server {
                 None => self.complain(&format!("line {}: {what}", self.lines)),
             }
         }
+    }
+
+    /// Parses a line, and refuses a request that is nested too deeply.
+    fn parse(&self, line: &[u8]) -> Result<Envelope, Malformed> {
+        #[derive(Deserialize)]
+        struct Message<Body> {
+            src: String,
+            dest: String,
+            body: Body,
+        }
+        #[derive(Deserialize)]
+        struct Header {
+            r#type: Option<String>,
+            msg_id: Option<Json>,
+        }
+        // The envelope and the body are two levels.
+        if nested::depth(line) <= MAX_FIELD_DEPTH + 2 {
+            return parse_line(line);
+        }
+        let what = format!("a field is nested more than {MAX_FIELD_DEPTH} levels deep");
+        // Fields that are skipped may have any depth.
+        let Ok(Message::<Header> { src, body, .. }) = serde_json::from_slice(line) else {
+            return Err(Malformed::unanswerable(what));
+        };
+        let peer_type = self.node.as_ref().map(|node| node.peer_type());
+        if peer_type.is_none() || peer_type != body.r#type.as_deref() {
+            let reply_to = body.msg_id.map(|msg_id| (src, msg_id));
+            return Err(Malformed { what, reply_to });
+        }
+        parse_line(line).or_else(|error| {
+            let Message { src, dest, body } = nested::parse(line, MAX_PEER_DEPTH).or(Err(error))?;
+            Ok(Envelope { src, dest, body })
+        })
     }
 
     /// Takes the output since the last call, after syncing everything that must be durable before it. If

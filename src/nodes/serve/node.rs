@@ -30,6 +30,9 @@ use super::{
 
 /// An initialised node of any store.
 pub(super) trait Node {
+    /// The type of the messages between its peers.
+    fn peer_type(&self) -> &'static str;
+
     /// Handles a message; `None` when its type is not known.
     fn handle(&mut self, envelope: &Envelope) -> Option<Result<Vec<Said>, Malformed>>;
 
@@ -72,7 +75,7 @@ pub(super) struct WireNode<K, N: Served<K>> {
     here: u32,
     asked: BTreeMap<RequestId, Asked<N::Word>>,
     next: RequestId,
-    measurement: Option<Measurement<N::Request>>,
+    measurement: Option<Measurement<N>>,
 }
 
 /// The client, key, type and `msg_id` of a request.
@@ -101,7 +104,7 @@ pub(super) trait Served<K>:
         Message: PeerMessage,
         Place: Serialize + DeserializeOwned,
         Record: Serialize + DeserializeOwned,
-    >
+    > + Sized
 {
     /// A type of request.
     type Word: Copy;
@@ -130,7 +133,7 @@ pub(super) trait Served<K>:
     }
 
     /// What the node is asked to measure; `None` if it is no such request.
-    fn measured(_envelope: &Envelope) -> Option<Result<Benchmark<Self::Request>, Malformed>> {
+    fn measured(_envelope: &Envelope) -> Option<Result<Benchmark<Self>, Malformed>> {
         None
     }
 
@@ -333,7 +336,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
     }
 
     /// Begins a measurement, unless one is under way.
-    fn measure(&mut self, envelope: &Envelope, benchmark: Benchmark<N::Request>) -> Vec<Said> {
+    fn measure(&mut self, envelope: &Envelope, benchmark: Benchmark<N>) -> Vec<Said> {
         if self.measurement.is_some() {
             let text = "this node is measuring already: ask again when that is done";
             let body = error_body(ErrorCode::TemporarilyUnavailable, text);
@@ -392,7 +395,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
             }
             Outgoing::Reply(request, answer) => {
                 if let Some(measurement) = measurement
-                    && measurement.answered(request, N::succeeded(&answer), wall_ns())
+                    && measurement.answered(request, &answer, N::succeeded(&answer), wall_ns())
                 {
                     return;
                 }
@@ -422,6 +425,10 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
 }
 
 impl<K: 'static, N: Served<K>> Node for WireNode<K, N> {
+    fn peer_type(&self) -> &'static str {
+        N::Message::TYPE
+    }
+
     fn handle(&mut self, envelope: &Envelope) -> Option<Result<Vec<Said>, Malformed>> {
         if envelope.kind() == N::Message::TYPE {
             return Some(self.hear(envelope));

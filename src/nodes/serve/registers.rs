@@ -18,9 +18,10 @@ use crate::{
 };
 
 use super::{
-    benchmark::{Benchmark, Latencies, ms},
+    benchmark::{Benchmark, ms},
     node::{Served, Surroundings},
     peers::{PeerMessage, read_whole, whole},
+    read_benchmarks::{compare_reads, compare_strategies},
     requests::{Decoded, dead_node},
 };
 
@@ -95,7 +96,7 @@ impl Word {
 }
 
 /// Whether a lease ends before the others elect another leader, whatever their clocks differ by, and how long the leader
-/// may then use it.
+/// may then use it. This only evaluates the given times: the store's own are fixed.
 fn lease(field: impl Fn(&str) -> Result<u64, Malformed>) -> Result<Map<String, Json>, Malformed> {
     let lease = field("lease_duration_ms")?;
     let (election, skew) = (field("election_timeout_ms")?, field("max_clock_skew_ms")?);
@@ -111,6 +112,8 @@ fn lease(field: impl Fn(&str) -> Result<u64, Malformed>) -> Result<Map<String, J
         "safe": safe,
         "effective_lease_ms": usable,
         "reason": reason,
+        "applied": false,
+        "note": "these times were only evaluated; this store's own lease and election timeout are fixed",
     })))
 }
 
@@ -132,120 +135,6 @@ fn numbered(envelope: &Envelope) -> Result<Option<NumberedWrite>, Malformed> {
                 .to_owned(),
         )),
     }
-}
-
-/// The most requests that a node makes for one measurement.
-const MOST_MEASURED: u64 = 100_000;
-
-/// The key that measurements write, and delete in the end.
-const MEASURED: &str = "\"sibcheck:benchmark\"";
-
-/// A whole number in a request to measure something.
-fn count(envelope: &Envelope, name: &str, most: u64) -> Result<u64, Malformed> {
-    let count = envelope.body.get(name).and_then(Json::as_u64);
-    count.filter(|count| *count <= most).ok_or_else(|| {
-        let what = format!("{name:?} has to be a whole number of at most {most}");
-        envelope.malformed(what)
-    })
-}
-
-fn read_by(reads: Reads) -> RegisterRequest {
-    RegisterRequest {
-        reads: Some(reads),
-        ..RegisterRequest::new(MEASURED.into(), RegisterAct::Read)
-    }
-}
-
-/// How old a value may be that is read to measure how nodes answer by themselves.
-const MEASURED_AGE: Nanos = Nanos::from_millis(100);
-
-/// A strategy to read: the request that measures it, and what it promises.
-fn strategy(name: &str) -> Option<(RegisterRequest, &'static str)> {
-    Some(match name {
-        "linearizable" => (read_by(Reads::Index), "linearizable"),
-        "lease" => (read_by(Reads::Lease), "linearizable"),
-        "follower" => {
-            let read = RegisterRequest {
-                fresh: Some(Freshness::Within(MEASURED_AGE)),
-                ..read_by(Reads::Index)
-            };
-            (read, "at most 100 ms old")
-        }
-        _ => return None,
-    })
-}
-
-/// Reads and writes, with each strategy to read.
-fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<RegisterRequest>, Malformed> {
-    let (reads, writes) = (
-        count(envelope, "read_pct", 100)?,
-        count(envelope, "write_pct", 100)?,
-    );
-    let strategies = envelope.body.get("strategies").and_then(Json::as_array);
-    let strategies: Option<Vec<_>> = strategies.and_then(|strategies| {
-        let named = strategies.iter().map(Json::as_str);
-        let known = named.map(|name| Some((name?.to_owned(), strategy(name?)?)));
-        known.collect()
-    });
-    let strategies = strategies.filter(|strategies| !strategies.is_empty());
-    let (Some(strategies), 100) = (strategies, reads + writes) else {
-        return Err(envelope.malformed(
-            "\"strategies\" has to be a list of linearizable, lease and follower, and \"read_pct\" and \"write_pct\" \
-             have to make 100"
-                .to_owned(),
-        ));
-    };
-    let most = MOST_MEASURED / strategies.len() as u64;
-    let total = count(envelope, "total_ops", most)?;
-    let request = |at: u64, read: &RegisterRequest| {
-        // Writes are spread evenly.
-        if (at + 1) * writes / 100 > at * writes / 100 {
-            RegisterRequest::new(MEASURED.into(), RegisterAct::Write(at.into()))
-        } else {
-            read.clone()
-        }
-    };
-    let ways = strategies.iter();
-    let ways = ways.map(|(_, (read, _))| (0..total).map(|at| request(at, read)).collect());
-    Ok(Benchmark {
-        ways: ways.collect(),
-        last: RegisterRequest::new(MEASURED.into(), RegisterAct::Delete),
-        report: Box::new(move |results: &[Latencies]| {
-            let results = strategies.iter().zip(results);
-            let results = results.map(|((name, (_, promise)), way)| {
-                json!({
-                    "strategy": name,
-                    "throughput_ops": way.a_second(),
-                    "p50_ms": way.percentile_ms(50),
-                    "p99_ms": way.percentile_ms(99),
-                    "failed": way.failed,
-                    "consistency": promise,
-                })
-            });
-            let results: Vec<Json> = results.collect();
-            object(json!({"type": "read_benchmark_ok", "results": results}))
-        }),
-    })
-}
-
-/// Reads by a read index and through the log.
-fn compare_reads(envelope: &Envelope) -> Result<Benchmark<RegisterRequest>, Malformed> {
-    let reads = count(envelope, "num_reads", MOST_MEASURED / 2)?;
-    let ways = [Reads::Index, Reads::Log];
-    let ways = ways.map(|way| (0..reads).map(|_| read_by(way)).collect());
-    Ok(Benchmark {
-        ways: ways.to_vec(),
-        last: read_by(Reads::Index),
-        report: Box::new(|results: &[Latencies]| {
-            let mean = |way: usize| results.get(way).map(Latencies::mean_ms);
-            object(json!({
-                "type": "compare_read_methods_ok",
-                "read_index_avg_ms": mean(0),
-                "read_via_log_avg_ms": mean(1),
-                "both_linearizable": true,
-            }))
-        }),
-    })
 }
 
 /// The parts of a transaction: what is done, in their order.
@@ -386,7 +275,7 @@ impl Served<Registers> for Raft {
         known.contains(&envelope.kind()).then(tested)
     }
 
-    fn measured(envelope: &Envelope) -> Option<Result<Benchmark<RegisterRequest>, Malformed>> {
+    fn measured(envelope: &Envelope) -> Option<Result<Benchmark<Self>, Malformed>> {
         match envelope.kind() {
             "read_benchmark" => Some(compare_strategies(envelope)),
             "compare_read_methods" => Some(compare_reads(envelope)),
@@ -470,6 +359,12 @@ impl Served<Registers> for Raft {
             RegisterAnswer::Unavailable => {
                 let text = "there is no leader at present, and nothing was done";
                 error_body(ErrorCode::TemporarilyUnavailable, text)
+            }
+            // The state machine has refused a retry. The error is indefinite, since the first attempt may have succeeded.
+            RegisterAnswer::Unknown if basis.is_some() => {
+                let text = "the client's session has expired or has a later seq, so this write was not run again; \
+                            the result of an earlier attempt is unknown";
+                error_body(ErrorCode::Crash, text)
             }
             RegisterAnswer::Unknown => {
                 let text = "the leader is gone; the request may still take effect";

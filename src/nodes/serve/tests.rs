@@ -208,6 +208,15 @@ impl Cluster {
         assert_eq!(answers.len(), 1, "{body}: {answers:?}");
         answers.remove(0)
     }
+
+    /// Sends a request to each node in turn.
+    fn ask_each(&mut self, body: &Json) -> Vec<Json> {
+        let next = |_| {
+            self.nodes.rotate_left(1);
+            self.ask(body)
+        };
+        (0..3).map(next).collect()
+    }
 }
 
 #[test]
@@ -463,4 +472,108 @@ fn a_node_measures_its_ways_to_read() {
     assert_eq!(cluster.ask(&odd)["code"], 12);
     let left = json!({"type": "read", "msg_id": 5, "key": "sibcheck:benchmark"});
     assert_eq!(cluster.ask(&left)["code"], 20, "nothing is left behind");
+}
+
+#[test]
+fn the_comparison_of_read_methods_checks_its_reads() {
+    let compare =
+        |reads: u64| json!({"type": "compare_read_methods", "msg_id": 2, "num_reads": reads});
+    for (store, linearizable) in [("raft", true), ("faulty:follower-reads", false)] {
+        let mut cluster = Cluster::of(store, &["n1", "n2", "n3"], Server::for_the_first_time);
+        let untested = cluster.ask(&compare(0));
+        assert_eq!(untested["both_linearizable"], Json::Null);
+        let responses = cluster.ask_each(&compare(5));
+        assert!(responses.iter().all(|body| body["reads_checked"] == 10));
+        let all_right = responses
+            .iter()
+            .all(|body| body["both_linearizable"] == true);
+        assert_eq!(all_right, linearizable, "{responses:?}");
+    }
+}
+
+#[test]
+fn a_stored_null_is_a_value_at_every_node() {
+    let mut cluster = Cluster::of("raft", &["n1", "n2", "n3"], Server::for_the_first_time);
+    cluster.ask(&json!({"type": "write", "msg_id": 2, "key": 0, "value": null}));
+    for read in cluster.ask_each(&json!({"type": "read", "msg_id": 3, "key": 0})) {
+        assert_eq!(read.get("value"), Some(&Json::Null), "{read}");
+    }
+    let cas = json!({"type": "cas", "msg_id": 4, "key": 0, "from": 1, "to": 2});
+    for refused in cluster.ask_each(&cas) {
+        assert_eq!(refused["code"], 22, "{refused}");
+    }
+}
+
+fn nested_value(levels: usize) -> Json {
+    (0..levels).fold(json!("core"), |value, _| json!([value]))
+}
+
+/// The cluster reads each message with the default limit of `serde_json`.
+#[test]
+fn values_up_to_the_depth_limit_are_replicated_and_deeper_ones_refused() {
+    for (store, write, read) in [
+        ("versioned", "vc_write", "vc_read"),
+        ("dotted", "put", "get"),
+        ("dynamo", "put", "get"),
+        ("raft", "write", "read"),
+    ] {
+        let mut cluster = Cluster::of(store, &["n1", "n2", "n3"], Server::for_the_first_time);
+        let write = |value| json!({"type": write, "msg_id": 2, "key": "x", "value": value});
+        let read = json!({"type": read, "msg_id": 3, "key": "x"});
+        for levels in [MAX_FIELD_DEPTH + 1, 125, 300] {
+            let refused = cluster.ask(&write(nested_value(levels)));
+            let text = refused["text"].as_str().unwrap_or_default();
+            assert!(
+                refused["code"] == 12 && text.contains("100 levels"),
+                "{store}: {refused}"
+            );
+        }
+        assert!(!cluster.ask(&read).to_string().contains("core"), "{store}");
+        for deepest in [Json::Null, nested_value(MAX_FIELD_DEPTH)] {
+            cluster.ask(&write(deepest.clone()));
+            for response in cluster.ask_each(&read) {
+                let expected = format!("\"value\":{deepest}");
+                assert!(
+                    response.to_string().contains(&expected),
+                    "{store}: {response}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn the_deepest_value_fits_into_a_snapshot_for_a_follower() {
+    let mut cluster = Cluster::of("raft", &["n1", "n2", "n3"], Server::for_the_first_time);
+    cluster.down = vec!["n3"];
+    let deepest = nested_value(MAX_FIELD_DEPTH);
+    cluster.ask(&json!({"type": "write", "msg_id": 2, "key": "x", "value": deepest}));
+    // The deepest place for a value is the cached response to a transaction.
+    let get = json!([{"op": "get", "key": "x"}]);
+    cluster.ask(&json!({"type": "txn_execute", "msg_id": 3, "operations": get}));
+    for _ in 0..2 {
+        cluster.ask(&json!({"type": "take_snapshot", "msg_id": 4, "up_to_index": 99}));
+        cluster.nodes.swap(0, 1);
+    }
+    cluster.down.clear();
+    cluster.ask(&json!({"type": "members", "msg_id": 5}));
+    cluster.nodes.swap(0, 2);
+    let read =
+        cluster.ask(&json!({"type": "ryw_read", "msg_id": 6, "key": "x", "last_write_index": 2}));
+    assert_eq!(
+        (&read["served_by"], &read["value"]),
+        (&json!("n3"), &deepest)
+    );
+}
+
+#[test]
+fn a_peer_may_send_a_deeper_value_that_an_earlier_release_accepted() {
+    let put = json!({"type": "put", "msg_id": 2, "key": "x", "value": "core"});
+    let sent = ask(&mut server(StoreName::Dotted, &["n1", "n2"]), &client(put));
+    let deep = nested_value(125).to_string();
+    let mut peer = server(StoreName::Dotted, &["n2", "n1"]);
+    peer.line(sent[0].to_string().replace("\"core\"", &deep).as_bytes());
+    let get = client(json!({"type": "get", "msg_id": 3, "key": "x"}));
+    peer.line(get.to_string().as_bytes());
+    assert!(peer.take_output().concat().contains(&deep));
 }
