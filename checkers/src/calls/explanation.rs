@@ -22,6 +22,18 @@ pub const RETURNED: &str = "reads that returned something";
 /// Reads at a different node than the last acknowledged write before them.
 pub const ELSEWHERE: &str = "reads at another node than the last write before them";
 
+/// Ends the sentence of a violation that Maelstrom lets pass.
+const STRICTER: &str = " (Maelstrom does not check this)";
+
+/// The word that marks a final read, with a space after it; empty for other operations.
+fn final_prefix(action: &Action) -> &'static str {
+    if action.last && !action.call.is_write() {
+        "final "
+    } else {
+        ""
+    }
+}
+
 impl Object for Action {
     type Fault = HistoryFault;
 
@@ -81,7 +93,13 @@ impl Object for Action {
     }
 
     fn sentence(history: &History, violation: &Violation) -> String {
-        sentence(history, &violation.finding)
+        let sentence = sentence(history, &violation.finding);
+        let is_set = matches!(history.tables.model, Model::Broadcast | Model::GSet);
+        match violation.invariant {
+            Invariant::NoRepeatedElement | Invariant::NoThinAir if is_set => sentence + STRICTER,
+            Invariant::CommittedOffsets => sentence + STRICTER,
+            _ => sentence,
+        }
     }
 
     fn told(history: &History, op: OpId) -> String {
@@ -125,7 +143,10 @@ impl Object for Action {
             Status::Fail => "failed".to_owned(),
             Status::Info => "unknown".to_owned(),
         };
-        [asked, returned]
+        [
+            final_prefix(&operation.action).to_owned() + &asked,
+            returned,
+        ]
     }
 
     fn links(history: &History, violation: &Violation) -> Vec<Link> {
@@ -204,7 +225,8 @@ fn describe(history: &History, op: OpId) -> String {
     let node = history.nodes.get(operation.node as usize);
     let node = node.map_or(String::new(), |node| format!(" at {node}"));
     let when = moment(history.tables.clock, operation.invoked);
-    format!("the {call}{of} by {client}{node} {when}")
+    let last = final_prefix(&operation.action);
+    format!("the {last}{call}{of} by {client}{node} {when}")
 }
 
 /// What an operation returned.

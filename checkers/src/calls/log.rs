@@ -514,10 +514,11 @@ impl<'h> Log<'h> {
     pub(super) fn missing(
         &self,
         coverage: &Coverage,
-        polls: FinalPolls,
+        (node, polls): (u32, FinalPolls),
         history: &History,
     ) -> Option<Proof> {
-        let read = polls.last;
+        let of_log = self.finals.get(&node).and_then(|finals| finals.last());
+        let read = of_log.map_or(polls.last, |last| self.shown[*last].op);
         let due = |known: &&Offset| known.known < polls.began && coverage.covers(known.at);
         let mut due = self.offsets.iter().filter(due);
         let missing = due.find(|known| coverage.returned.binary_search(&known.at).is_err())?;

@@ -7,7 +7,8 @@
 //! - *No lost update*: the final polls of a node return everything that was acknowledged, or returned by another poll,
 //!   before they began. Each speaks for the offsets from where it was to begin up to the last one that it returned, and for
 //!   all later ones if it returned none.
-//! - *Committed offsets*: only offsets that somebody has committed are returned, and they never go back.
+//! - *Committed offsets*: only offsets that somebody has committed are returned, or the next one to read after such an
+//!   offset, and they never go back.
 //! - *Regular reads* (by the claim `quorum`): of two messages the one that was sent after the other had been acknowledged
 //!   has the larger offset.
 //!
@@ -128,7 +129,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
     for ((node, polls), counts) in finals.iter().zip(lacking) {
         let mut logs = logs.all.iter();
         tested.test_many(Invariant::NoLostUpdate, counts, || {
-            logs.find_map(|log| log.missing(&log.coverage(*node, *polls), *polls, history))
+            logs.find_map(|log| log.missing(&log.coverage(*node, *polls), (*node, *polls), history))
         });
     }
     check_committed(history, tested);
@@ -225,12 +226,15 @@ fn check_committed(history: &History, tested: &mut Tested) {
         let left_out = left_out.filter(|key| listed.contains_key(&(operation.node, *key)));
         let left_out: Vec<_> = left_out.map(|key| (key, 0)).collect();
         for (key, offset) in answered.chain(left_out) {
-            let commits = committed.get(&(key, offset));
+            // A node may list the committed offset, or the next one to read.
+            let sources = [Some(offset), offset.checked_sub(1)];
+            let commits = sources.map(|source| committed.get(&(key, source?)));
+            let commits = || commits.into_iter().flatten();
             // Some programs have all offsets at 0 from the start.
-            let nowhere = offset > 0 && commits.is_none_or(|commits| commits.by(completed) == 0);
+            let nowhere = offset > 0 && commits().all(|commits| commits.by(completed) == 0);
             let mut broken = nowhere.then(|| (vec![op], Finding::NotCommitted { op, offset }));
             let listed = listed.entry((operation.node, key)).or_default();
-            let over = commits.and_then(Tries::over);
+            let over = commits().filter_map(Tries::over).max();
             let greatest = listed.greatest(operation.invoked, over);
             if let Some((_, earlier)) = greatest.filter(|(greatest, _)| *greatest > offset) {
                 let finding = Finding::Shrank { earlier, read: op };

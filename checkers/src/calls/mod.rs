@@ -23,8 +23,9 @@
 //!
 //! A history may have several sets, counters or queues, each with a key of its own. They are judged one by one.
 //!
-//! Each file beside this one says what must hold for one kind of object. A program that Maelstrom's checker accepts has
-//! to be accepted here, by the claim [`Eventual`](Claim::Eventual). Two promises go beyond it:
+//! Each file beside this one says what must hold for one kind of object. The claim [`Eventual`](Claim::Eventual)
+//! demands what Maelstrom's checkers do, and also that a set returns nothing repeated or made up, and that committed
+//! offsets are right. Two promises go further:
 //!
 //! - by [`Quorum`](Claim::Quorum), a read holds all that was acknowledged before it began, and a log orders messages as
 //!   they were acknowledged;
@@ -78,7 +79,8 @@ impl Judgeable for Action {
 /// What is measured besides.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Figures {
-    /// For each acknowledged element of a set, how long after that reads could still lack it.
+    /// The stable latency of each element of a set, as Jepsen defines it: the time from its acknowledgement, or from the
+    /// first read that returned it, to the start of the last read that lacked it.
     pub delays: Vec<TimeNs>,
 }
 

@@ -38,7 +38,7 @@ struct Element {
     shown: Option<(u64, OpId)>,
     /// The last read that returned it, by its position, and how often.
     returned: (usize, usize),
-    /// When the last read began that lacked it although it was acknowledged.
+    /// When the last read began that lacked it.
     lacked: u64,
 }
 
@@ -147,7 +147,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
     }
     if measures {
         let known = elements.iter().filter_map(|element| {
-            let (at, _) = element.acknowledged?;
+            let (at, _) = element.known()?;
             Some(element.lacked.saturating_sub(at))
         });
         tested.figures.delays = known.collect();
@@ -227,12 +227,11 @@ fn is_missing(element: &Element, known_by: OpId, read: OpId) -> (Vec<OpId>, Find
     (vec![write, known_by, read], finding)
 }
 
-/// Notes which acknowledged elements a read lacks, for the delays.
+/// Notes which elements a read lacks, for the delays.
 fn note_lacking(elements: &mut [Element], (position, read): (usize, &Read<'_>)) {
     let began = read.operation.invoked;
     for element in elements {
-        let was_due = element.acknowledged.is_some_and(|(at, _)| at < began);
-        if was_due && element.returned.0 != position {
+        if element.returned.0 != position {
             element.lacked = element.lacked.max(began);
         }
     }

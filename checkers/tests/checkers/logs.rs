@@ -191,7 +191,7 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
     for list in of(Call::ListCommittedOffsets).filter(ok) {
         let commits = || {
             let commits = of(Call::CommitOffsets).filter(tried);
-            commits.filter(|commit| commit.offset == list.offset)
+            commits.filter(|commit| [commit.offset, commit.offset + 1].contains(&list.offset))
         };
         let could =
             commits().any(|commit| Some(commit.operation.invoked) <= list.operation.completed);
