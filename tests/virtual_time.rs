@@ -24,6 +24,9 @@ use sibcheck::{
 
 const MILLIS: u64 = 1_000_000;
 
+/// A wait ends this long after its deadline.
+const SLACK: Duration = Duration::from_micros(1);
+
 /// A traced program, and the folder of its test.
 struct Traced {
     process: Process,
@@ -191,12 +194,12 @@ const ROWS: [(&str, u64, i64); 59] = [
     ("by_timer_create_again_and_again", 137, 5),
     ("poll_ended_by_data", 50, 1),
     // One descriptor is ready, and the rest is the time left in microseconds.
-    ("select_ended_by_data", 50, 87_002),
+    ("select_ended_by_data", 50, 87_001),
     ("epoll_wait_ended_by_data", 50, 1),
     ("futex_ended_by_waking", 50, 0),
     ("condition_ended_by_signal", 50, 0),
-    // The call returns `EINTR`, with 87 milliseconds left.
-    ("nanosleep_broken_off_by_a_handler", 50, -3_913),
+    // The call returns `EINTR`, with 86 whole milliseconds left.
+    ("nanosleep_broken_off_by_a_handler", 50, -3_914),
     ("poll_broken_off_by_a_handler", 50, -4),
     ("epoll_wait_broken_off_by_a_handler", 50, -4),
     ("select_broken_off_by_a_handler", 50, -4),
@@ -212,7 +215,7 @@ const ROWS: [(&str, u64, i64); 59] = [
     ("many_threads_that_wait", 137, 1_000),
     ("first_thread_that_ends_before_others", 137, 6),
     ("clocks_that_agree", 0, 0),
-    ("counter_that_follows_the_clock", 137, 0),
+    ("counter_that_follows_the_clock", 137, 1_000),
     ("without_io_uring", 0, -38),
 ];
 
@@ -223,7 +226,12 @@ fn every_call_waits_exactly_as_long_as_it_should() {
     argv.extend(ROWS.map(|(name, _, _)| name));
     let left = Traced::start("calls", &argv, 1).leave();
     let expected = ROWS.map(|(name, millis, result)| {
-        let ns = millis * MILLIS;
+        let waits = match name {
+            "many_threads_that_wait" => 100,
+            "by_futex_with_a_time_that_is_past" => 1,
+            _ => u32::from(millis > 0),
+        };
+        let ns = (Duration::from_nanos(millis * MILLIS) + SLACK * waits).as_nanos();
         format!("{name} {ns} {result}")
     });
     assert_eq!(left.lines, expected);
@@ -301,20 +309,20 @@ fn python_waits() {
     waits(
         &left,
         &[
-            ("sleep", "0.137"),
-            ("select", "0.137"),
-            ("selectors", "0.137"),
-            ("condition", "0.137"),
-            ("empty_queue", "0.137"),
-            ("event_set_early", "0.05"),
-            ("join", "0.137"),
-            ("gathered", "0.137"),
-            ("timed_out", "0.137"),
-            ("socket_timeout", "0.137"),
-            ("signalled", "0.137"),
-            ("child", "0.137"),
-            ("child_that_is_killed", "0.137"),
-            ("many_threads", "0.137"),
+            ("sleep", "0.137001"),
+            ("select", "0.137001"),
+            ("selectors", "0.137001"),
+            ("condition", "0.137001"),
+            ("empty_queue", "0.137001"),
+            ("event_set_early", "0.050001"),
+            ("join", "0.137001"),
+            ("gathered", "0.137137"),
+            ("timed_out", "0.137001"),
+            ("socket_timeout", "0.137001"),
+            ("signalled", "0.137001"),
+            ("child", "0.137001"),
+            ("child_that_is_killed", "0.137001"),
+            ("many_threads", "0.137001"),
         ],
     );
 }
@@ -477,20 +485,23 @@ fn a_jump_of_the_clock_moves_who_waits_for_a_time_of_day() {
         return;
     };
     traced.settle();
-    assert_eq!(traced.process.due(), Some(Duration::from_secs(10)));
+    assert_eq!(traced.process.due(), Some(Duration::from_secs(10) + SLACK));
     let mut clock = NodeClock::default();
     clock.jump(4_000_000_000);
     traced.process.set_clock(clock);
-    assert_eq!(traced.process.due(), Some(Duration::from_secs(6)));
+    assert_eq!(traced.process.due(), Some(Duration::from_secs(6) + SLACK));
     let left = traced.leave();
-    assert_eq!(left.lasted, Duration::from_secs(6));
+    assert_eq!(left.lasted, Duration::from_secs(6) + SLACK);
     let times = left.lines.iter().flat_map(|line| line.split(' '));
     let times: Vec<f64> = times.map(|time| time.parse().unwrap()).collect();
     let [wall, steady, later_wall, later_steady] = times[..] else {
         panic!("{times:?}");
     };
-    assert!((later_wall - wall - 10.0).abs() < 1e-6, "{times:?}");
-    assert!((later_steady - steady - 6.0).abs() < 1e-6, "{times:?}");
+    assert!((later_wall - wall - 10.000_001).abs() < 1e-6, "{times:?}");
+    assert!(
+        (later_steady - steady - 6.000_001).abs() < 1e-6,
+        "{times:?}"
+    );
 }
 
 #[test]
@@ -500,7 +511,7 @@ fn a_clock_that_is_fast_is_there_early() {
     };
     traced.settle();
     traced.let_drift(1_000_000);
-    assert_eq!(traced.leave().lasted, Duration::from_secs(5));
+    assert_eq!(traced.leave().lasted, Duration::from_secs(5) + SLACK);
 }
 
 /// What a program does between two reads of its input, whether that counts as using its clock, and whether it
@@ -601,7 +612,7 @@ while True:
     traced.next().unwrap();
     traced.settle();
     assert_eq!(traced.texts(), ["1005"]);
-    assert_eq!(traced.process.due(), Some(Duration::from_secs(6)));
+    assert_eq!(traced.process.due(), Some(Duration::from_secs(6) + SLACK));
 }
 
 #[test]

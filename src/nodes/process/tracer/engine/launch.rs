@@ -7,8 +7,8 @@
 //! not be repeated for child processes. With a shell, users of this library need no code of their own in the
 //! child process.
 //!
-//! The program also stays on one processor. Then only one of its threads runs at a time, which makes Go programs
-//! repeatable.
+//! The program also stays on one processor, although it is shown several. Then only one of its threads runs at a time. Go
+//! is told to use one, which makes its programs repeatable; its scheduler does not starve a task for that.
 
 use std::{ffi::OsStr, io, path::Path, process::Command};
 
@@ -35,6 +35,9 @@ const STOP_THEN_BECOME: &str = r#"kill -STOP "$$"; exec "$@""#;
 
 const SHELL: &str = "/bin/sh";
 
+/// The variable with the number of processors that a Go program uses.
+const GO_PROCESSORS: &str = "GOMAXPROCS";
+
 /// `ADDR_NO_RANDOMIZE`.
 const FIXED_ADDRESSES: u64 = 0x0004_0000;
 /// `PR_SET_TSC`, `PR_TSC_SIGSEGV`.
@@ -52,6 +55,9 @@ pub(in crate::nodes::process) fn command(program: &Path) -> Command {
     let mut command = Command::new(SHELL);
     let words = ["-c", STOP_THEN_BECOME, "sh"].map(OsStr::new);
     command.args(words).arg(program);
+    if std::env::var_os(GO_PROCESSORS).is_none() {
+        command.env(GO_PROCESSORS, "1");
+    }
     command
 }
 

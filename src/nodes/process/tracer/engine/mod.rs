@@ -72,6 +72,14 @@ const CALLS_OF_32_BITS: &str = "calls of 32 bits";
 /// How far such a reading advances time, in nanoseconds.
 const STEP: Run = 20_000;
 
+/// How long after its deadline a wait ends or a timer fires, in nanoseconds. A real clock has always passed the deadline by
+/// then, and some runtimes wait again until it has.
+const TIMER_SLACK: Run = 1_000;
+
+/// The set of processors that a program is shown: four, on every machine. Runtimes start a worker for each, and a single
+/// worker starves as soon as one task blocks.
+const VISIBLE_PROCESSORS: u64 = 0b1111;
+
 const SIGTRAP: i32 = 5;
 const SIGSEGV: i32 = 11;
 /// The signal number that marks a stop at a system call.
@@ -376,14 +384,14 @@ impl Tracer {
             let Doing::Waiting(wait) = &thread.doing else {
                 return None;
             };
-            let when = self.clock.when(wait.until);
+            let when = self.clock.when(wait.until).max(wait.began);
             Some((when, thread.order, Either::Thread(*number)))
         });
         let timer = self.timers.first(&self.clock);
         let timer = timer.map(|(when, order, due)| (when, order, Either::Timer(due)));
-        threads
-            .chain(timer)
-            .min_by_key(|(when, order, _)| (*when, *order))
+        let all = threads.chain(timer);
+        let (when, order, which) = all.min_by_key(|(when, order, _)| (*when, *order))?;
+        Some((when.saturating_add(TIMER_SLACK), order, which))
     }
 
     /// Lets the first timer or wait that is due now go off. Returns false if there is none.
@@ -726,6 +734,11 @@ impl Tracer {
                 let bytes = self.randomness.bytes(second);
                 let count = i64::try_from(bytes.len()).unwrap_or(0);
                 Some(memory.write(first, &bytes).map(|()| count))
+            }
+            calls::SCHED_GETAFFINITY if second < 8 => Some(Err(Errno::EINVAL)),
+            calls::SCHED_GETAFFINITY => {
+                let [_, _, mask, ..] = registers.arguments();
+                Some(memory.write_words(mask, &[VISIBLE_PROCESSORS]).map(|()| 8))
             }
             // Runtimes then fall back to other calls.
             calls::IO_URING_SETUP => Some(Err(Errno::ENOSYS)),

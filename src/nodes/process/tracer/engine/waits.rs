@@ -41,6 +41,8 @@ const MOST_DOUBLINGS: u32 = 4;
 #[derive(Clone, Debug)]
 pub(super) struct Wait {
     pub(super) until: Reading,
+    /// When the wait began.
+    pub(super) began: Run,
     kind: Kind,
     /// The call's number as the program made it.
     call: u32,
@@ -166,6 +168,7 @@ pub(super) fn begin(
     *registers = inside;
     Begun::Waits(Wait {
         until,
+        began: now,
         kind,
         call,
         arguments,

@@ -64,6 +64,7 @@ calls! {
     TIMER_DELETE = 226, When::Always;
     RT_SIGTIMEDWAIT = 128, When::Pointer(2);
     SYSINFO = 99, When::Always;
+    SCHED_GETAFFINITY = 204, When::Always;
     IO_URING_SETUP = 425, When::Always;
     MQ_TIMEDSEND = 242, When::Pointer(4);
     MQ_TIMEDRECEIVE = 243, When::Pointer(4);
