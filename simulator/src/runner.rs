@@ -20,13 +20,13 @@ use std::{collections::BTreeMap, fmt::Write as _};
 use compact_str::format_compact;
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    Object,
+    Claim, Object,
     history::{self, Action, Header, History, Name, OpId, Operation, Party, Status},
 };
 
 use crate::{
     nodes::{Grace, Next, Nodes, Output, Progress},
-    plans::{Plan, Time},
+    plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
         self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Happening, Nanos,
         Purpose, Random, Simulation, Traced, Traffic,
@@ -40,6 +40,12 @@ const MOST_AGAIN: u32 = 8;
 
 /// More requests in vain than this do not make clients pause longer.
 const MOST_IN_VAIN: u32 = 16;
+
+/// How long after the end of all faults programs get at least to converge, as in Maelstrom.
+const MIN_CONVERGENCE_TIME: Nanos = Nanos::from_millis(10_000);
+
+/// The situation of a write that a client sent again after a timeout. It is listed only if it arose.
+pub const RETRIED_WRITES: &str = "writes sent again after a timeout";
 
 /// The result of one run. The object is siblings, unless another one is named.
 #[derive(Clone, Debug, PartialEq)]
@@ -302,6 +308,11 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     healed: Nanos,
     /// The results of the previous round of final reads.
     final_answers: Option<FinalAnswers>,
+    /// How many messages had been sent when the cluster was last left alone.
+    sent_before_settling: u64,
+    /// Whether no message was sent while it was left alone.
+    was_quiet: bool,
+    retried_writes: u64,
 }
 
 /// What a node can have heard of the others in the simulation.
@@ -365,6 +376,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             steps: Vec::with_capacity(capacity),
             healed: Nanos::ZERO,
             final_answers: None,
+            sent_before_settling: 0,
+            was_quiet: false,
+            retried_writes: 0,
         }
     }
 
@@ -477,6 +491,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             .filter_map(|(fault, done)| recorded(self.plan.nodes, fault, done))
             .collect();
         self.history.tables = self.memory.tables();
+        let mut situations = [self.memory.situations(), self.nodes.situations()].concat();
+        situations
+            .extend((self.retried_writes > 0).then_some((RETRIED_WRITES, self.retried_writes)));
         let run = Run {
             planned: self.planned,
             first_final_read: self.first_final_read,
@@ -484,7 +501,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             traffic: self.simulation.traffic(),
             faults,
             healed: self.healed,
-            situations: [self.memory.situations(), self.nodes.situations()].concat(),
+            situations,
             load: self.nodes.load(),
             cut_short,
             machine_was_busy: false,
@@ -537,7 +554,8 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 next,
             } => self.plan.clients[*steps]
                 .get(*next)
-                .map(|step| now + step.think_ns + pause),
+                .map(|step| now + step.think_ns + pause)
+                .filter(|at| self.nodes.time_limit().is_none_or(|limit| *at <= limit)),
             Work::FinalReads { next, .. } => {
                 ((*next as usize) < self.plan.keys.len()).then_some(now)
             }
@@ -599,16 +617,28 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             return;
         }
         let answers = self.final_answers();
-        if answers.agree() {
+        let simulated = self.nodes.wall_time().is_none();
+        let may_lag = simulated && self.plan.claim != Claim::Linearizable;
+        if answers.agree()
+            && !(may_lag
+                && self.final_answers.is_none()
+                && self.memory.misses_writes(&self.history))
+        {
             self.stage = Stage::Done;
             return;
         }
         let grace = match &self.final_answers {
-            // The reads may have started a read repair, so read once more.
+            // The reads may have started a read repair, and updates may still be on their way, so read once more.
             None => Some(Grace {
                 outputs: Vec::new(),
-                settle: Nanos::ZERO,
+                settle: if may_lag {
+                    self.time_to_converge()
+                } else {
+                    Nanos::ZERO
+                },
             }),
+            // Timers had their time. More reads would only let a stale service catch up.
+            Some(_) if may_lag && self.was_quiet && self.plan.time == Time::Virtual => None,
             Some(before) => self.nodes.await_timers(*before != answers),
         };
         self.final_answers = Some(answers);
@@ -618,8 +648,27 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
     }
 
+    /// How much longer than the plan says the nodes get to converge. A node that doubles the pause between its retries
+    /// may be silent for as long as the faults lasted.
+    fn time_to_converge(&self) -> Nanos {
+        let deadline = self.healed + MIN_CONVERGENCE_TIME.max(self.healed.times(2));
+        deadline.since(self.simulation.now() + self.plan.settle_ns)
+    }
+
+    /// How long a client waits for a response. The final reads of a program are never cut short.
+    fn timeout(&self) -> Nanos {
+        if self.stage == Stage::FinalReads
+            && self.plan.program.is_some()
+            && self.plan.time != Time::Real
+        {
+            return self.plan.timeout_ns.max(LONG_TIMEOUT);
+        }
+        self.plan.timeout_ns
+    }
+
     fn settle(&mut self, span: Nanos) {
         self.stage = Stage::Settling;
+        self.sent_before_settling = self.simulation.traffic().sent;
         let settled = self.simulation.now() + span;
         self.simulation.set_alarm(settled, Alarm::Settled.pack());
     }
@@ -747,6 +796,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             }
             Alarm::Settled => {
                 self.stage = Stage::FinalReads;
+                self.was_quiet = self.simulation.traffic().sent == self.sent_before_settling;
                 self.first_final_read = self.history.operations.len();
                 self.clients.clear();
                 for node in 0..self.plan.nodes {
@@ -842,7 +892,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.clients[client].again = W::AGREES_FIRST.then(|| Again {
             ask: begun.ask.clone(),
             left: MOST_AGAIN,
-            due: now + self.plan.timeout_ns,
+            due: now + self.timeout(),
             may_be_under_way: false,
         });
         self.send_request(op, identity, begun.ask);
@@ -861,7 +911,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         });
         self.simulation
             .send(Address::Client(identity), Address::Node(node), message);
-        let due = self.simulation.now() + self.plan.timeout_ns;
+        let due = self.simulation.now() + self.timeout();
         self.simulation.set_alarm(due, Alarm::Timeout(op).pack());
     }
 
@@ -899,7 +949,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             return false;
         };
         again.left -= 1;
-        again.may_be_under_way = true;
+        let is_first_retry = !std::mem::replace(&mut again.may_be_under_way, true);
+        let is_write = self.history.operations[op.at()].action.is_write();
+        self.retried_writes += u64::from(is_first_retry && is_write);
         let node = &mut self.history.operations[op.at()].node;
         *node = (*node + 1) % self.plan.nodes;
         self.send_again(client, op);
@@ -907,7 +959,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     }
 
     fn send_again(&mut self, client: usize, op: OpId) {
-        let due = self.simulation.now() + self.plan.timeout_ns;
+        let due = self.simulation.now() + self.timeout();
         let identity = self.clients[client].identity;
         if let Some(again) = &mut self.clients[client].again {
             again.due = due;

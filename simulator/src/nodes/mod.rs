@@ -107,7 +107,9 @@ pub trait Nodes<W: Workload = Siblings> {
         if self.wall_time().is_some() {
             return self.listen_until(next.at?);
         }
-        if let Some(request) = next.given_up {
+        // Nodes that still have something to do before the timeout may yet answer.
+        let is_idle = || !self.are_busy() && self.due().is_none_or(|(due, _)| next.at <= Some(due));
+        if let Some(request) = next.given_up.filter(|_| is_idle()) {
             let outputs = self.await_answer(request);
             if !outputs.is_empty() {
                 return Progress::of(next.now, outputs);
@@ -264,6 +266,11 @@ pub trait Nodes<W: Workload = Siblings> {
     /// the previous final reads. Lets real time pass for the nodes' own timers, or returns how long to
     /// wait; `None` when further waiting is useless.
     fn await_timers(&mut self, _changed: bool) -> Option<Grace<Self::Message>> {
+        None
+    }
+
+    /// The time after which clients begin no further step of the plan, if there is one.
+    fn time_limit(&self) -> Option<Nanos> {
         None
     }
 

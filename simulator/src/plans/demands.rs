@@ -135,7 +135,7 @@ fn plan<W: Workload>(
         claim: words.demanded(nodes),
         replica_monotonic: false,
         nodes,
-        keys: plain_keys::<W>(words.has_keys(), keys.unwrap_or(1)),
+        keys: plain_keys::<W>(Some(words), keys.unwrap_or(1)),
         values: (0..script.values as usize)
             .map(|at| W::plain_value(at, true))
             .collect(),

@@ -389,19 +389,24 @@ fn fault(
 }
 
 /// Draws a partition of any shape.
-fn partition(nodes: u32, choices: &mut impl Choices) -> FaultKind {
+pub(super) fn partition(nodes: u32, choices: &mut impl Choices) -> FaultKind {
     let shape = *choices
         .pick(Purpose::Faults, &PartitionShape::ALL)
         .unwrap_or(&PartitionShape::Halves);
+    FaultKind::Partition {
+        shape,
+        cut: shape.cut(&shuffled(nodes, choices)),
+    }
+}
+
+/// Draws an order of the nodes.
+pub(super) fn shuffled(nodes: u32, choices: &mut impl Choices) -> Vec<u32> {
     let mut order: Vec<u32> = (0..nodes).collect();
     for last in (1..order.len()).rev() {
         let other = choices.below(Purpose::Faults, last as u64 + 1);
         order.swap(last, usize::try_from(other).unwrap_or(last));
     }
-    FaultKind::Partition {
-        shape,
-        cut: shape.cut(&order),
-    }
+    order
 }
 
 /// Draws a node whose clock jumps, and half of the time also drifts.

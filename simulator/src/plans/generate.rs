@@ -7,17 +7,22 @@ use sibcheck_checkers::Claim;
 
 use crate::{
     choices::{Choices, narrow},
-    simulation::{Fault, FaultKind, Latency, Link, Nanos, NetworkPlan, Purpose},
+    simulation::{Distribution, Fault, FaultKind, Latency, Link, Nanos, NetworkPlan, Purpose},
     stores::Key,
     workloads::{
-        Act, Acts, Drawing, Values, Wording, Workload, siblings, with_words, with_workload,
+        Act, Acts, Dialect, Drawing, Values, Wording, Workload, siblings, with_words, with_workload,
     },
 };
 
-use super::{PLAN_VERSION, Plan, Shape, Step, Stratum, Time, faults, leaders, vocabulary};
+use super::{
+    PLAN_VERSION, Plan, Shape, Step, Stratum, Time, faults, last_writes, leaders, vocabulary,
+};
 
 /// How long a client waits for a node whose work takes no virtual time, without the network's latencies.
 const VIRTUAL_TIMEOUT: Nanos = Nanos::from_millis(40);
+
+/// How long a client of Maelstrom waits for a response.
+pub(crate) const LONG_TIMEOUT: Nanos = Nanos::from_millis(5_000);
 
 /// The time between two rounds of anti-entropy at a node.
 pub(super) const ANTI_ENTROPY: Nanos = Nanos::from_millis(50);
@@ -112,7 +117,7 @@ struct Group<W: Workload> {
 
 impl<W: Workload> Group<W> {
     fn draw(
-        stratum: Stratum,
+        (stratum, balanced): (Stratum, bool),
         shape: &Shape,
         words: Option<&W::Words>,
         choices: &mut impl Choices,
@@ -122,6 +127,10 @@ impl<W: Workload> Group<W> {
         ways.impose(stratum);
         if let Some(habit) = stratum.habit() {
             drawing.lay_down(habit);
+        }
+        if balanced {
+            drawing.balance();
+            ways.passing_on_percent = 0;
         }
         if let Some(words) = words {
             drawing.leave_out(words, shape.claim);
@@ -144,13 +153,24 @@ impl<W: Workload> Group<W> {
 
 /// Draws a plan.
 pub fn generate(shape: &Shape, choices: &mut impl Choices, origin: String) -> Plan {
+    generate_mix(shape, false, choices, origin)
+}
+
+/// Draws a plan. If it is `balanced`, or the shape gives a rate, half of its requests are reads.
+pub(super) fn generate_mix(
+    shape: &Shape,
+    balanced: bool,
+    choices: &mut impl Choices,
+    origin: String,
+) -> Plan {
+    let balanced = balanced || shape.conditions.rate.is_some();
     match &shape.program {
         Some(dialect) => with_words!(dialect.words(), W, words => {
             let fewer = shape.left_out.has_cas().then(|| words.without_cas());
-            generate_of::<W>(shape, Some(fewer.as_ref().unwrap_or(words)), choices, origin)
+            generate_of::<W>((shape, balanced), Some(fewer.as_ref().unwrap_or(words)), choices, origin)
         }),
         None => with_workload!(shape.workload(), W => {
-            generate_of::<W>(shape, W::words_in_process().as_ref(), choices, origin)
+            generate_of::<W>((shape, balanced), W::words_in_process().as_ref(), choices, origin)
         }),
     }
 }
@@ -178,8 +198,29 @@ fn network_for<W: Workload>(
     if let Some(latency) = shape.conditions.latency {
         network.node_latency = shape.conditions.distribution.around(latency);
         network.links.clear();
+    } else if shape
+        .program
+        .as_ref()
+        .is_some_and(Dialect::is_maelstrom_workload)
+        && choices.percent(Purpose::Shape, 60)
+    {
+        network.links.extend(slow_services(shape.nodes, choices));
     }
     network
+}
+
+/// Draws another latency to the services for each node, up to much longer than a handler takes. Races between requests
+/// of several steps need one of them to be held up.
+fn slow_services(nodes: u32, choices: &mut impl Choices) -> impl Iterator<Item = Link> {
+    (0..nodes).map(|node| {
+        let mean = choices.pick(Purpose::Shape, &[200, 2_000, 10_000]).copied();
+        let mean_ns = Nanos::from_micros(mean.unwrap_or_default());
+        Link {
+            from: node,
+            to: node,
+            latency: Latency::Exponential { mean_ns },
+        }
+    })
 }
 
 /// Draws the faults, and fits the clients and the network to them. Also returns how much longer clients have to wait for
@@ -196,13 +237,20 @@ fn add_faults<W: Workload>(
         length = length.max(period);
     }
     let mut faults = faults::faults(shape, shape.nodes.max(1), length, choices);
-    if let (Some(period), None, true) = (shape.period, shape.recovery, shape.program.is_some())
+    if shape.program.is_some()
+        && shape.recovery.is_none()
         && shape.conditions.latency.is_none()
         && faults.iter().any(|fault| fault.what == FaultKind::Reorder)
     {
-        // Messages of one period would hardly ever overtake others.
-        network.node_latency = overtaking::<W>(shape, period);
+        network.node_latency = match (shape.period, network.node_latency) {
+            // Messages of one period would hardly ever overtake others.
+            (Some(period), _) => overtaking::<W>(shape, period),
+            // Nor do messages with equal latencies.
+            (None, Latency::Constant { ns }) => Distribution::Uniform.around(ns),
+            (None, latency) => latency,
+        };
     }
+    last_writes::partition(shape, length, clients, &mut faults, choices);
     let patience = shape.recovery.map_or(Nanos::ZERO, |recovery| {
         leaders::replace_leaders(shape, (recovery, length), clients, &mut faults, choices)
     });
@@ -219,7 +267,7 @@ fn draw_vocabulary(plan: &mut Plan, shape: &Shape, stratum: Stratum, choices: &m
 }
 
 fn generate_of<W: Workload>(
-    shape: &Shape,
+    (shape, balanced): (&Shape, bool),
     words: Option<&W::Words>,
     choices: &mut impl Choices,
     origin: String,
@@ -230,7 +278,7 @@ fn generate_of<W: Workload>(
     let groups = shape.groups.clamp(1, keys.min(shape.clients.max(1)));
     let strata = strata(groups, shape, choices);
     let stratum = strata[0];
-    let first = Group::<W>::draw(stratum, shape, words, choices);
+    let first = Group::<W>::draw((stratum, balanced), shape, words, choices);
     let mut network = network_for::<W>(shape, stratum, choices);
     let mut values = if words.is_some() {
         Values::unique(|at| W::plain_value(at, true))
@@ -239,7 +287,7 @@ fn generate_of<W: Workload>(
     };
     let mut habits = vec![first];
     for &stratum in &strata[1..] {
-        let mut group = Group::draw(stratum, shape, words, choices);
+        let mut group = Group::draw((stratum, balanced), shape, words, choices);
         // All groups are active during the whole run, so that all of them meet its faults.
         group.ways.think_ns = habits[0].ways.think_ns;
         habits.push(group);
@@ -255,7 +303,7 @@ fn generate_of<W: Workload>(
         claim: shape.claim,
         replica_monotonic: shape.replica_monotonic,
         nodes,
-        keys: plain_keys::<W>(has_keys, keys as usize),
+        keys: plain_keys::<W>(words, keys as usize),
         values: values.into_table(),
         numbered_values: false,
         timeout_ns: Nanos::ZERO,
@@ -338,9 +386,12 @@ fn overtaking<W: Workload>(shape: &Shape, period: Nanos) -> Latency {
 }
 
 /// The first keys of a workload, or a nameless one if there is only one object.
-pub(super) fn plain_keys<W: Workload>(has_keys: bool, count: usize) -> Vec<Key> {
-    if has_keys {
-        (0..count).map(W::plain_key).collect()
+pub(super) fn plain_keys<W: Workload>(words: Option<&W::Words>, count: usize) -> Vec<Key> {
+    if words.is_none_or(Wording::has_keys) {
+        let own = |at| words.and_then(|words| words.plain_key(at));
+        (0..count)
+            .map(|at| own(at).unwrap_or_else(|| W::plain_key(at)))
+            .collect()
     } else {
         vec!["".into()]
     }
@@ -374,6 +425,13 @@ impl Plan {
     pub(super) fn be_patient(&mut self) {
         let longest = self.network.longest();
         self.timeout_ns = VIRTUAL_TIMEOUT + self.network.usually_longest().times(2);
+        // Programs may be slow, and virtual time is free. Under faults, clients of stores give up early all the same, so
+        // that they go on while a fault lasts.
+        if let Some(dialect) = &self.program
+            && (self.faults.is_empty() || dialect.is_maelstrom_workload())
+        {
+            self.timeout_ns = self.timeout_ns.max(LONG_TIMEOUT);
+        }
         // By then, every pair of nodes has exchanged its state in both directions.
         self.settle_ns = self.anti_entropy_ns.times(u64::from(self.nodes)) + longest.times(4);
     }

@@ -12,7 +12,9 @@ mod demands;
 mod faults;
 mod file;
 mod generate;
+mod last_writes;
 mod leaders;
+mod schedule;
 mod shape;
 mod shrink;
 mod strata;
@@ -28,7 +30,9 @@ pub use crate::choices::{Choices, SeededChoices};
 pub use crate::workloads::Act;
 pub use demands::{Demand, Denied, demands};
 pub use file::{PlanError, read_plan, write_plan};
+pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
+pub use schedule::Schedule;
 pub use shape::{Conditions, Shape};
 pub use shrink::{Position, Shrinker, Shrunk, Sighting, shrink};
 pub use strata::{STRATA, Stratum, fewest_runs};
@@ -62,7 +66,7 @@ pub const PLAN_VERSION: u32 = 2;
 pub struct Plan<A = Act> {
     /// The format's version.
     pub sibcheck_plan: u32,
-    /// Where the plan came from. It is for people only and has no effect.
+    /// Where the plan came from: mostly the command that drew it. A replay takes the names of the nodes from there.
     pub origin: String,
     /// The store in this process that the plan was made for, if any.
     #[serde(

@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use crate::{
     stores::Key,
-    workloads::{Workload, with_workload},
+    workloads::{Wording as _, Workload, with_words, with_workload},
 };
 
 use super::Plan;
@@ -14,7 +14,11 @@ use super::Plan;
 impl Plan {
     /// The plain key at a position.
     pub(super) fn plain_key(&self, position: usize) -> Key {
-        with_workload!(self.workload(), W => W::plain_key(position))
+        let dialect = self.program.as_ref();
+        let own = dialect.and_then(
+            |dialect| with_words!(dialect.words(), W, words => words.plain_key(position)),
+        );
+        own.unwrap_or_else(|| with_workload!(self.workload(), W => W::plain_key(position)))
     }
 
     /// The plain value at a position.

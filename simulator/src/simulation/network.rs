@@ -26,7 +26,8 @@ pub struct NetworkPlan {
     pub client_latency: Latency,
     /// Latency between two nodes, one way, unless `links` says otherwise.
     pub node_latency: Latency,
-    /// Links between nodes that have their own latency, by sender and receiver (positions, from 0).
+    /// Links between nodes that have their own latency, by sender and receiver (positions, from 0). A node's link to
+    /// itself leads to the services, and otherwise has the latency of clients.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub links: Vec<Link>,
     /// If not zero, messages reach nodes only at multiples of this time, so that several arrive at once:
@@ -213,6 +214,10 @@ impl Network {
     pub(super) fn new(plan: &NetworkPlan, nodes: u32) -> Self {
         let nodes = nodes as usize;
         let mut node_latency = vec![plan.node_latency; nodes * nodes];
+        // A node's link to itself leads to the services.
+        for own in node_latency.iter_mut().step_by(nodes + 1) {
+            *own = plan.client_latency;
+        }
         for link in &plan.links {
             let (from, to) = (link.from as usize, link.to as usize);
             if from < nodes && to < nodes {
@@ -331,7 +336,7 @@ impl Network {
         }
         let link = self.link(from, to);
         let latency = match (from, to) {
-            (Address::Node(from), Address::Node(to)) if from != to => self.node_latency[link],
+            (Address::Node(_), Address::Node(_)) => self.node_latency[link],
             _ => self.client_latency,
         };
         let together = match to {

@@ -196,6 +196,21 @@ impl Dialect {
         }
     }
 
+    /// Whether it is one of Maelstrom's workloads other than `lin-kv`, which The Store shares.
+    pub fn is_maelstrom_workload(&self) -> bool {
+        matches!(self, Self::Calls(model) if *model != Model::Transactions)
+    }
+
+    /// Whether clients observe state that nodes have to share. Echoes and ids need none.
+    pub fn has_shared_state(&self) -> bool {
+        !matches!(self.model(), Some(Model::Echo | Model::UniqueIds))
+    }
+
+    /// Whether clients send a write again after a timeout, since it has a sequence number.
+    pub fn retries_writes(&self) -> bool {
+        matches!(self.words(), Words::Registers(words) if words.write.request.has(Placeholder::Sequence))
+    }
+
     /// The claims by which its programs can be judged, the usual one first.
     pub fn claims(&self, nodes: u32) -> Vec<Claim> {
         with_words!(self.words(), W, words => <W as Workload>::claims_of(words, nodes))

@@ -19,6 +19,9 @@ pub trait Drawing<W: Workload> {
     /// Excludes acts that the dialect of a program has no words for, or that leave its claim undecided.
     fn leave_out(&mut self, words: &W::Words, claim: Claim);
 
+    /// Replaces the drawn mix by the one under which costs are compared: half of the requests are reads.
+    fn balance(&mut self) {}
+
     /// The next act of a client that may begin `left` more operations.
     fn act(
         &self,

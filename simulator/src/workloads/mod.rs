@@ -42,7 +42,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwn
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers::{
     Claim, Invariant, Object,
-    history::{Actions, Header, Name, OpId, Operation, Status},
+    history::{Actions, Header, History, Name, OpId, Operation, Status},
 };
 
 use crate::{clocks::Actor, simulation::Nanos, stores::Key};
@@ -183,6 +183,11 @@ pub trait Wording<A>: Clone + Debug + Eq + Serialize + DeserializeOwned {
         true
     }
 
+    /// The simplest key for a position, if it is not that of the workload.
+    fn plain_key(&self, _at: usize) -> Option<Key> {
+        None
+    }
+
     /// Whether unusual keys and values are sent, too, as far as a program accepts them.
     fn sends_anything(&self) -> bool {
         true
@@ -272,6 +277,11 @@ pub trait Clients<W: Workload> {
 
     /// The result of an answered final read, as text that is the same for equal results.
     fn shown(&self, action: &W::Object) -> String;
+
+    /// Whether the final reads of this history miss a write. Nodes may agree and still be behind.
+    fn misses_writes(&mut self, _history: &History<W::Object>) -> bool {
+        false
+    }
 
     /// Notes that the request of an operation has reached its node.
     fn arrived(&mut self, _op: OpId, _log: &[Operation<W::Object>], _heard: &impl Heard) {}

@@ -78,6 +78,8 @@ impl FromStr for Topology {
     type Err = UnknownTopology;
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
+        // Maelstrom has two names for this one.
+        let name = if name == "tree" { "tree2" } else { name };
         let found = Self::ALL.into_iter().find(|known| known.name() == name);
         found.ok_or_else(|| UnknownTopology(name.to_owned()))
     }

@@ -20,6 +20,9 @@ pub struct Act {
     /// What it sends, by position from 0, if it sends anything.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) value: Option<u32>,
+    /// How many of the keys after its own it names, too. Only requests about offsets name several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) more_keys: Option<u8>,
 }
 
 fn by_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Call, D::Error> {
@@ -41,6 +44,7 @@ impl Act {
         Self {
             call,
             value: sends(call).then_some(value),
+            more_keys: None,
         }
     }
 }
@@ -58,7 +62,11 @@ impl Acts for Act {
     }
 
     fn plainer(self) -> Vec<Self> {
-        Vec::new()
+        let of_one_key = self.more_keys.map(|_| Self {
+            more_keys: None,
+            ..self
+        });
+        of_one_key.into_iter().collect()
     }
 
     fn alone(self) -> Option<Self> {
@@ -83,6 +91,10 @@ pub struct Mix {
     again_percent: u64,
     requests: Vec<(Call, u64)>,
     last: Option<Call>,
+    /// Whether requests about offsets may name several logs.
+    several_keys: bool,
+    /// Whether writes and reads alternate.
+    balanced: bool,
 }
 
 impl Drawing<Calls> for Mix {
@@ -93,6 +105,8 @@ impl Drawing<Calls> for Mix {
             again_percent: [0, 0, 0, 10][usize::try_from(weight(0, 3)).unwrap_or(0)],
             requests: Vec::new(),
             last: None,
+            several_keys: false,
+            balanced: false,
         }
     }
 
@@ -115,23 +129,30 @@ impl Drawing<Calls> for Mix {
         let weight = requests.map(|(words, factor)| (words.call, words.weight * factor));
         self.requests = weight.collect();
         self.last = Some(spec.last);
+        self.several_keys = words.is_kafka();
     }
 
-    fn act(
-        &self,
-        _client: u32,
-        _left: u32,
-        values: &mut Values,
-        choices: &mut impl Choices,
-    ) -> Act {
+    fn balance(&mut self) {
+        (self.factors, self.again_percent, self.balanced) = ([1; 4], 0, true);
+    }
+
+    fn act(&self, client: u32, left: u32, values: &mut Values, choices: &mut impl Choices) -> Act {
         let weights: Vec<u64> = self.requests.iter().map(|(_, weight)| *weight).collect();
         let at = match weights.len() {
             0 | 1 => 0,
+            2 if self.balanced => (client ^ left) as usize % 2,
             _ => choices.weighted(Purpose::Operations, &weights),
         };
         let call = self.requests.get(at).map_or(Call::Echo, |(call, _)| *call);
         if !sends(call) {
-            return Act::of(call, 0);
+            let widths = [None, Some(1), Some(2)];
+            let more_keys = self
+                .several_keys
+                .then(|| choices.pick(Purpose::Operations, &widths));
+            return Act {
+                more_keys: more_keys.flatten().copied().flatten(),
+                ..Act::of(call, 0)
+            };
         }
         let known = values.len() as u64;
         if known > 0 && choices.percent(Purpose::Operations, self.again_percent) {

@@ -26,7 +26,7 @@ pub(super) const SPEC: Spec = Spec {
     sends_anything: false,
     argument: value,
     greeting: Some(topology),
-    probe: || vec![json!({"type": "broadcast", "message": 0})],
+    probe: || vec![json!({"type": "broadcast", "message": 1})],
     is_spoken: |answer| answer["type"] == "broadcast_ok",
 };
 

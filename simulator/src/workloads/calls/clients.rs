@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    calls::{Action, Call, Model, Tables},
+    Claim, Invariant,
+    calls::{Action, Call, History, Model, Tables, judge},
     history::{self, Clock, Data, Header, Status},
 };
 
@@ -16,6 +17,10 @@ use crate::{
 
 /// One operation, as it is recorded.
 type Operation = history::Operation<Action>;
+
+/// How often a client repeats final polls that brought nothing new. Maelstrom's clients also poll until they
+/// have caught up, and a node that reads from `seq-kv` may need many attempts.
+const MAX_STALLED_POLLS: u32 = 40;
 
 /// A node's reply.
 #[derive(Clone, Debug, PartialEq)]
@@ -40,6 +45,10 @@ pub struct Clients {
     committed: BTreeMap<String, u64>,
     /// For each log, the greatest offset that any client has seen.
     greatest: BTreeMap<String, u64>,
+    /// The most further keys that a poll has named. Final polls name as many.
+    widest_poll: u8,
+    /// For each client of the final reads, how many of its polls brought nothing new.
+    stalled: BTreeMap<usize, u32>,
 }
 
 impl workloads::Clients<Calls> for Clients {
@@ -51,6 +60,8 @@ impl workloads::Clients<Calls> for Clients {
             next: BTreeMap::new(),
             committed: BTreeMap::new(),
             greatest: BTreeMap::new(),
+            widest_poll: 0,
+            stalled: BTreeMap::new(),
         }
     }
 
@@ -66,14 +77,34 @@ impl workloads::Clients<Calls> for Clients {
     fn begin(&mut self, call: workloads::Call, act: Act, _log: &[Operation]) -> Begun<Calls> {
         let value = act.value.and_then(|value| self.values.get(value as usize));
         let value = value.cloned().unwrap_or_default();
-        self.request(call, act.call, &value, false)
+        let more_keys = act.more_keys.unwrap_or(0);
+        if act.call == Call::Poll {
+            self.widest_poll = self.widest_poll.max(more_keys);
+        }
+        self.request(call, (act.call, more_keys), &value, false)
     }
 
     fn final_read(&mut self, call: workloads::Call) -> Begun<Calls> {
-        // Its client begins anew.
-        self.next.remove(&call.client);
-        let last = spec(self.model).last;
+        if call.key == 0 {
+            // Its client begins anew.
+            self.next.remove(&call.client);
+            self.stalled.remove(&call.client);
+        }
+        let last = (spec(self.model).last, self.widest_poll);
         self.request(call, last, &call.op.0.into(), true)
+    }
+
+    fn misses_writes(&mut self, history: &History) -> bool {
+        let history = History {
+            tables: self.tables(),
+            ..history.clone()
+        };
+        let lagging = [Invariant::NoLostUpdate, Invariant::ExactSum];
+        self.model != Model::Transactions
+            && judge(&history, Claim::Eventual.into()).is_ok_and(|verdict| {
+                let mut violations = verdict.violations.iter();
+                violations.any(|violation| lagging.contains(&violation.invariant))
+            })
     }
 
     fn take_back(&mut self, final_reads: &mut [Operation]) {
@@ -129,16 +160,28 @@ impl workloads::Clients<Calls> for Clients {
         }
         if polled.call == Call::Dequeue && !polled.answered.is_null() {
             // A queue is emptied.
-            return Some(self.request(call, Call::Dequeue, &Json::Null, true));
+            return Some(self.request(call, (Call::Dequeue, 0), &Json::Null, true));
         }
         if polled.call != Call::Poll {
             return None;
         }
-        let key = self.keys.get(call.key as usize)?.as_str();
-        let asked = polled.asked.to_json()[key].as_u64().unwrap_or(0);
-        let next = self.next.get(&call.client)?.get(key).copied()?;
-        let more = next > asked && self.greatest.get(key).is_some_and(|last| *last >= next);
-        more.then(|| self.request(call, Call::Poll, &Json::Null, true))
+        let asked = polled.asked.to_json();
+        let asked = || asked.as_object().into_iter().flatten();
+        let next = |key: &str| {
+            let next = self.next.get(&call.client).and_then(|next| next.get(key));
+            next.copied().unwrap_or(0)
+        };
+        let advanced = asked().any(|(key, from)| from.as_u64() < Some(next(key)));
+        let is_behind = |key: &str| {
+            self.greatest
+                .get(key)
+                .is_some_and(|last| *last >= next(key))
+        };
+        let behind = asked().any(|(key, _)| is_behind(key));
+        let stalled = self.stalled.entry(call.client).or_default();
+        *stalled += u32::from(behind && !advanced);
+        let again = behind && (advanced || *stalled < MAX_STALLED_POLLS);
+        again.then(|| self.request(call, (Call::Poll, self.widest_poll), &Json::Null, true))
     }
 
     /// Works as in Jepsen: when the outcome of a write is unknown, its client is replaced by a new one.
@@ -152,13 +195,26 @@ impl workloads::Clients<Calls> for Clients {
 }
 
 impl Clients {
-    fn request(&self, who: workloads::Call, call: Call, value: &Json, last: bool) -> Begun<Calls> {
+    fn request(
+        &self,
+        who: workloads::Call,
+        (call, more_keys): (Call, u8),
+        value: &Json,
+        last: bool,
+    ) -> Begun<Calls> {
         let spec = spec(self.model);
         let nothing = BTreeMap::new();
         let key = self.keys.get(who.key as usize).map_or("", Key::as_str);
+        let (before, from_own) = self.keys.split_at(self.keys.len().min(who.key as usize));
+        let named = from_own
+            .iter()
+            .chain(before)
+            .take(1 + usize::from(more_keys));
+        let named: Vec<&str> = named.map(Key::as_str).collect();
         let moment = |call| Moment {
             call,
             key,
+            named: &named,
             keys: &self.keys,
             value,
             next: self.next.get(&who.client).unwrap_or(&nothing),

@@ -1,6 +1,6 @@
 //! `g-counter` and `pn-counter`: a sum to which clients add numbers, negative ones only in the second.
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 use sibcheck_checkers::calls::Call;
 
 use super::{RequestWords, Spec, g_set, value};
@@ -25,7 +25,7 @@ pub(super) const GROWING: Spec = Spec {
     sends_anything: false,
     argument: value,
     greeting: None,
-    probe: g_set::probe,
+    probe: || vec![json!({"type": "add", "delta": 1}), json!({"type": "read"})],
     is_spoken: |answer| g_set::is_read(answer) && answer["value"].as_f64().is_some(),
 };
 

@@ -17,7 +17,7 @@ pub(super) const SPEC: Spec = Spec {
     sends_anything: true,
     argument,
     greeting: None,
-    probe: || vec![json!({"type": "echo", "echo": "Please echo 0"})],
+    probe: || vec![json!({"type": "echo", "echo": "Please echo 1"})],
     is_spoken: |answer| answer["type"] == "echo_ok",
 };
 

@@ -25,19 +25,17 @@ pub(super) const SPEC: Spec = Spec {
     sends_anything: false,
     argument: value,
     greeting: None,
-    probe,
+    // A counter knows the same requests, so only the second response tells them apart.
+    probe: || {
+        vec![
+            json!({"type": "add", "element": 1}),
+            json!({"type": "read"}),
+        ]
+    },
     is_spoken: |answer| {
         is_read(answer) && (answer["value"].is_array() || answer["value"].is_null())
     },
 };
-
-/// A node of a set and one of a counter know the same requests, so only the answer to the second one tells them apart.
-pub(super) fn probe() -> Vec<Json> {
-    vec![
-        json!({"type": "add", "element": 0, "delta": 0}),
-        json!({"type": "read"}),
-    ]
-}
 
 pub(super) fn is_read(answer: &Json) -> bool {
     answer["type"] == "read_ok" && answer.get("value").is_some()

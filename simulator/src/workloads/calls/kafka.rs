@@ -1,6 +1,6 @@
 //! `kafka`: logs of messages. Clients append to them, poll them from where they were, and commit how far they came.
 
-use serde_json::{Value as Json, json};
+use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers::calls::Call;
 
 use super::{Moment, RequestWords, Spec};
@@ -48,21 +48,26 @@ pub(super) const SPEC: Spec = Spec {
     sends_anything: false,
     argument,
     greeting: None,
-    probe: || vec![json!({"type": "send", "key": "k0", "msg": 0})],
+    probe: || vec![json!({"type": "send", "key": "0", "msg": 1})],
     is_spoken: |answer| answer["type"] == "send_ok",
 };
 
 fn argument(moment: &Moment<'_>) -> Option<Json> {
-    let key = moment.key;
-    let next = moment.next.get(key).copied().unwrap_or(0);
-    Some(match moment.call {
-        Call::Send => json!({"key": key, "msg": moment.value}),
-        Call::Poll => json!({key: next}),
-        Call::CommitOffsets => {
-            // Offsets are committed in their order, whoever has processed them.
+    let next = |key: &str| moment.next.get(key).copied().unwrap_or(0);
+    let offsets = |offset: &dyn Fn(&str) -> Option<u64>| {
+        let named = moment.named.iter();
+        let offsets = named.filter_map(|key| Some(((*key).to_owned(), offset(key)?.into())));
+        let offsets: Map<String, Json> = offsets.collect();
+        (!offsets.is_empty()).then_some(offsets.into())
+    };
+    match moment.call {
+        Call::Send => Some(json!({"key": moment.key, "msg": moment.value})),
+        Call::Poll => offsets(&|key| Some(next(key))),
+        // Offsets are committed in their order, whoever has processed them.
+        Call::CommitOffsets => offsets(&|key| {
             let committed = moment.committed.get(key).copied().unwrap_or(0);
-            json!({key: next.checked_sub(1)?.max(committed)})
-        }
-        _ => json!([key]),
-    })
+            Some(next(key).checked_sub(1)?.max(committed))
+        }),
+        _ => Some(json!(moment.named)),
+    }
 }

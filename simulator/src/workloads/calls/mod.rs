@@ -91,6 +91,8 @@ struct Moment<'m> {
     key: &'m str,
     /// All keys of the run.
     keys: &'m [Key],
+    /// The keys that the request names, beginning with `key`.
+    named: &'m [&'m str],
     /// The value that the plan gives it.
     value: &'m Json,
     /// For each log, the offset after the last one that the client has polled.

@@ -123,7 +123,7 @@ impl<'p> workloads::Speaker<'p, Calls> for Speaker {
         answers.map(|(name, ..)| name)
     }
 
-    /// What comes back from an echo is compared with what was sent.
+    /// What comes back from an echo is compared with what was sent. Other reads may lag, and are not compared.
     fn trial(&self, position: u32, _tag: u64) -> Vec<(&'static str, Ask)> {
         let spec = spec(self.model);
         let value = self
@@ -132,14 +132,25 @@ impl<'p> workloads::Speaker<'p, Calls> for Speaker {
             .cloned()
             .unwrap_or_default();
         let call = spec.first();
+        let log = if self.described.is_some() { "k1" } else { "0" };
         let asked = match call {
-            Call::Send => serde_json::json!({"key": "k0", "msg": value}),
+            Call::Send => serde_json::json!({"key": log, "msg": value}),
             Call::Generate => Json::Null,
-            Call::TxnExecute => serde_json::json!([{"op": "put", "key": "k0", "value": value}]),
+            Call::TxnExecute => serde_json::json!([{"op": "put", "key": "k1", "value": value}]),
             _ => value,
         };
         let what = if spec.sends_anything { "read" } else { "write" };
-        vec![(what, Ask { call, asked })]
+        let mut trial = vec![(what, Ask { call, asked })];
+        if spec.shows() {
+            let call = spec.last;
+            let asked = match call {
+                Call::Poll => serde_json::json!({log: 0}),
+                Call::TxnRead => serde_json::json!([{"op": "get", "key": "k1"}]),
+                _ => Json::Null,
+            };
+            trial.push(("query", Ask { call, asked }));
+        }
+        trial
     }
 
     fn came(reply: Reply) -> Option<Vec<Json>> {

@@ -38,7 +38,7 @@ pub(super) const SPEC: Spec = Spec {
     sends_anything: false,
     argument,
     greeting: None,
-    probe: || vec![json!({"type": "txn_execute", "operations": [{"op": "get", "key": "k0"}]})],
+    probe: || vec![json!({"type": "txn_execute", "operations": [{"op": "get", "key": "k1"}]})],
     is_spoken: |answer| answer["type"] == "txn_execute_ok",
 };
 

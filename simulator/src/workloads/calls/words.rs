@@ -10,6 +10,7 @@ use sibcheck_checkers::{
 use super::{Act, Calls, Description, RequestWords, broadcast::neighbours, spec};
 use crate::{
     clocks::Actor,
+    stores::Key,
     workloads::{
         DialectError, Field, MemberWords, Topology, Wording, Workload, glossary::answer_to,
     },
@@ -37,6 +38,11 @@ impl Words {
     pub(super) fn requests(&self) -> impl Iterator<Item = &'static RequestWords> {
         let requests = spec(self.model).requests.iter();
         requests.filter(|request| self.knows(request.call))
+    }
+
+    /// Whether these are Maelstrom's words for logs.
+    pub(super) fn is_kafka(&self) -> bool {
+        self.model == Model::Kafka && self.described.is_none()
     }
 
     fn knows(&self, call: Call) -> bool {
@@ -160,6 +166,11 @@ impl Wording<Act> for Words {
 
     fn has_keys(&self) -> bool {
         spec(self.model).has_keys
+    }
+
+    /// Maelstrom's logs are called `"0"`, `"1"`, …, and some programs parse these names.
+    fn plain_key(&self, at: usize) -> Option<Key> {
+        self.is_kafka().then(|| at.to_string().into())
     }
 
     fn sends_anything(&self) -> bool {

@@ -1,0 +1,214 @@
+//! Schedules for measuring a program, as an alternative to the varied ones that look for bugs.
+//!
+//! A steady schedule is that of Maelstrom: each client stays at one node, requests come at an even rate, partitions
+//! alternate with a healthy network, and the final reads follow ten seconds after the last request.
+
+use std::time::Duration;
+
+use sibcheck_checkers::sorting::Order;
+
+use super::{Plan, Shape, Step, Time, faults, file::MOST_KEYS, generate};
+use crate::{
+    choices::{Choices, narrow},
+    simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, PartitionShape, Purpose},
+    workloads::{Wording as _, WorkloadName, with_words},
+};
+
+/// The time from the last request to the final reads.
+const RECOVERY: Nanos = Nanos::from_millis(10_000);
+
+/// The latency of pipes on one machine. With none at all, no two requests would overlap.
+const LOCAL: Latency = Latency::Uniform {
+    min_ns: Nanos::from_micros(100),
+    max_ns: Nanos::from_micros(500),
+};
+
+/// How long clients of registers wait at least, and for how many latencies.
+const REGISTER_TIMEOUT: (Nanos, u64) = (Nanos::from_millis(1_000), 10);
+
+/// How requests and faults are spread over a run. The default leaves all of it to chance.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Schedule {
+    /// Whether half of the requests are reads.
+    pub balanced: bool,
+    /// If given, the schedule is steady, and its requests are spread over this time.
+    pub steady_for: Option<Nanos>,
+    /// In a steady schedule, the mean time between the start of a partition and its end, and from there to the next.
+    pub fault_interval: Option<Nanos>,
+    /// In a steady schedule, the number of writes after which a key is replaced by a new one.
+    pub writes_per_key: Option<u32>,
+}
+
+impl Schedule {
+    /// The default for [`Schedule::fault_interval`].
+    pub const FAULT_INTERVAL: Nanos = Nanos::from_millis(10_000);
+
+    /// The default for [`Schedule::writes_per_key`].
+    pub const WRITES_PER_KEY: u32 = 16;
+
+    /// Draws a plan. A steady one has no faults but partitions and reordering.
+    pub fn generate(&self, shape: &Shape, choices: &mut impl Choices, origin: String) -> Plan {
+        let Some(duration) = self.steady_for else {
+            return generate::generate_mix(shape, self.balanced, choices, origin);
+        };
+        let calm = Shape {
+            faults: Vec::new(),
+            time: Time::Lockstep,
+            period: None,
+            recovery: None,
+            groups: 1,
+            ..shape.clone()
+        };
+        let mut plan = generate::generate_mix(&calm, true, choices, origin);
+        spread(&mut plan, duration, choices);
+        self.rotate_keys(&mut plan, choices);
+        connect(&mut plan, shape);
+        // Constant latencies keep messages in order, and others do not.
+        if !shape.conditions.distribution.is_usual() || shape.faults.contains(&FaultName::Reorder) {
+            plan.faults.push(Fault {
+                what: FaultKind::Reorder,
+                begin_ns: Nanos::ZERO,
+                end_ns: duration,
+            });
+        }
+        if shape.faults.contains(&FaultName::Partition) {
+            self.add_partitions(&mut plan, duration, choices);
+        }
+        plan.settle_ns = RECOVERY;
+        plan.time = shape.time;
+        plan
+    }
+
+    /// The flags of `sibcheck check` for this schedule, each after a space.
+    pub fn flags(&self) -> String {
+        let time = |name: &str, span: Option<Nanos>| {
+            let span = humantime::format_duration(Duration::from_nanos(span?.0));
+            Some(format!(" --{name} {}", span.to_string().replace(' ', "")))
+        };
+        let flags = [
+            self.balanced.then(|| " --balanced".to_owned()),
+            time("steady-for", self.steady_for),
+            time("fault-interval", self.fault_interval),
+            self.writes_per_key
+                .map(|writes| format!(" --writes-per-key {writes}")),
+        ];
+        flags.into_iter().flatten().collect()
+    }
+
+    /// Keeps as many keys in use as the plan has, the first ones most, and replaces each after some writes.
+    fn rotate_keys(&self, plan: &mut Plan, choices: &mut impl Choices) {
+        let dialect = plan.program.as_ref();
+        if dialect
+            .is_some_and(|dialect| with_words!(dialect.words(), W, words => !words.has_keys()))
+        {
+            return;
+        }
+        let limit = self.writes_per_key.unwrap_or(Self::WRITES_PER_KEY);
+        let mut keys = narrow(plan.keys.len() as u64);
+        // Each key in use, with the number of its writes.
+        let mut active: Vec<(u32, u32)> = (0..keys).map(|key| (key, 0)).collect();
+        for step in in_order_of_time(&mut plan.clients) {
+            let mut slot = 0;
+            while slot + 1 < active.len() && choices.percent(Purpose::Operations, 50) {
+                slot += 1;
+            }
+            let (key, writes) = &mut active[slot];
+            if !step.act.values().is_empty() {
+                if *writes >= limit && keys < MOST_KEYS {
+                    (*key, *writes) = (keys, 0);
+                    keys += 1;
+                }
+                *writes += 1;
+            }
+            step.key = *key;
+        }
+        plan.keys = (0..keys as usize).map(|at| plan.plain_key(at)).collect();
+    }
+
+    /// Starts a partition at once, and then ends and starts one in turn.
+    fn add_partitions(&self, plan: &mut Plan, duration: Nanos, choices: &mut impl Choices) {
+        let interval = self.fault_interval.unwrap_or(Self::FAULT_INTERVAL);
+        let mut at = Nanos::ZERO;
+        while at < duration {
+            let [cut, healthy] =
+                [(); 2].map(|()| Nanos(choices.between(Purpose::Faults, 1, interval.times(2).0)));
+            plan.faults.push(Fault {
+                what: symmetric_partition(plan.nodes, choices),
+                begin_ns: at,
+                end_ns: at + cut,
+            });
+            at = at + cut + healthy;
+        }
+    }
+}
+
+/// Binds each client to one node, and draws pauses that add up to `duration`.
+fn spread(plan: &mut Plan, duration: Nanos, choices: &mut impl Choices) {
+    for (client, steps) in (0..).zip(&mut plan.clients) {
+        let weights: Vec<u64> = steps
+            .iter()
+            .map(|_| choices.between(Purpose::Operations, 1, 1_000))
+            .collect();
+        let unit = duration.0 / weights.iter().sum::<u64>().max(1);
+        for (step, weight) in steps.iter_mut().zip(weights) {
+            step.node = client % plan.nodes;
+            step.think_ns = Nanos(unit * weight);
+        }
+    }
+}
+
+/// All steps, in the order in which they begin if responses take no time.
+fn in_order_of_time(clients: &mut [Vec<Step>]) -> impl Iterator<Item = &mut Step> {
+    let mut timed = Vec::new();
+    for steps in clients {
+        let mut at = Nanos::ZERO;
+        for step in steps {
+            at = at + step.think_ns;
+            timed.push((at, step));
+        }
+    }
+    timed.order_by_key(|(at, _)| *at);
+    timed.into_iter().map(|(_, step)| step)
+}
+
+/// Sets latencies and the timeout. Clients are local to their nodes; services are as far away as other nodes.
+fn connect(plan: &mut Plan, shape: &Shape) {
+    let given = shape.conditions.latency;
+    let latency = given.map_or(LOCAL, |mean| shape.conditions.distribution.around(mean));
+    let to_services = |node| Link {
+        from: node,
+        to: node,
+        latency,
+    };
+    plan.network.client_latency = LOCAL;
+    plan.network.node_latency = latency;
+    plan.network.links = (0..plan.nodes).map(to_services).collect();
+    let (least, latencies) = REGISTER_TIMEOUT;
+    plan.timeout_ns = match plan.workload() {
+        WorkloadName::Registers => least.max(given.unwrap_or_default().times(latencies)),
+        WorkloadName::Siblings | WorkloadName::Calls => generate::LONG_TIMEOUT,
+    };
+}
+
+/// Draws one of Jepsen's partitions: one node alone, two halves, or a ring in which each node reaches its neighbours.
+fn symmetric_partition(nodes: u32, choices: &mut impl Choices) -> FaultKind {
+    let order = faults::shuffled(nodes, choices);
+    let shape = match choices.below(Purpose::Faults, 4) {
+        0 => PartitionShape::SingleNode,
+        1 if nodes > 3 => PartitionShape::MajorityRing,
+        _ => PartitionShape::Halves,
+    };
+    let mut cut = shape.cut(&order);
+    if shape == PartitionShape::MajorityRing {
+        let reach = (order.len() / 2).div_ceil(2);
+        let apart =
+            |one: usize, other: usize| one.abs_diff(other).min(order.len() - one.abs_diff(other));
+        let pairs =
+            (0..order.len()).flat_map(|one| (0..order.len()).map(move |other| (one, other)));
+        let far = pairs.filter(|(one, other)| apart(*one, *other) > reach);
+        cut = far.map(|(one, other)| (order[one], order[other])).collect();
+        cut.sort_unstable();
+    }
+    FaultKind::Partition { shape, cut }
+}
