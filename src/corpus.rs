@@ -285,11 +285,7 @@ impl Saved {
             );
             return Err(self.malformed(&what));
         };
-        let program = Program {
-            dialect: dialect.clone(),
-            ..program.clone()
-        };
-        let observed = ProgramUnderTest::new(program)
+        let observed = ProgramUnderTest::new(program.for_plan(dialect.clone(), plan))
             .run(plan, Purpose::Search)
             .map_err(failed)?;
         match observed.failure {

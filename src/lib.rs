@@ -19,6 +19,8 @@
     allow(dead_code, reason = "the command line uses the rest")
 )]
 
+#[cfg(feature = "programs")]
+mod big_integers;
 pub mod campaign;
 #[cfg(feature = "command-line")]
 pub mod cases;

@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, VecDeque};
 use serde_json::{Map, Value as Json, json};
 
 use crate::{
+    big_integers,
     protocol::{ErrorCode, SERVICES},
     simulation::{Purpose, Random},
 };
@@ -29,6 +30,12 @@ const PAST: u64 = 32;
 /// How many replicas `lww-kv` has.
 const REPLICAS: u64 = 5;
 
+/// The situation of a `read` or `cas` that `seq-kv` answered from an old value of its key.
+pub(crate) const STALE_SEQ_KV: &str = "old values from seq-kv";
+
+/// The same for `lww-kv`.
+pub(crate) const STALE_LWW_KV: &str = "old values from lww-kv";
+
 /// All services of one cluster.
 #[derive(Debug)]
 pub struct Services {
@@ -37,6 +44,9 @@ pub struct Services {
     sequential: Sequential,
     replicas: Vec<Replica>,
     next_stamp: u64,
+    requests: u64,
+    /// How often a replica of `lww-kv` answered from an old value.
+    stale_replicas: u64,
 }
 
 /// Keys with their values. Any JSON can be a key.
@@ -88,6 +98,8 @@ struct Sequential {
     latest: u64,
     /// The number of the state that each asker saw last.
     seen: BTreeMap<String, u64>,
+    /// How often it answered from an old value.
+    stale: u64,
 }
 
 impl Sequential {
@@ -112,6 +124,7 @@ impl Sequential {
         let (effect, answer) = request(body, held);
         let changes = matches!(&effect, Effect::Set(value) if held != Some(value));
         if !changes {
+            self.stale += u64::from(held != self.now.get(&key) && answer["type"] != "write_ok");
             self.seen.insert(asker.to_owned(), state);
             return answer;
         }
@@ -145,7 +158,22 @@ impl Services {
             sequential: Sequential::default(),
             replicas: vec![Replica::default(); usize::try_from(REPLICAS).unwrap_or(1)],
             next_stamp: 0,
+            requests: 0,
+            stale_replicas: 0,
         }
+    }
+
+    /// How many requests the services have answered.
+    pub(crate) const fn requests(&self) -> u64 {
+        self.requests
+    }
+
+    /// How often each service has answered from an old value.
+    pub(crate) const fn stale_answers(&self) -> [(&'static str, u64); 2] {
+        [
+            (STALE_SEQ_KV, self.sequential.stale),
+            (STALE_LWW_KV, self.stale_replicas),
+        ]
     }
 
     /// The name of the service with this name, if there is one.
@@ -157,6 +185,7 @@ impl Services {
     /// O(keys) for `lww-kv`.
     pub fn answer(&mut self, service: &str, asker: &str, body: &Body) -> String {
         let key = body.get("key").map(ToString::to_string).unwrap_or_default();
+        self.requests += 1;
         let mut answer = match service {
             "lin-kv" => {
                 let (effect, answer) = request(body, self.linearizable.get(&key));
@@ -178,7 +207,7 @@ impl Services {
         if let Some(id) = body.get("msg_id") {
             answer["in_reply_to"] = id.clone();
         }
-        json!({"src": service, "dest": asker, "body": answer}).to_string()
+        big_integers::to_text(&json!({"src": service, "dest": asker, "body": answer}))
     }
 
     fn take_stamp(&mut self) -> u64 {
@@ -199,6 +228,14 @@ impl Services {
         }
         let held = self.replicas[asked].0.get(&key).map(|(_, value)| value);
         let (effect, answer) = request(body, held);
+        let versions = self
+            .replicas
+            .iter()
+            .filter_map(|replica| replica.0.get(&key));
+        let newest = versions
+            .max_by_key(|(stamp, _)| *stamp)
+            .map(|(_, value)| value);
+        self.stale_replicas += u64::from(held != newest && answer["type"] != "write_ok");
         if let Effect::Set(value) = effect {
             let stamp = self.take_stamp();
             self.replicas[asked].0.insert(key, (stamp, value));

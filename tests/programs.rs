@@ -4,6 +4,7 @@
 
 mod commands;
 mod conform;
+mod conventions;
 mod dialects;
 mod evidence;
 mod files;

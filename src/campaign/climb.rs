@@ -15,10 +15,10 @@ use std::{
     time::Duration,
 };
 
-use super::{FirstSighting, Purpose, RunError, Rung, Subject, Tally};
+use super::{Coverage, FirstSighting, Purpose, RunError, Rung, Subject, Tally};
 use crate::{
     interrupt::Interrupt,
-    plans::{Plan, SeededChoices, Shape, Time, fewest_runs, generate},
+    plans::{Plan, Shape, Time, fewest_runs},
     stopwatch::Stopwatch,
 };
 
@@ -36,7 +36,7 @@ const LONGEST: Duration = Duration::from_secs(30);
 const MOST_RUNS: u64 = 500;
 
 /// The number of runs on rungs that leave the leader alone, if nodes follow one: mistakes in following it need
-/// faults.
+/// faults. So many are also made on rungs that act on messages between nodes, as long as there are none.
 const LOWER_RUNS: u64 = 1;
 
 /// The number of runs in a batch, rounded up to whole climbs. That is enough for a few processors, and few
@@ -135,25 +135,46 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     pub fn run_while(
         &mut self,
         interrupt: &Interrupt,
+        go_on: impl FnMut(u64, u64) -> bool,
+    ) -> Result<Option<FirstSighting>, RunError> {
+        self.run_as_one_of(1, interrupt, go_on)
+    }
+
+    /// Does the same as [`CampaignOn::run_while`], as one of so many campaigns that share the usual time.
+    pub(crate) fn run_as_one_of(
+        &mut self,
+        campaigns: u32,
+        interrupt: &Interrupt,
         mut go_on: impl FnMut(u64, u64) -> bool,
     ) -> Result<Option<FirstSighting>, RunError> {
         let watch = Stopwatch::start();
         let first_runs = fewest_runs(self.shape.groups);
-        if self.effort != Effort::Planned {
-            self.plan_climbs(first_runs);
-        }
+        let budget = self.budget() / campaigns.max(1);
+        // The number of climbs, unless each rung has a planned number of runs.
+        let mut climbs = first_runs;
+        // The number of runs that each rung has had.
+        let mut made = vec![0; self.rungs.len()];
         let (mut climb, mut done) = (0, 0);
         while !interrupt.is_raised() {
-            if climb == first_runs && self.effort == Effort::Usual {
-                let left = self.budget().saturating_sub(watch.elapsed());
-                self.plan_climbs(climb + more_climbs(left, watch.elapsed(), climb));
+            let elapsed = watch.elapsed();
+            let mut at_once = self.climbs_at_once(climb);
+            match self.effort {
+                Effort::Usual if climb > 0 && elapsed > LONGEST.max(budget) => climbs = climb,
+                Effort::Usual if climb == first_runs => {
+                    climbs = climb + more_climbs(budget.saturating_sub(elapsed), elapsed, climb);
+                }
+                Effort::For(budget) if climb >= first_runs && elapsed <= budget => {
+                    at_once =
+                        climbs_in(budget.saturating_sub(elapsed), elapsed, climb).clamp(1, at_once);
+                    climbs = climb + at_once;
+                }
+                _ => {}
             }
-            let longest = LONGEST.max(self.budget());
-            if self.effort == Effort::Usual && climb > 0 && watch.elapsed() > longest {
-                self.plan_climbs(climb);
+            if self.effort != Effort::Planned {
+                self.plan_climbs(climbs);
             }
-            let next = climb + self.climbs_at_once(climb, watch.elapsed());
-            let tasks = self.tasks(climb..next);
+            let next = climb + at_once;
+            let tasks = self.tasks(&mut made, next);
             if tasks.is_empty() {
                 break;
             }
@@ -192,15 +213,29 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         }
     }
 
+    /// Plans so many runs for each rung, but few for those that cannot show much. A rung whose faults had no messages to
+    /// act on catches up as soon as a run has any.
     fn plan_climbs(&mut self, climbs: u64) {
         for position in 0..self.rungs.len() {
-            let few = self.spares_leaders(&self.rungs[position]) && position + 1 < self.rungs.len();
+            let rung = &self.rungs[position];
+            let few = self.spares_leaders(rung) && position + 1 < self.rungs.len()
+                || position > 0 && self.coverage().is_dormant(rung);
             self.rungs[position].planned = if few { climbs.min(LOWER_RUNS) } else { climbs };
         }
     }
 
-    /// The number of climbs in the next batch. Plans them if the effort is a time limit that is not used up.
-    fn climbs_at_once(&mut self, climb: u64, elapsed: Duration) -> u64 {
+    /// What the runs so far have exercised.
+    pub(crate) fn coverage(&self) -> Coverage<'_> {
+        Coverage {
+            shape: &self.shape,
+            tally: &self.tally,
+            levels: &self.rungs,
+            faults: &[],
+        }
+    }
+
+    /// The most climbs in the next batch.
+    fn climbs_at_once(&self, climb: u64) -> u64 {
         let first_runs = fewest_runs(self.shape.groups);
         // The first climb shows what the later ones may rely on.
         let most = match climb {
@@ -211,33 +246,27 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         if climb < first_runs {
             return most.min(first_runs - climb);
         }
-        if let Effort::For(budget) = self.effort
-            && let Some(left) = budget.checked_sub(elapsed)
-        {
-            let climbs = climbs_in(left, elapsed, climb).clamp(1, most);
-            self.plan_climbs(climb + climbs);
-            return climbs;
-        }
         most
     }
 
-    fn tasks(&self, climbs: Range<u64>) -> Vec<Task> {
+    /// The planned runs before the climb `end` that are not among those `made` on each rung, to which they are added.
+    fn tasks(&self, made: &mut [u64], end: u64) -> Vec<Task> {
         let mut tasks = Vec::new();
-        let mut first = climbs.start;
-        while first < climbs.end {
-            let next = climbs.end.min(first + S::IN_A_ROW);
-            for (rung, of) in self.rungs.iter().enumerate() {
-                if first < of.planned {
-                    tasks.push(Task {
-                        rung,
-                        seeds: first..next.min(of.planned),
-                        number: self.subject.next_run(),
-                    });
-                }
-            }
-            first = next;
+        loop {
+            let limit = |rung: usize| end.min(self.rungs[rung].planned);
+            let behind = (0..made.len()).filter(|rung| made[*rung] < limit(*rung));
+            let Some(rung) = behind.min_by_key(|rung| made[*rung]) else {
+                return tasks;
+            };
+            let seeds = made[rung]..limit(rung).min(made[rung] + S::IN_A_ROW);
+            made[rung] = seeds.end;
+            let number = self.subject.next_run();
+            tasks.push(Task {
+                rung,
+                seeds,
+                number,
+            });
         }
-        tasks
     }
 
     /// Does runs in parallel. Runs after a finding may be skipped.
@@ -301,13 +330,13 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
             }
             let seed = self.seed.wrapping_add(run);
             let mut shape = self.shape_of(task.rung);
-            let mut plan = self.plan_within(&shape, seed);
+            let mut plan = self.subject.plan(seed, &shape);
             let subject = self.subject;
             let (observed, shown) = subject.attempt(&plan, Purpose::Search, task.number, known)?;
             if S::was_in_real_time(&shown) && plan.time != Time::Real {
                 // The command that repeats the run must ask for real time, too.
                 shape = in_real_time(shape);
-                plan = self.plan_within(&shape, seed);
+                plan = subject.plan(seed, &shape);
             }
             part.shown.push(shown);
             let finding = observed.is_finding();
@@ -316,6 +345,9 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
             }
             if finding {
                 part.rung.failed = true;
+                if observed.failure.is_none() && observed.judged.run.cut_short.is_none() {
+                    drop_unreached_steps(&mut plan, &observed.judged.run.steps);
+                }
                 part.found = Some(FirstSighting {
                     command: subject.command_of_run(seed, &shape),
                     seed,
@@ -354,12 +386,18 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
 
     /// The plan of a rung for a seed.
     pub fn plan(&self, rung: usize, seed: u64) -> Plan {
-        self.plan_within(&self.shape_of(rung), seed)
+        self.subject.plan(seed, &self.shape_of(rung))
     }
+}
 
-    fn plan_within(&self, shape: &Shape, seed: u64) -> Plan {
-        let origin = self.subject.command_of_run(seed, shape);
-        generate(shape, &mut SeededChoices::new(seed), origin)
+/// Removes the steps that a time limit has cut off, so that the plan gives the same run without that limit.
+fn drop_unreached_steps(plan: &mut Plan, begun: &[(usize, usize)]) {
+    let mut reached = vec![0; plan.clients.len()];
+    for (client, step) in begun {
+        reached[*client] = step + 1;
+    }
+    for (steps, reached) in plan.clients.iter_mut().zip(reached) {
+        steps.truncate(reached);
     }
 }
 

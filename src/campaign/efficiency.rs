@@ -5,6 +5,7 @@ use std::{fmt, str::FromStr, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use super::Tally;
+use crate::nodes::SERVICE_REQUESTS;
 
 /// The messages and delays of a campaign.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -35,28 +36,55 @@ impl Tally {
         if self.traffic.between == 0 || requests == 0 {
             return None;
         }
-        let values: u64 = self.delays.values().sum();
-        let at = |percent: u64| {
-            let mut before = values.saturating_sub(1) * percent / 100;
+        Some(Efficiency {
+            messages: ratio(self.traffic.between, requests),
+            delays: self
+                .stable_latencies()
+                .map(|[_, median, most, nearly_all, longest]| Delays {
+                    median,
+                    most,
+                    nearly_all,
+                    longest,
+                }),
+        })
+    }
+
+    /// The stable latencies at each of [`PERCENTILES`], by Jepsen's rule; `None` if none was measured.
+    pub(crate) fn stable_latencies(&self) -> Option<[Duration; 5]> {
+        let last = self.delays.values().sum::<u64>().checked_sub(1)?;
+        Some(PERCENTILES.map(|percent| {
+            let mut before = last.min((last + 1) * percent / 100);
             let delay = self.delays.iter().find(|(_, values)| {
                 let found = before < **values;
                 before = before.saturating_sub(**values);
                 found
             });
             Duration::from_millis(delay.map_or(0, |(delay, _)| *delay))
-        };
-        #[expect(clippy::cast_precision_loss, reason = "a figure for people")]
-        let messages = self.traffic.between as f64 / requests as f64;
-        Some(Efficiency {
-            messages,
-            delays: (values > 0).then(|| Delays {
-                median: at(50),
-                most: at(95),
-                nearly_all: at(99),
-                longest: at(100),
-            }),
-        })
+        }))
     }
+
+    /// Messages for each request as Maelstrom counts them: all, and those among servers, which include the services.
+    pub(crate) fn messages_per_operation(&self) -> [f64; 2] {
+        let servers = self.traffic.between + 2 * self.situations.count(SERVICE_REQUESTS);
+        [self.traffic.sent, servers]
+            .map(|messages| ratio(messages, self.operations + self.final_reads))
+    }
+
+    /// The fraction of requests that succeeded.
+    pub(crate) fn availability(&self) -> f64 {
+        ratio(
+            self.reads.ok + self.writes.ok,
+            self.reads.all() + self.writes.all(),
+        )
+    }
+}
+
+/// The percentiles at which stable latencies are reported.
+pub(crate) const PERCENTILES: [u64; 5] = [0, 50, 95, 99, 100];
+
+#[expect(clippy::cast_precision_loss, reason = "a figure for people")]
+fn ratio(part: u64, whole: u64) -> f64 {
+    part as f64 / whole.max(1) as f64
 }
 
 /// What a program may cost at most.
@@ -68,12 +96,15 @@ pub struct Limits {
     median: Option<Duration>,
     /// The longest delay.
     longest: Option<Duration>,
+    /// The least fraction of requests that succeed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    availability: Option<f64>,
 }
 
 /// The text does not name limits.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{0:?} is no limit; it is messages=20, median=400ms or longest=600ms, or several with commas between"
+    "{0:?} is no limit; it is messages=20, median=400ms, longest=600ms or availability=0.99, or several with commas between"
 )]
 pub struct NoLimit(String);
 
@@ -91,6 +122,11 @@ impl FromStr for Limits {
                     let most: Option<f64> = most.trim().parse().ok();
                     let most = most.filter(|most| *most >= 0.0 && most.is_finite());
                     limits.messages = Some(most.ok_or_else(no_limit)?);
+                }
+                "availability" => {
+                    let least = most.trim().parse().ok();
+                    let least = least.filter(|least| (0.0..=1.0).contains(least));
+                    limits.availability = Some(least.ok_or_else(no_limit)?);
                 }
                 "median" => limits.median = Some(time()?),
                 "longest" => limits.longest = Some(time()?),
@@ -112,6 +148,8 @@ impl fmt::Display for Limits {
             self.messages.map(|most| format!("messages={most}")),
             self.median.map(|most| format!("median={}", time(most))),
             self.longest.map(|most| format!("longest={}", time(most))),
+            self.availability
+                .map(|least| format!("availability={least}")),
         ];
         f.write_str(&parts.into_iter().flatten().collect::<Vec<_>>().join(","))
     }
@@ -123,15 +161,30 @@ impl Limits {
         *self == Self::default()
     }
 
+    /// Whether messages or delays are limited.
+    pub(crate) const fn bound_costs(&self) -> bool {
+        self.messages.is_some() || self.median.is_some() || self.longest.is_some()
+    }
+
+    /// A sentence if too few requests succeeded.
+    pub(crate) fn unavailable(&self, tally: &Tally) -> Option<String> {
+        let least = self
+            .availability
+            .filter(|least| tally.availability() < *least)?;
+        let (ok, all) = (
+            tally.reads.ok + tally.writes.ok,
+            tally.reads.all() + tally.writes.all(),
+        );
+        Some(format!(
+            "{ok} of {all} requests succeeded, and an availability of {least} is required"
+        ))
+    }
+
     /// What exceeds its limit, a sentence each. What was not observed does, too.
     pub fn exceeded(&self, found: Option<Efficiency>) -> Vec<String> {
         let Some(found) = found else {
             let none = "nodes sent no messages to each other, so there is nothing to compare with the limits";
-            return if self.are_none() {
-                Vec::new()
-            } else {
-                vec![none.to_owned()]
-            };
+            return Vec::from_iter(self.bound_costs().then(|| none.to_owned()));
         };
         let mut exceeded = Vec::new();
         if let Some(most) = self.messages.filter(|most| found.messages > *most) {
@@ -176,6 +229,7 @@ mod tests {
             "messages=20,median=400ms,longest=2s",
             "messages=0.5",
             "longest=1m",
+            "availability=0.99",
         ] {
             assert_eq!(text.parse::<Limits>().unwrap().to_string(), text);
         }
@@ -187,6 +241,7 @@ mod tests {
             "messages=nan",
             "median=4",
             "speed=1",
+            "availability=2",
         ] {
             assert!(text.parse::<Limits>().is_err(), "{text}");
         }

@@ -7,6 +7,7 @@
 
 mod again;
 mod climb;
+mod coverage;
 mod efficiency;
 mod judged_run;
 mod ladder;
@@ -19,6 +20,9 @@ mod tally;
 
 pub use again::{Again, FirstSighting, Repeats, look_again};
 pub use climb::{CampaignOn, Effort};
+pub(crate) use coverage::{Coverage, Gap};
+#[cfg(feature = "command-line")]
+pub(crate) use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
 pub use judged_run::{JudgedRun, RunError, judged};
 pub use ladder::{Rung, Wanted, had_no_effect, ladder, without_ladder};

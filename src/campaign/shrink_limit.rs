@@ -12,7 +12,7 @@ const SHRINKING: Duration = Duration::from_secs(10);
 const SHRINKING_TRIES: u64 = 150;
 
 /// The time limit for those minimum tries.
-pub const LONGEST_SHRINKING: Duration = Duration::from_mins(1);
+pub const LONGEST_SHRINKING: Duration = Duration::from_secs(25);
 
 /// For a failed node, shrinking stops after this many tries in a row without progress. Such failures are
 /// seldom races, and each run may have to wait until the node times out.

@@ -5,7 +5,7 @@ use sibcheck_checkers::Outcome;
 use super::{JudgedRun, RunError};
 use crate::{
     nodes::{FailureKind, NodeFailure},
-    plans::{Plan, Shape},
+    plans::{Plan, SeededChoices, Shape, generate},
 };
 
 /// Something on which plans are run.
@@ -25,6 +25,15 @@ pub trait Subject: Sync {
 
     /// The command line that repeats only the run with this seed and within these bounds.
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String;
+
+    /// The plan of the run with this seed and within these bounds.
+    fn plan(&self, seed: u64, shape: &Shape) -> Plan {
+        generate(
+            shape,
+            &mut SeededChoices::new(seed),
+            self.command_of_run(seed, shape),
+        )
+    }
 
     /// The number of the next run, for subjects that keep files of a run.
     fn next_run(&self) -> u64 {

@@ -43,8 +43,7 @@ pub struct Tally {
     pub writes: Answers,
     /// How writes of the longest values ended, of programs.
     pub big_writes: Answers,
-    /// How many milliseconds after their acknowledgement reads could still lack values, and how many values, where
-    /// that is measured.
+    /// How many values had each stable latency, in whole milliseconds, where that is measured.
     pub delays: BTreeMap<u64, u64>,
     /// How many operations were answered after a time from this power of two nanoseconds to the next.
     pub latencies: BTreeMap<u32, u64>,
@@ -202,7 +201,7 @@ impl Tally {
             self.count_big_writes(plan, judged);
         }
         for delay in told.delays() {
-            *self.delays.entry(delay.div_ceil(1_000_000)).or_default() += 1;
+            *self.delays.entry(delay / 1_000_000).or_default() += 1;
         }
         self.count_faults(plan, judged);
     }

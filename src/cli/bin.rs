@@ -50,10 +50,15 @@ pub(super) fn look_up(program: &Program) -> Result<(), Failure> {
     found.map_err(|failure| Failure::usage(failure.to_string()))
 }
 
-/// Detects the dialect that a program speaks.
-pub(super) fn found_out(trials: &mut Trials, interrupt: &Interrupt) -> Result<Dialect, Failure> {
+/// Detects the dialects that a program speaks; see [`Trials::dialects`].
+pub(super) fn found_out(
+    trials: &mut Trials,
+    all: bool,
+    may_rename: bool,
+    interrupt: &Interrupt,
+) -> Result<Vec<Dialect>, Failure> {
     trials
-        .detect()
+        .dialects(all, may_rename)
         .map_err(|undetected| match (undetected, interrupt.signal()) {
             (Undetected::Failed(failure), Some(signal))
                 if failure.kind() == FailureKind::Interrupted =>

@@ -2,11 +2,8 @@
 
 use std::fmt::Write;
 
-use sibcheck_checkers::outside;
-
 use crate::{
     campaign::{CampaignOn, Effort, without_ladder},
-    files,
     plans::Shape,
     reports::Report,
     stopwatch::Stopwatch,
@@ -18,7 +15,7 @@ use super::{
     check_flags::{Arguments, fresh_seed, jobs, shape},
     check_program::check_program,
     conduct::conduct,
-    results::tell,
+    results::{can_save, tell},
     runs,
     signals::listen,
 };
@@ -30,19 +27,8 @@ pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
     let Some(command_line) = &arguments.bin else {
         return check_stores(arguments);
     };
-    let shape = shape(arguments, None)?;
-    can_save(arguments)?;
-    check_program(arguments, command_line, &shape, &listen()?)
-}
-
-/// Refuses a folder for results that no file can be written to.
-fn can_save(arguments: &Arguments) -> Result<(), Failure> {
-    files::can_hold_files(&arguments.results).map_err(|error| {
-        let results = outside::path(&arguments.results);
-        Failure::machine(format!(
-            "failed to write into {results}: {error}; name another folder with --results"
-        ))
-    })
+    let report = check_program(arguments, command_line, None, &listen()?)?;
+    tell(&report, &arguments.format, arguments.verbose)
 }
 
 fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
@@ -53,7 +39,7 @@ fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
     let shapes = stores.iter().map(|&store| shape(arguments, Some(store)));
     let shapes: Vec<Shape> = shapes.collect::<Result<_, _>>()?;
     runs::check(&arguments.runs, "stores", stores)?;
-    can_save(arguments)?;
+    can_save(&arguments.results)?;
     let seed = arguments.seed.unwrap_or_else(fresh_seed);
     let listening = listen()?;
     let mut named = String::new();
@@ -87,7 +73,12 @@ fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
             let until = watch.next_part(duration.into(), left);
             campaign.effort = Effort::For(until.saturating_sub(watch.elapsed()));
         }
-        let conducted = conduct(&mut campaign, &store.to_string(), arguments, &listening);
+        let conducted = conduct(
+            &mut campaign,
+            (&store.to_string(), 1),
+            arguments,
+            &listening,
+        );
         if let Some(why) = conducted.refused {
             return Err(Failure::machine(why));
         }

@@ -11,9 +11,9 @@ use sibcheck_checkers::{Claim, calls::Model};
 
 use crate::{
     campaign::{Limits, Shard},
-    nodes::external::NodeNames,
-    plans::{Conditions, Kinds, Shape},
-    simulation::{Distribution, FaultName},
+    nodes::{external::NodeNames, process::nanos},
+    plans::{Conditions, Kinds, Schedule, Shape},
+    simulation::{Distribution, FaultName, Nanos},
     stores::StoreName,
     workloads::{Dialect, Topology, WorkloadName},
 };
@@ -24,11 +24,11 @@ use super::{
     faults::{asked_by_name, faults},
     format::GivenFormat,
     lists,
-    time::{GivenPeriod, GivenTime},
+    time::{GivenPeriod, GivenSpan, GivenTime},
 };
 
 /// The most operations in a run.
-const MOST_OPERATIONS: u32 = 100_000;
+pub(super) const MOST_OPERATIONS: u32 = 100_000;
 
 /// Run concurrent clients against a store under faults and judge what they saw
 #[derive(Debug, Args)]
@@ -95,6 +95,23 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "TIME", requires = "rate", conflicts_with = "ops")]
     pub(super) for_time: Option<humantime::Duration>,
 
+    /// Make half of the requests reads, so that costs can be compared; --rate and limits of costs imply it
+    #[arg(long, group = "program")]
+    pub(super) balanced: bool,
+
+    /// Schedule runs as Maelstrom does, with --ops spread over this time: clients stay at their nodes, partitions
+    /// come and go, and final reads follow after 10s
+    #[arg(long, group = "program", value_name = "TIME", conflicts_with_all = ["rate", "groups", "bursts"])]
+    pub(super) steady_for: Option<GivenSpan>,
+
+    /// The mean time between the start of a partition and its end, and from there to the next [default: 10s]
+    #[arg(long, value_name = "TIME", requires = "steady_for")]
+    pub(super) fault_interval: Option<GivenSpan>,
+
+    /// After how many writes a key is replaced by a new one [default: 16]
+    #[arg(long, value_name = "N", requires = "steady_for", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(super) writes_per_key: Option<u32>,
+
     /// Make every fourth value a text of this many bytes [default: values are short, some have 5000]
     #[arg(long, value_name = "BYTES", group = "program", value_parser = clap::value_parser!(u32).range(1..=900_000))]
     pub(super) big_values: Option<u32>,
@@ -105,7 +122,8 @@ pub(super) struct Arguments {
     pub(super) mix_contexts: bool,
 
     /// What the program may cost at most, as in messages=20,median=400ms,longest=600ms: messages between nodes
-    /// for each request, and how long after its acknowledgement a value may be missing somewhere
+    /// for each request, and how long after its acknowledgement a value may be missing somewhere. With
+    /// availability=0.99, the fraction of requests that has to succeed
     #[arg(long, value_name = "LIMITS", group = "program")]
     pub(super) limits: Option<Limits>,
 
@@ -122,9 +140,10 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "TIME", group = "program", default_value = "10s")]
     pub(super) start_patience: humantime::Duration,
 
-    /// What the program's nodes are called: the first name, as in n0 or n1, a prefix, or a list
-    #[arg(long, value_name = "NAMES", group = "program", default_value_t)]
-    pub(super) node_names: NodeNames,
+    /// What the program's nodes are called: the first name, as in n0 or n1, a prefix, or a list [default: from n0
+    /// for Maelstrom's workloads and from n1 for stores, unless the program needs the other]
+    #[arg(long, value_name = "NAMES", group = "program")]
+    pub(super) node_names: Option<NodeNames>,
 
     /// Fail on protocol errors that are normally tolerated
     #[arg(long, group = "program")]
@@ -162,8 +181,8 @@ pub(super) struct Arguments {
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=i64::from(MOST_OPERATIONS)))]
     pub(super) ops: Option<u32>,
 
-    /// Nodes of the cluster [default: 3, or 5 for dynamo; 1 for linearizable, and for a program of which neither a
-    /// claim nor a fault between nodes is named]
+    /// Nodes of the cluster [default: 3, or 5 for dynamo; 1 for linearizable, and, unless a claim or a fault between
+    /// nodes is named, for programs with echoes, with siblings, or with registers that they do not share]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100))]
     pub(super) nodes: Option<u32>,
 
@@ -207,7 +226,7 @@ pub(super) struct Arguments {
     pub(super) replica_monotonic: bool,
 
     /// How long a finding is shrunk at most, such as 30s or 5m; 0s keeps it as it was found [default:
-    /// 10s, or up to a minute for a program that is slow]
+    /// 10s, or up to 25s for a program that is slow]
     #[arg(long, value_name = "TIME")]
     pub(super) shrink_for: Option<humantime::Duration>,
 
@@ -236,7 +255,18 @@ impl Arguments {
     /// True when the command line sets the size of a run.
     pub(super) fn names_a_size(&self) -> bool {
         let sizes = [self.ops, self.clients, self.keys, self.groups];
-        sizes.iter().any(Option::is_some) || self.for_time.is_some()
+        sizes.iter().any(Option::is_some) || self.for_time.is_some() || self.steady_for.is_some()
+    }
+
+    /// How requests and faults are spread over a run.
+    pub(super) fn schedule(&self) -> Schedule {
+        let span = |span: GivenSpan| Nanos(nanos(span.0));
+        let mut schedule = Schedule::default();
+        schedule.balanced = self.balanced || self.limits.is_some_and(|limits| limits.bound_costs());
+        schedule.steady_for = self.steady_for.map(span);
+        schedule.fault_interval = self.fault_interval.map(span);
+        schedule.writes_per_key = self.writes_per_key;
+        schedule
     }
 
     /// The flag for the limits of costs, after a space, if there is one.
@@ -252,11 +282,15 @@ pub(super) fn shape(arguments: &Arguments, store: Option<StoreName>) -> Result<S
 }
 
 /// The bounds of the plans for a program that speaks a dialect. Nodes that have to agree or to replicate are three, if the
-/// command line says nothing else.
-pub(super) fn shape_for(arguments: &Arguments, dialect: &Dialect) -> Result<Shape, Failure> {
+/// command line says nothing else; so are those that were seen to `cooperate`.
+pub(super) fn shape_for(
+    arguments: &Arguments,
+    dialect: &Dialect,
+    cooperate: bool,
+) -> Result<Shape, Failure> {
     let nodes = match dialect.model() {
-        None | Some(Model::Echo) => nodes(arguments, None)?,
-        Some(_) => arguments.nodes.unwrap_or(Shape::NODES),
+        None | Some(Model::Echo) if !cooperate => nodes(arguments, None)?,
+        _ => arguments.nodes.unwrap_or(Shape::NODES),
     };
     shape_of(arguments, None, Some(dialect.clone()), nodes)
 }

@@ -6,16 +6,17 @@ use crate::{
     campaign::{Effort, Shard, Wanted},
     files::IfEmpty,
     plans::Shape,
-    program_under_test::{ProgramCampaign, ProgramUnderTest},
-    reports::{Oddity, ProgramFigures, Report},
+    program_under_test::{Logging, ProgramCampaign, ProgramUnderTest},
+    reports::{Checked, Oddity, ProgramFigures, Report},
+    workloads::Dialect,
 };
 
 use super::{
-    Exit, Failure,
+    Failure,
     check_flags::{self, Arguments},
     conduct::conduct,
-    preparation::{Prepared, folder_of_nodes, prepare},
-    results::tell,
+    preparation::{Prepared, detect, folder_of_nodes, options_fit, prepare},
+    results::can_save,
     runs,
     signals::Listening,
 };
@@ -25,10 +26,11 @@ use super::{
 fn set_effort(
     campaign: &mut ProgramCampaign<'_>,
     arguments: &Arguments,
+    campaigns: u32,
 ) -> Result<Option<Vec<u64>>, Failure> {
     campaign.effort = match arguments.duration {
         _ if !arguments.runs.is_empty() => Effort::Planned,
-        Some(duration) => Effort::For(duration.into()),
+        Some(duration) => Effort::For(*duration / campaigns),
         None => Effort::Usual,
     };
     campaign.jobs = check_flags::jobs(arguments);
@@ -54,15 +56,87 @@ fn set_effort(
     Ok(Some(all))
 }
 
+/// Checks a program in each of its dialects, up to the first finding. The dialects share the time.
 pub(super) fn check_program(
     arguments: &Arguments,
     command_line: &str,
-    given: &Shape,
+    logging: Option<Logging>,
     listening: &Listening,
-) -> Result<Exit, Failure> {
+) -> Result<Report, Failure> {
+    can_save(&arguments.results)?;
     let _results = IfEmpty::goes(&arguments.results);
     let _nodes = IfEmpty::goes(&folder_of_nodes(arguments));
-    let interrupt = &listening.interrupt;
+    let mut detected = detect(arguments, command_line, &listening.interrupt)?;
+    let dialects = fitting(arguments, &detected.dialects)?;
+    let mut report = Report {
+        seed: arguments.seed.unwrap_or_else(check_flags::fresh_seed),
+        command: String::new(),
+        threads: check_flags::jobs(arguments),
+        checked: Vec::new(),
+        interrupted: None,
+        shard: arguments.shard,
+    };
+    let mut commands = Vec::new();
+    for dialect in &dialects {
+        let prepared = prepare(arguments, command_line, (&mut detected, dialect), logging)?;
+        let campaigns = u32::try_from(dialects.len()).unwrap_or(u32::MAX);
+        let (checked, command) =
+            check_dialect(arguments, prepared, (report.seed, campaigns), listening)?;
+        // The parts of a check have to list the same dialects.
+        let is_over =
+            (checked.proof.is_some() || checked.failed()) && arguments.shard == Shard::WHOLE;
+        report.checked.push(checked);
+        commands.push(command);
+        if is_over || listening.interrupt.is_raised() {
+            break;
+        }
+    }
+    let checked = &dialects[..report.checked.len()];
+    let unchecked = detected
+        .dialects
+        .iter()
+        .filter(|dialect| !checked.contains(dialect));
+    if let Some(figures) = report
+        .checked
+        .last_mut()
+        .and_then(|checked| checked.program.as_mut())
+    {
+        let line = |dialect| {
+            format!("{dialect} (--dialect {dialect}): the program answers these requests, too")
+        };
+        figures.not_exercised.splice(..0, unchecked.map(line));
+    }
+    report.command = commands.join(" && ");
+    report.interrupted = listening.interrupt.signal();
+    Ok(report)
+}
+
+/// The dialects to which the options apply. A claim is meant for dialects that promise what the first of them does.
+///
+/// # Errors
+///
+/// When they apply to none.
+fn fitting(arguments: &Arguments, dialects: &[Dialect]) -> Result<Vec<Dialect>, Failure> {
+    let mut fitting = dialects.to_vec();
+    fitting.retain(|dialect| options_fit(arguments, dialect).is_ok());
+    let promise = |dialect: &Dialect| Shape::of_program(dialect.clone(), Shape::NODES).claim;
+    match (fitting.first().map(promise), dialects.first()) {
+        (Some(first), _) => {
+            fitting.retain(|dialect| arguments.claim.is_none() || promise(dialect) == first);
+        }
+        (None, Some(dialect)) => options_fit(arguments, dialect)?,
+        (None, None) => {}
+    }
+    Ok(fitting)
+}
+
+/// Runs the campaign of one dialect, as one of so many. Also returns the command line that repeats it.
+fn check_dialect(
+    arguments: &Arguments,
+    prepared: Prepared,
+    (seed, campaigns): (u64, u32),
+    listening: &Listening,
+) -> Result<(Checked, String), Failure> {
     let Prepared {
         subject,
         mut cluster,
@@ -71,29 +145,29 @@ pub(super) fn check_program(
         rungs,
         vocabulary,
         clock_refused,
-        other_tasks,
-    } = prepare(arguments, command_line, given, interrupt)?;
-    let seed = arguments.seed.unwrap_or_else(check_flags::fresh_seed);
+        nodes_because,
+    } = prepared;
     let mut campaign = ProgramCampaign::new(&subject, shape, rungs, seed);
-    let all = set_effort(&mut campaign, arguments)?;
-    let name = Outside(command_line).to_string();
-    let mut conducted = conduct(&mut campaign, &name, arguments, listening);
+    let all = set_effort(&mut campaign, arguments, campaigns)?;
+    let name = Outside(subject.command_line()).to_string();
+    let mut conducted = conduct(&mut campaign, (&name, campaigns), arguments, listening);
     let all = all.unwrap_or_else(|| campaign.rungs.iter().map(|rung| rung.planned).collect());
     let command = whole_command(&campaign, arguments, (seed, all), &faults);
     let usual = arguments.nodes.is_none() && arguments.claim.is_none();
-    let on_one_node = usual && campaign.shape.nodes == 1;
+    let on_one_node = usual && campaign.shape.nodes == 1 && subject.dialect().has_shared_state();
     let replicates = conducted.held && on_one_node && cluster.talk_to_each_other();
+    let names_flag = cluster.names().flag();
     drop(cluster);
     let figures = ProgramFigures {
-        command_line: command_line.to_owned(),
-        names_flag: arguments.node_names.flag(),
+        command_line: subject.command_line().to_owned(),
+        names_flag,
         dialect: subject.dialect().clone(),
         time: campaign.shape.time,
         clock_refused,
         leaks: subject.leaks(),
         real_time_because: subject.real_time_because(),
         rungs: campaign.rungs.clone(),
-        nodes_because: check_flags::nodes_because(arguments, campaign.shape.nodes),
+        nodes_because,
         messages: subject.delivered(),
         sent: subject.sent(),
         first_error: subject.first_error(),
@@ -101,19 +175,14 @@ pub(super) fn check_program(
         links: subject.has_links(),
         unknown_request: vocabulary.unknown,
         replicates,
-        not_exercised: [other_tasks, subject.not_exercised(campaign.shape.nodes)].concat(),
+        not_exercised: subject.not_exercised(campaign.shape.nodes),
         tolerated: oddities(&subject),
         refused: conducted.refused.take(),
     };
-    let report = Report {
-        seed,
+    Ok((
+        conducted.checked(campaign, arguments, None, Some(figures)),
         command,
-        threads: campaign.jobs,
-        checked: vec![conducted.checked(campaign, arguments, None, Some(figures))],
-        interrupted: interrupt.signal(),
-        shard: arguments.shard,
-    };
-    tell(&report, &arguments.format, arguments.verbose)
+    ))
 }
 
 /// The deviations from the protocol that were tolerated.

@@ -32,19 +32,20 @@ pub(super) struct Conducted {
     pub(super) held: bool,
 }
 
-/// Makes the runs, and shows their progress under this name.
+/// Makes the runs, as one of so many campaigns that share the usual time, and shows their progress under this name.
 pub(super) fn conduct<S: Subject>(
     campaign: &mut CampaignOn<'_, S>,
-    name: &str,
+    (name, campaigns): (&str, u32),
     arguments: &Arguments,
     listening: &Listening,
 ) -> Conducted {
     let interrupt = &listening.interrupt;
     let watch = Stopwatch::start();
     let mut progress = Progress::new(name, 0);
-    let end = campaign.run(interrupt, |done, all| {
+    let end = campaign.run_as_one_of(campaigns, interrupt, |done, all| {
         progress.expect(all);
         progress.tell(done);
+        true
     });
     let elapsed = watch.elapsed();
     progress.end();

@@ -54,9 +54,10 @@ pub(super) struct Arguments {
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100), conflicts_with = "files")]
     nodes: u32,
 
-    /// What the program's nodes are called: the first name, as in n0 or n1, a prefix, or a list
-    #[arg(long, value_name = "NAMES", default_value_t, conflicts_with = "files")]
-    node_names: NodeNames,
+    /// What the program's nodes are called: the first name, as in n0 or n1, a prefix, or a list [default: n1,
+    /// unless the program needs n0]
+    #[arg(long, value_name = "NAMES", conflicts_with = "files")]
+    node_names: Option<NodeNames>,
 
     /// Fail on protocol errors that are normally tolerated, and on differences from the published
     /// samples, such as a node's own `msg_id`s
@@ -76,7 +77,7 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
     let folder = Temporary::of_process("conform");
     let mut program = Program {
         guard: env::current_exe().ok(),
-        names: arguments.node_names.clone(),
+        names: arguments.node_names.clone().unwrap_or_default(),
         strict: arguments.strict,
         interrupt: listening.interrupt.clone(),
         ..Program::new(argv, Dialect::Vc, folder.path().to_owned())
@@ -91,7 +92,10 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
             given.dialect.clone()
         } else {
             let mut trials = Trials::new(&program, arguments.nodes);
-            let found = bin::found_out(&mut trials, &listening.interrupt)?;
+            let may_rename = arguments.node_names.is_none();
+            let found =
+                bin::found_out(&mut trials, false, may_rename, &listening.interrupt)?.remove(0);
+            program.names = trials.names().clone();
             if found == Dialect::LinKv {
                 tasks = trials.tasks();
             }

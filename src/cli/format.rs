@@ -64,6 +64,11 @@ fn parser() -> impl TypedValueParser<Value = &'static Format> {
 }
 
 impl GivenFormat {
+    /// Whether the report is for people, and goes to standard output.
+    pub(super) fn is_text_on_stdout(&self) -> bool {
+        self.output.is_none() && self.format.name == FORMATS[0].name
+    }
+
     /// Begins a report on standard output.
     pub(super) fn begin(&self, verbose: bool) -> Reporter<'_> {
         let mut writer = (self.format.writer)(page(verbose));

@@ -16,6 +16,7 @@ mod generate;
 mod generate_register;
 mod generate_siblings;
 mod lists;
+mod maelstrom;
 mod man;
 mod merge;
 mod node;
@@ -57,6 +58,7 @@ Examples:
   sibcheck check                                   check the reference stores
   sibcheck check --store faulty:last-writer-wins   see a planted bug being caught
   sibcheck check --bin ./my-node --dialect vc      check a program
+  sibcheck test -w broadcast --bin ./my-node       the same with Maelstrom's options
   sibcheck conform --bin ./my-node --dialect vc    run the sample cases against it
   sibcheck dialects                                show what a program has to answer
   sibcheck node --store dotted                     serve a store on stdin/stdout
@@ -83,6 +85,7 @@ struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     Check(Box<check_flags::Arguments>),
+    Test(Box<maelstrom::Arguments>),
     Conform(conform::Arguments),
     Dialects(dialects::Arguments),
     Node(node::Arguments),
@@ -101,6 +104,7 @@ impl Command {
     fn format(&self) -> Option<GivenFormat> {
         match self {
             Self::Check(arguments) => Some(arguments.format.clone()),
+            Self::Test(arguments) => Some(arguments.format.clone()),
             Self::Conform(arguments) => Some(arguments.format.clone()),
             Self::Verify(arguments) => Some(arguments.format.clone()),
             Self::Replay(arguments) => Some(arguments.format.clone()),
@@ -178,6 +182,7 @@ pub fn main() -> Exit {
     let format = arguments.command.format();
     let done = match arguments.command {
         Command::Check(arguments) => check::check(&arguments),
+        Command::Test(arguments) => maelstrom::test(&arguments),
         Command::Conform(arguments) => conform::conform(&arguments),
         Command::Dialects(arguments) => dialects::dialects(&arguments),
         Command::Node(arguments) => node::node(&arguments),
@@ -210,7 +215,7 @@ fn refuse(error: &clap::Error, words: &[String]) -> Exit {
         Some(ContextValue::String(word)) if error.kind() == ErrorKind::UnknownArgument => word,
         _ => "",
     };
-    let hint = bin::hint(words, unexpected);
+    let hint = maelstrom::hint(words).or_else(|| bin::hint(words, unexpected));
     let hint = hint.map_or_else(String::new, |hint| format!("\nhint: {hint}"));
     tell_failure(words, &Failure::usage(error.render().to_string() + &hint));
     output::tell((error.render().ansi().to_string() + &hint).trim_end());

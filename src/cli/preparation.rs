@@ -5,22 +5,30 @@ use std::{path::PathBuf, time::Duration};
 use crate::{
     campaign::{Rung, Wanted, ladder, without_ladder},
     interrupt::Interrupt,
-    nodes::external::{Program, Trials, Vocabulary},
+    nodes::external::{NodeNames, Program, Trials, Vocabulary},
     plans::Shape,
-    program_under_test::{ProgramUnderTest, settle_time, size_runs},
+    program_under_test::{Logging, ProgramUnderTest, settle_time, size_runs},
     simulation::FaultName,
     workloads::{Dialect, Wording, Words, Workload, WorkloadName, siblings, with_words},
 };
 
 use super::{
     Failure, bin,
-    check_flags::{Arguments, shape_for},
+    check_flags::{Arguments, nodes_because, shape, shape_for},
     faults::{asked_by_name, refuse_leaving},
     runs,
     tasks::with_tasks,
 };
 
-/// A program that is ready to be checked.
+/// A program, and the dialects in which it is to be checked.
+pub(super) struct Detected {
+    /// Its dialect and its names are those under which it was detected.
+    program: Program,
+    probes: Trials,
+    pub(super) dialects: Vec<Dialect>,
+}
+
+/// A program that is ready to be checked in one dialect.
 pub(super) struct Prepared {
     pub(super) subject: ProgramUnderTest,
     /// Questions to a cluster of the usual size, for a program that is checked on one node.
@@ -33,44 +41,108 @@ pub(super) struct Prepared {
     pub(super) vocabulary: Vocabulary,
     /// Why its clock could not be taken over, if that was tried.
     pub(super) clock_refused: Option<String>,
-    /// What else it understands, which is not checked.
-    pub(super) other_tasks: Vec<String>,
+    /// Why it has this number of nodes, if that is not obvious.
+    pub(super) nodes_because: Option<String>,
 }
 
-/// Asks the program for all that the command line leaves open. `given` has the bounds that it gives.
+/// Looks the program up, and detects its dialects unless the command line names one.
+pub(super) fn detect(
+    arguments: &Arguments,
+    command_line: &str,
+    interrupt: &Interrupt,
+) -> Result<Detected, Failure> {
+    let given = shape(arguments, None)?;
+    refuse_unsteady_faults(arguments)?;
+    // Otherwise the dialect may ask for more nodes.
+    if arguments.nodes.is_some() || given.nodes == Shape::NODES {
+        enough_names(arguments, &given)?;
+        enough_runs(arguments, &given)?;
+    }
+    let mut program = Program {
+        start_patience: arguments.start_patience.into(),
+        patience: Duration::from_millis(arguments.patience_ms),
+        timer_patience: Duration::from_millis(arguments.patience_ms * 25),
+        guard: std::env::current_exe().ok(),
+        names: arguments.node_names.clone().unwrap_or_default(),
+        strict: arguments.strict,
+        interrupt: interrupt.clone(),
+        ..Program::new(
+            bin::words(command_line)?,
+            Dialect::Vc,
+            folder_of_nodes(arguments),
+        )
+    };
+    bin::look_up(&program)?;
+    let mut probes = Trials::new(&program, given.nodes);
+    let dialects = if let Some(given) = &arguments.dialect {
+        vec![given.dialect.clone()]
+    } else {
+        let found = bin::found_out(&mut probes, true, arguments.node_names.is_none(), interrupt)?;
+        with_tasks(&mut probes, found)
+    };
+    program.names = probes.names().clone();
+    Ok(Detected {
+        program,
+        probes,
+        dialects,
+    })
+}
+
+/// Refuses options that make no sense in a dialect.
+pub(super) fn options_fit(arguments: &Arguments, dialect: &Dialect) -> Result<(), Failure> {
+    refuse_leaving(&arguments.faults, dialect)?;
+    let shape = shape_for(arguments, dialect, false)?;
+    demand_claim(arguments, dialect, &shape)?;
+    if arguments.big_values.is_some() && !sends_anything(dialect) {
+        return Err(Failure::usage(format!(
+            "--big-values: writes in the dialect {dialect} hold no texts; leave it out"
+        )));
+    }
+    if arguments.mix_contexts {
+        demand_contexts(dialect, shape.keys)?;
+    }
+    Ok(())
+}
+
+/// Asks the program for all that the command line leaves open in one of its dialects.
 pub(super) fn prepare(
     arguments: &Arguments,
     command_line: &str,
-    given: &Shape,
-    interrupt: &Interrupt,
+    (detected, dialect): (&mut Detected, &Dialect),
+    logging: Option<Logging>,
 ) -> Result<Prepared, Failure> {
-    // Otherwise the dialect may ask for more nodes.
-    if arguments.nodes.is_some() || given.nodes == Shape::NODES {
-        enough_names(arguments, given)?;
-        enough_runs(arguments, given)?;
-    }
-    let (mut program, mut trials, named, other_tasks) =
-        program(arguments, command_line, given.nodes, interrupt)?;
-    let mut shape = shape_for(arguments, &program.dialect)?;
+    let probes = &mut detected.probes;
+    let mut program = Program {
+        dialect: dialect.clone(),
+        ..detected.program.clone()
+    };
+    probes.speak(dialect.clone());
+    let cooperates = choose_cluster(arguments, probes, &mut program)?;
+    let mut shape = shape_for(arguments, dialect, cooperates)?;
     enough_names(arguments, &shape)?;
     enough_runs(arguments, &shape)?;
-    demand_claim(arguments, &program.dialect, &shape)?;
-    if shape.nodes != given.nodes {
-        trials = Trials::new(&program, shape.nodes);
-    }
+    probes.set_cluster(program.names.clone(), shape.nodes);
     // The rest is measured, by requests and runs within the bounds so far.
-    let vocabulary = vocabulary(arguments, &mut trials, &mut shape, interrupt)?;
-    let (restless, clock_refused) = choose_time(arguments, trials, &mut program, &mut shape)?;
+    let vocabulary = vocabulary(arguments, probes, &mut shape, &program);
+    let (restless, clock_refused) = choose_time(arguments, probes, &mut program, &mut shape)?;
     let faults = faults(arguments, &program, &shape);
     let rungs = rungs(arguments, &faults, &shape);
     let cluster = Trials::new(&program, Shape::NODES);
-    let subject = ProgramUnderTest::named(program, command_line.to_owned(), named);
+    let named = arguments
+        .dialect
+        .as_ref()
+        .map_or_else(|| dialect.to_string(), ToString::to_string);
+    let mut subject = ProgramUnderTest::named(program, command_line.to_owned(), named);
+    subject.configure(arguments.schedule(), logging);
     if restless {
         subject.expect_real_time();
     } else if !arguments.names_a_size() {
         size_runs(&subject, &mut shape);
     }
+    let shared = "3, as they share their registers; for another number: --nodes";
     Ok(Prepared {
+        nodes_because: nodes_because(arguments, shape.nodes)
+            .or(cooperates.then(|| shared.to_owned())),
         subject,
         cluster,
         shape,
@@ -78,30 +150,73 @@ pub(super) fn prepare(
         rungs,
         vocabulary,
         clock_refused,
-        other_tasks,
     })
 }
 
-/// The faults that nodes meet by default if they agree with each other and keep what was written.
-const OF_DURABLE_NODES: [FaultName; 3] =
-    [FaultName::Reorder, FaultName::Partition, FaultName::Crash];
+/// Chooses the names of the nodes, unless the command line gives them. Returns whether a store of registers, which would
+/// be checked on one node, turns out to be replicated.
+fn choose_cluster(
+    arguments: &Arguments,
+    probes: &mut Trials,
+    program: &mut Program,
+) -> Result<bool, Failure> {
+    let dialect = &program.dialect;
+    let nodes = shape_for(arguments, dialect, false)?.nodes;
+    let has_registers = matches!(dialect, Dialect::LinKv | Dialect::Store(_));
+    let may_grow =
+        has_registers && nodes == 1 && arguments.nodes.is_none() && arguments.claim.is_none();
+    let may_rename = arguments.node_names.is_none()
+        && (dialect.is_maelstrom_workload() || *dialect == Dialect::LinKv);
+    if may_rename && dialect.is_maelstrom_workload() {
+        program.names = NodeNames::from_zero();
+    }
+    probes.set_cluster(
+        program.names.clone(),
+        if may_grow { Shape::NODES } else { nodes },
+    );
+    let survey = match (may_rename, may_grow) {
+        (true, _) => probes.choose_names(),
+        (false, true) => probes.survey(),
+        (false, false) => return Ok(false),
+    };
+    program.names = probes.names().clone();
+    Ok(may_grow && survey.cooperates())
+}
 
-/// The faults on the command line. If there are none, and killed nodes turn out to keep what they had, crashes
-/// are added to the usual ones. Nodes that do not talk to each other, but may share a service, meet none: the usual ones
-/// only affect what they say to each other.
+/// Refuses faults that a steady schedule does not have.
+fn refuse_unsteady_faults(arguments: &Arguments) -> Result<(), Failure> {
+    let mut named = arguments
+        .faults
+        .iter()
+        .filter(|_| arguments.steady_for.is_some());
+    match named.find(|name| !["none", "partition", "reorder"].contains(&name.as_str())) {
+        Some(name) => Err(Failure::usage(format!(
+            "--steady-for has no faults but partition and reorder; leave {name} out of --faults"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// The faults on the command line. If there are none, two kinds may be added to the usual ones: crashes, if killed nodes
+/// turn out to keep what they had, and lost requests, if clients retry them.
 fn faults(arguments: &Arguments, program: &Program, shape: &Shape) -> Vec<String> {
-    let open = arguments.faults.is_empty() && !arguments.no_ladder && arguments.runs.len() < 2;
-    let may_share = program.dialect.model().is_some() || program.dialect == Dialect::LinKv;
-    let may_be_apart = may_share && shape.nodes > 1;
-    if open && may_be_apart && !Trials::new(program, shape.nodes).talk_to_each_other() {
-        return vec!["none".to_owned()];
+    if !arguments.faults.is_empty()
+        || arguments.no_ladder
+        || arguments.runs.len() > 1
+        || arguments.steady_for.is_some()
+    {
+        return arguments.faults.clone();
     }
-    if open && shape.recovery.is_some() && Trials::new(program, shape.nodes).survives_crashes() {
-        return OF_DURABLE_NODES
-            .map(|fault| fault.name().to_owned())
-            .to_vec();
+    let is_durable =
+        shape.recovery.is_some() && Trials::new(program, shape.nodes).survives_crashes();
+    let retries = program.dialect.retries_writes();
+    if !is_durable && !retries {
+        return Vec::new();
     }
-    arguments.faults.clone()
+    let mut faults = Wanted::Usual.of(&shape.faults);
+    faults.extend(is_durable.then_some(FaultName::Crash));
+    faults.extend(retries.then_some(FaultName::ClientLoss));
+    faults.iter().map(|fault| fault.name().to_owned()).collect()
 }
 
 /// The rungs of the ladder, with the faults that may occur on each.
@@ -123,41 +238,6 @@ pub(super) fn folder_of_nodes(arguments: &Arguments) -> PathBuf {
     arguments.results.join(own)
 }
 
-/// The program to check, with its dialect as given or detected, and the name for it in reports.
-fn program(
-    arguments: &Arguments,
-    command_line: &str,
-    nodes: u32,
-    interrupt: &Interrupt,
-) -> Result<(Program, Trials, String, Vec<String>), Failure> {
-    let argv = bin::words(command_line)?;
-    let folder = folder_of_nodes(arguments);
-    let mut program = Program {
-        start_patience: arguments.start_patience.into(),
-        patience: Duration::from_millis(arguments.patience_ms),
-        timer_patience: Duration::from_millis(arguments.patience_ms * 25),
-        guard: std::env::current_exe().ok(),
-        names: arguments.node_names.clone(),
-        strict: arguments.strict,
-        interrupt: interrupt.clone(),
-        ..Program::new(argv, Dialect::Vc, folder)
-    };
-    bin::look_up(&program)?;
-    let mut trials = Trials::new(&program, nodes);
-    let (dialect, named, others) = if let Some(given) = &arguments.dialect {
-        (given.dialect.clone(), given.to_string(), Vec::new())
-    } else {
-        let found = bin::found_out(&mut trials, interrupt)?;
-        let (found, others) = with_tasks(&mut trials, found);
-        let name = found.to_string();
-        (found, name, others)
-    };
-    refuse_leaving(&arguments.faults, &dialect)?;
-    trials.speak(dialect.clone());
-    program.dialect = dialect;
-    Ok((program, trials, named, others))
-}
-
 /// If `--runs` lists numbers one by one, there must be one for each rung.
 fn enough_runs(arguments: &Arguments, shape: &Shape) -> Result<(), Failure> {
     let rungs = rungs(arguments, &arguments.faults, shape);
@@ -166,7 +246,7 @@ fn enough_runs(arguments: &Arguments, shape: &Shape) -> Result<(), Failure> {
 
 /// If `--node-names` lists names one by one, there must be one for each node.
 fn enough_names(arguments: &Arguments, shape: &Shape) -> Result<(), Failure> {
-    if let Some(count) = arguments.node_names.count()
+    if let Some(count) = arguments.node_names.as_ref().and_then(NodeNames::count)
         && count != shape.nodes as usize
     {
         return Err(Failure::usage(format!(
@@ -200,13 +280,12 @@ fn demand_claim(arguments: &Arguments, dialect: &Dialect, shape: &Shape) -> Resu
 }
 
 /// Refuses `--mix-contexts` where it would change nothing.
-fn demand_contexts(dialect: Option<&Dialect>, keys: u32) -> Result<(), Failure> {
+fn demand_contexts(dialect: &Dialect, keys: u32) -> Result<(), Failure> {
     let carries = |dialect: &Dialect| match dialect.words() {
         Words::Siblings(words) => words.contexts() == siblings::Contexts::Carried,
         _ => false,
     };
-    if !dialect.is_some_and(carries) {
-        let dialect = dialect.map(ToString::to_string).unwrap_or_default();
+    if !carries(dialect) {
         return Err(Failure::usage(format!(
             "--mix-contexts: clients of the dialect {dialect} pass no contexts back; leave it out"
         )));
@@ -219,51 +298,42 @@ fn demand_contexts(dialect: Option<&Dialect>, keys: u32) -> Result<(), Failure> 
     Ok(())
 }
 
+/// Whether unusual keys and values are sent in a dialect.
+fn sends_anything(dialect: &Dialect) -> bool {
+    with_words!(dialect.words(), W, words => {
+        <<W as Workload>::Words as Wording<_>>::sends_anything(words)
+    })
+}
+
 /// Finds out what the program accepts, unless the command line says it, and leaves out the rest.
 fn vocabulary(
     arguments: &Arguments,
     trials: &mut Trials,
     shape: &mut Shape,
-    interrupt: &Interrupt,
-) -> Result<Vocabulary, Failure> {
-    let dialect = shape.program.as_ref();
-    let sends_anything = dialect.is_none_or(|dialect| {
-        with_words!(dialect.words(), W, words => {
-            <<W as Workload>::Words as Wording<_>>::sends_anything(words)
-        })
-    });
-    if arguments.big_values.is_some() && !sends_anything {
-        let dialect = dialect.map(ToString::to_string).unwrap_or_default();
-        return Err(Failure::usage(format!(
-            "--big-values: writes in the dialect {dialect} hold no texts; leave it out"
-        )));
+    program: &Program,
+) -> Vocabulary {
+    if arguments.leave_out.is_some() || !sends_anything(&program.dialect) {
+        return Vocabulary::default();
     }
-    if arguments.mix_contexts {
-        demand_contexts(dialect, shape.keys)?;
-    }
-    if arguments.leave_out.is_some() || !sends_anything {
-        return Ok(Vocabulary::default());
-    }
-    let vocabulary = trials.vocabulary(|| !interrupt.is_raised());
+    let vocabulary = trials.vocabulary(|| !program.interrupt.is_raised());
     for refused in &vocabulary.not_taken {
         shape.left_out.insert(refused.kind);
     }
     if vocabulary.unknown.is_some() {
         shape.left_out = shape.left_out.and_cas();
     }
-    Ok(vocabulary)
+    vocabulary
 }
 
 /// Chooses the kind of time. Returns whether the program is checked in real time because it is busy all the time,
 /// and why its clock could not be taken over, if that was tried.
 fn choose_time(
     arguments: &Arguments,
-    trials: Trials,
+    trials: &Trials,
     program: &mut Program,
     shape: &mut Shape,
 ) -> Result<(bool, Option<String>), Failure> {
     let restless = trials.is_restless();
-    drop(trials);
     // A fault that needs virtual time is refused below.
     let needs_it = |fault: &FaultName| fault.in_virtual_time().is_some();
     if restless && arguments.time.0.is_none() && !shape.faults.iter().any(needs_it) {

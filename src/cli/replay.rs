@@ -53,7 +53,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FILE", conflicts_with = "bin")]
     programs: Option<PathBuf>,
 
-    /// What the program's nodes are called
+    /// What the program's nodes are called, unless the plan's origin says it
     #[arg(long, value_name = "NAMES", requires = "bin", default_value_t)]
     node_names: NodeNames,
 
@@ -62,7 +62,7 @@ pub(super) struct Arguments {
     #[arg(long, requires = "bin")]
     shrink: bool,
 
-    /// How long each plan is shrunk at most, such as 30s or 5m [default: 10s, or up to a minute for a program
+    /// How long each plan is shrunk at most, such as 30s or 5m [default: 10s, or up to 25s for a program
     /// that is slow]
     #[arg(long, value_name = "TIME", requires = "shrink")]
     shrink_for: Option<humantime::Duration>,
@@ -111,9 +111,8 @@ fn shrink(
         return Ok(path.to_owned());
     };
     let program = Program {
-        dialect,
         interrupt: listening.interrupt.clone(),
-        ..program.clone()
+        ..program.for_plan(dialect, &plan)
     };
     let subject = ProgramUnderTest::new(program);
     let observed = match subject.run(&plan, Purpose::Search) {

@@ -66,6 +66,16 @@ pub(super) fn found_line(subject: &str, judged: &JudgedRun, how: &str) -> String
     }
 }
 
+/// Refuses a folder for results that no file can be written to.
+pub(super) fn can_save(results: &Path) -> Result<(), Failure> {
+    files::can_hold_files(results).map_err(|error| {
+        let results = outside::path(results);
+        Failure::machine(format!(
+            "failed to write into {results}: {error}; name another folder with --results"
+        ))
+    })
+}
+
 /// Saves a finding in the results folder and returns its own folder, or a message if that fails.
 pub(super) fn save(results: &Path, seed: u64, found: &Sightings<'_>) -> Result<PathBuf, String> {
     let plan = found.first.or(found.smallest.map(|(_, seen)| seen));

@@ -10,7 +10,7 @@ use sibcheck_checkers::{
 use crate::{
     campaign::{FirstSighting, Subject, look_again},
     plans::Shrunk,
-    reports::{Proof, kept},
+    reports::{Proof, causes, kept_by_both},
 };
 
 use super::{
@@ -80,7 +80,11 @@ pub(super) fn follow_up<S: Subject>(
         plan: &shrunk.plan,
         observed: &observed,
     };
-    let kept = kept(&*judged.told, "the run that showed this first");
+    let mut notes = again.notes;
+    if observed.is_violation() {
+        notes.extend(causes(&observed.judged.run));
+    }
+    notes.extend(kept_by_both(&*judged.told, &*observed.judged.told));
     Proof {
         original: sighting.plan.operations(),
         saved: saved(Some((&sighting.plan, smallest))),
@@ -91,6 +95,6 @@ pub(super) fn follow_up<S: Subject>(
         failure: observed.failure,
         shrunk,
         repeats: again.repeats,
-        notes: again.notes.into_iter().chain(kept).collect(),
+        notes,
     }
 }

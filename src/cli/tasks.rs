@@ -5,22 +5,18 @@ use crate::{
     workloads::{Dialect, registers::Task},
 };
 
-/// The dialect by which a program is checked that was found to speak this one, and what is left for other checks, a sentence
-/// each. A store that carries out writes once is held to that.
-pub(super) fn with_tasks(trials: &mut Trials, found: Dialect) -> (Dialect, Vec<String>) {
-    if found != Dialect::LinKv {
-        return (found, Vec::new());
+/// Adds the dialects of the tasks that a program does, if it was found to speak `lin-kv`. Retries come first, since their
+/// check covers most of `lin-kv`, too.
+pub(super) fn with_tasks(trials: &mut Trials, mut found: Vec<Dialect>) -> Vec<Dialect> {
+    if let Some(at) = found.iter().position(|dialect| *dialect == Dialect::LinKv) {
+        for task in trials.tasks() {
+            let place = if task == Task::Retries {
+                at
+            } else {
+                found.len()
+            };
+            found.insert(place, Dialect::Store(task));
+        }
     }
-    let tasks = trials.tasks();
-    let others = tasks.iter().filter(|task| **task != Task::Retries);
-    let others = others.map(|task| {
-        let name = task.name();
-        format!("{name} (--dialect {name}): the program knows these requests, too")
-    });
-    let dialect = if tasks.contains(&Task::Retries) {
-        Dialect::Store(Task::Retries)
-    } else {
-        found
-    };
-    (dialect, others.collect())
+    found
 }

@@ -1,6 +1,6 @@
 //! The kind of time in which a program runs, as given or as it needs.
 
-use std::{fmt, str::FromStr};
+use std::{fmt, str::FromStr, time::Duration};
 
 use crate::{
     nodes::{external::PERIODS, process::nanos},
@@ -42,14 +42,35 @@ impl FromStr for GivenPeriod {
     type Err = String;
 
     fn from_str(given: &str) -> Result<Self, Self::Err> {
-        let span = given
-            .parse::<humantime::Duration>()
-            .map_err(|error| error.to_string())?;
-        let period = Nanos(nanos(*span));
+        let period = Nanos(nanos(duration(given)?));
         let [shortest, longest] = PERIODS;
         if period < shortest || period > longest {
             return Err("it is from 1ms to 30s".to_owned());
         }
         Ok(Self(period))
     }
+}
+
+/// A part of a run, in its own time.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct GivenSpan(pub(super) Duration);
+
+impl FromStr for GivenSpan {
+    type Err = String;
+
+    fn from_str(given: &str) -> Result<Self, Self::Err> {
+        let span = duration(given)?;
+        if span < Duration::from_millis(10) || span > Duration::from_mins(20) {
+            return Err("it is from 10ms to 20m".to_owned());
+        }
+        Ok(Self(span))
+    }
+}
+
+/// Parses a time with its unit, which Maelstrom's options leave out.
+fn duration(given: &str) -> Result<Duration, String> {
+    humantime::parse_duration(given).map_err(|error| match given.parse::<u64>() {
+        Ok(number) => format!("it needs a unit, as in {number}ms or {number}s"),
+        Err(_) => error.to_string(),
+    })
 }

@@ -15,6 +15,9 @@ mod timers;
 
 #[cfg(feature = "command-line")]
 pub use data_folder::{DataFolder, FolderError, FolderFault};
+/// The situation of a request from a node to a service. It is listed only if it arose.
+pub(crate) const SERVICE_REQUESTS: &str = "requests to services";
+
 pub use failure::{FailureKind, NodeFailure};
 #[cfg(feature = "command-line")]
 pub use serve::{GROUP, ServeError, Server, serve};

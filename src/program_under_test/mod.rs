@@ -24,6 +24,7 @@
 //! assert!(campaign.tally.runs(sibcheck_checkers::Outcome::Valid) > 0);
 //! ```
 
+mod logging;
 mod run_size;
 mod time;
 
@@ -31,6 +32,7 @@ pub use crate::campaign::{
     Again, Effort, FirstSighting, Observed, Purpose, Repeats, Rung, Wanted, had_no_effect, ladder,
     look_again, without_ladder,
 };
+pub(crate) use logging::Logging;
 pub use run_size::size_runs;
 pub use time::{NeedsVirtualTime, settle_time};
 
@@ -53,7 +55,7 @@ use crate::{
         external::{Deviation, External, FailureKind, NodeFailure, Program, Tolerated},
         process::{self, Leaks},
     },
-    plans::{Plan, Shape},
+    plans::{Plan, Schedule, SeededChoices, Shape},
     runner,
     workloads::Dialect,
     workloads::{Wording as _, Workload, with_words},
@@ -70,6 +72,8 @@ pub struct ProgramUnderTest {
     /// The number of the next run.
     next: AtomicU64,
     shown: Mutex<Shown>,
+    schedule: Schedule,
+    logging: Option<Logging>,
 }
 
 /// What runs of a program have shown apart from their verdicts.
@@ -136,7 +140,14 @@ impl ProgramUnderTest {
                 real_time_because,
                 ..Shown::default()
             }),
+            schedule: Schedule::default(),
+            logging: None,
         }
+    }
+
+    /// Sets how the plans of its campaigns are drawn, and what is printed of their runs.
+    pub(crate) fn configure(&mut self, schedule: Schedule, logging: Option<Logging>) {
+        (self.schedule, self.logging) = (schedule, logging);
     }
 
     /// Its command line.
@@ -150,10 +161,10 @@ impl ProgramUnderTest {
         format!("sibcheck check --bin {bin} --dialect {dialect}")
     }
 
-    /// The flags for node names and strictness, each after a space.
+    /// The flags for node names, strictness and the schedule, each after a space.
     pub fn flags(&self) -> String {
         let strict = if self.program.strict { " --strict" } else { "" };
-        self.program.names.flag() + strict
+        self.program.names.flag() + strict + &self.schedule.flags()
     }
 
     /// Reads what all runs so far have shown.
@@ -270,8 +281,10 @@ impl ProgramUnderTest {
         fs::create_dir_all(&folder).map_err(|error| refused("create", &folder, &error))?;
         let mut nodes: External<'_, W> =
             External::new(&self.program, words, &shown.tolerated, plan, folder.clone());
-        if purpose == Purpose::Shrink {
-            nodes.hurry();
+        match purpose {
+            Purpose::Search => nodes.time_limit = self.schedule.steady_for,
+            Purpose::Shrink => nodes.hurry(),
+            Purpose::Repeat => {}
         }
         let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
         let history = &recorded.history;
@@ -297,12 +310,16 @@ impl ProgramUnderTest {
         );
         let judged = judged(plan, recorded)?;
         let found = judged.told.outcome() == Outcome::Violated || kind.is_some();
-        let kept = found || purpose == Purpose::Repeat;
+        let logging = self.logging.filter(|_| purpose == Purpose::Search);
+        let kept = found || purpose == Purpose::Repeat || logging.is_some();
         let (trace, logs) = if kept {
             (trace.text((&names.0, &names.1), &nodes), nodes.logs())
         } else {
             (String::new(), Vec::new())
         };
+        if let Some(logging) = logging {
+            logging.log(&trace, &logs);
+        }
         // Ends the processes before their folders are removed.
         drop(nodes);
         let own_fault = kind
@@ -341,6 +358,12 @@ impl Subject for ProgramUnderTest {
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
         let (command, flags, nodes) = (self.command(), shape.flags(), self.flags());
         format!("{command} --seed {seed} --runs 1 --no-ladder{flags}{nodes}")
+    }
+
+    fn plan(&self, seed: u64, shape: &Shape) -> Plan {
+        let origin = self.command_of_run(seed, shape);
+        self.schedule
+            .generate(shape, &mut SeededChoices::new(seed), origin)
     }
 
     fn next_run(&self) -> u64 {

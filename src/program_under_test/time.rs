@@ -83,7 +83,9 @@ pub fn settle_time(
             shape.agrees_first |= shape.period.is_none() && !answers;
             let silent = shape.faults.contains(&FaultName::ServiceLoss);
             shape.period = shape.period.or(period).or(silent.then_some(TRIES_AGAIN));
-            if period.is_some() {
+            // These programs often have timeouts and backoffs that only contention or a lost message starts.
+            let dialect = &program.dialect;
+            if period.is_some() || dialect.is_maelstrom_workload() && dialect.has_shared_state() {
                 shape.time = Time::Virtual;
             } else {
                 program.timer_patience /= SEEN_WITHOUT_TIMERS;

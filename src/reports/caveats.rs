@@ -24,6 +24,11 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
     {
         caveats.push("replication was not tested on a single node: add --nodes 3".to_owned());
     }
+    let coverage = checked.coverage();
+    if coverage.is_silent() && !coverage.needs_no_messages() && checked.outcome() == Outcome::Valid
+    {
+        caveats.push("the nodes exchanged no message through sibcheck".to_owned());
+    }
     if shape.conditions.big_values.is_some() && tally.writes.failed > 0 {
         let refused = tally.writes.failed;
         caveats.push(format!(
@@ -51,7 +56,7 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
         .faults
         .get(&FaultName::Partition)
         .is_some_and(|count| count.planned > 0);
-    if had_partitions && tally.writes_during_partition == 0 {
+    if had_partitions && !coverage.is_silent() && tally.writes_during_partition == 0 {
         caveats.push("nothing was written during a partition".to_owned());
     }
     caveats

@@ -8,13 +8,13 @@ use sibcheck_checkers::{
 };
 
 use crate::{
-    campaign::{JudgedRun, Limits, Shard, Tally},
+    campaign::{Coverage, Gap, JudgedRun, Limits, Shard, Tally},
     exit::Exit,
     interrupt::EndSignal,
     nodes::external::{Deviation, FailureKind, NodeFailure, NotTaken, UnknownRequest},
     nodes::process::Leaks,
     plans::{Shape, Shrunk, Time},
-    program_under_test::{Repeats, Rung, had_no_effect},
+    program_under_test::{Repeats, Rung},
     simulation::FaultName,
     stores::StoreName,
     workloads::{Dialect, Workload, with_workload},
@@ -133,91 +133,67 @@ impl Checked {
         outcome
     }
 
+    /// What the runs have exercised. Faults are not demanded of an interrupted check, which is reported separately.
+    pub(super) fn coverage(&self) -> Coverage<'_> {
+        let finished = self.tally.outcomes.values().sum::<u64>() >= self.runs;
+        Coverage {
+            shape: &self.shape,
+            tally: &self.tally,
+            levels: self.program.as_ref().map_or(&[], |program| &program.rungs),
+            faults: if finished && self.program.is_none() {
+                &self.asked
+            } else {
+                &[]
+            },
+        }
+    }
+
     /// What was requested but not exercised, one sentence each.
     pub fn untested(&self) -> Vec<String> {
-        if let Some(program) = &self.program {
-            let rungs = program.rungs.iter();
-            let untested = rungs.filter(|rung| !self.is_covered(rung));
-            let refused = self.refused_big_values();
-            let refused = refused.then(|| "big values: every write of one was refused".to_owned());
-            return untested
-                .filter_map(Rung::why_untested)
-                .chain(refused)
-                .collect();
-        }
-        let idle = self.idle();
-        idle.map(|fault| had_no_effect(&[fault])).collect()
-    }
-
-    /// Whether big values were asked for, and none was taken.
-    pub(super) fn refused_big_values(&self) -> bool {
-        let big = self.tally.big_writes;
-        self.shape.conditions.big_values.is_some() && big.ok == 0 && big.failed > 0
-    }
-
-    /// Whether the highest rung has tested what this lower one is about. Where nodes follow a leader, lower rungs
-    /// have too few runs for that.
-    pub(super) fn is_covered(&self, rung: &Rung) -> bool {
-        let rungs = self.program.iter().flat_map(|program| &program.rungs);
-        let exercised = |fault: &FaultName| {
-            let count = self.tally.faults.get(fault);
-            count.is_some_and(|count| count.exercised > 0)
-        };
-        self.shape.recovery.is_some()
-            && rungs
-                .last()
-                .is_some_and(|highest| highest.name != rung.name && highest.held > 0)
-            && rung.own.iter().all(exercised)
-    }
-
-    /// The requested faults that affected nothing. Empty if the check was interrupted, which is reported
-    /// separately.
-    pub(super) fn idle(&self) -> impl Iterator<Item = FaultName> {
-        let rungs = self.program.iter().flat_map(|program| &program.rungs);
-        let rungs = rungs.filter(|rung| !self.is_covered(rung));
-        let of_program = rungs.flat_map(Rung::idle);
-        let finished: u64 = self.tally.outcomes.values().sum();
-        let inside = self.program.is_none() && finished >= self.runs;
-        let unaffected = move |fault: &FaultName| {
-            let count = self.tally.faults.get(fault);
-            inside && count.is_none_or(|count| count.exercised == 0)
-        };
-        of_program.chain(self.asked.iter().copied().filter(unaffected))
+        self.coverage().gaps().iter().map(Gap::to_string).collect()
     }
 
     /// Advice on how to exercise what is still untested.
     pub fn advice(&self) -> Option<String> {
-        let shape = &self.shape;
-        let more = shape.operations.saturating_mul(20).max(2_000);
+        let more = self.shape.operations.saturating_mul(20).max(2_000);
         let program = self.program.as_ref();
-        if self.untested().is_empty() {
-            return None;
-        }
-        let (reads, writes) = (self.tally.reads, self.tally.writes);
+        let time = program.map(|program| program.time);
+        let gaps = self.coverage().gaps();
+        let first = gaps.first()?;
         if let Some(error) = program.and_then(|program| program.first_error.as_ref())
-            && writes.ok == 0
-            && writes.failed > 0
+            && matches!(first, Gap::Writes | Gap::Reads)
         {
-            let all = if reads.ok == 0 { "request" } else { "write" };
-            let error = Outside(error);
-            return Some(format!("it refused every {all}, the first with {error}"));
+            let all = match (self.tally.writes.ok, self.tally.reads.ok) {
+                (0, 0) => "request",
+                (0, _) => "write",
+                _ => "read",
+            };
+            return Some(format!(
+                "it refused every {all}, the first with {}",
+                Outside(error)
+            ));
         }
-        if self.refused_big_values() {
-            let smaller = "smaller values: --big-values with another number";
-            return Some(smaller.to_owned());
+        if gaps.contains(&Gap::BigValues) {
+            return Some("smaller values: --big-values with another number".to_owned());
         }
-        let mut idle = self.idle().peekable();
-        if idle.peek().is_some() && idle.all(|fault| fault == FaultName::Clock) {
+        let only_clock =
+            |gap: &Gap| matches!(gap, Gap::Faults(_, faults) if *faults == [FaultName::Clock]);
+        if gaps.iter().all(only_clock) {
             return Some("if the store reads no clock, leave clock out of --faults".to_owned());
         }
-        Some(match program.map(|program| program.time) {
-            Some(Time::Lockstep) => format!(
-                "if the nodes speak to each other by timers, those do not run in lockstep, and faults \
-                 are over before any fires: --time virtual, or --time real --ops {more}"
-            ),
-            Some(Time::Virtual) => format!("more runs, or longer ones: --ops {more}"),
-            Some(Time::Real) => format!("runs that last longer: --ops {more}"),
-            None => format!("more runs: --runs {}", (self.runs * 20).max(200)),
+        let timers = format!(
+            "if the nodes speak to each other by timers, those do not run in lockstep, and faults are over before any \
+             fires: --time virtual, or --time real --ops {more}"
+        );
+        let outside = "if the nodes replicate over sockets or files of their own, send that through stdout, or check what \
+                       reaches them: --faults pause,crash";
+        Some(match (first, time) {
+            (Gap::Messages, Some(Time::Lockstep)) => format!("{outside}; {timers}"),
+            (Gap::Messages, _) => outside.to_owned(),
+            (_, Some(Time::Lockstep)) => timers,
+            (_, Some(Time::Virtual)) => format!("more runs, or longer ones: --ops {more}"),
+            (_, Some(Time::Real)) => format!("runs that last longer: --ops {more}"),
+            (_, None) => format!("more runs: --runs {}", (self.runs * 20).max(200)),
         })
     }
 
@@ -226,7 +202,9 @@ impl Checked {
         if self.limits.are_none() || self.proof.is_some() {
             return Vec::new();
         }
-        self.limits.exceeded(self.tally.efficiency())
+        let mut exceeded = self.limits.exceeded(self.tally.efficiency());
+        exceeded.extend(self.limits.unavailable(&self.tally));
+        exceeded
     }
 
     pub(super) fn exit(&self) -> Exit {

@@ -6,7 +6,7 @@ use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers::{Outcome, import::Note, outside};
 
 use crate::{
-    campaign::{Answers, Efficiency, FaultCount, Shard},
+    campaign::{Answers, Efficiency, FaultCount, PERCENTILES, Shard, Tally},
     cases::{self, Saved},
     exit::{Exit, Failure},
     interrupt::EndSignal,
@@ -214,6 +214,7 @@ pub(super) fn store(checked: &Checked, report: &Report) -> Json {
         "operations_per_s": checked.speed(),
         "messages": messages(&tally.traffic),
         "costs": tally.efficiency().map(costs),
+        "maelstrom": checked.program.as_ref().map(|_| maelstrom(tally)),
         "too_much": checked.exceeded(),
         "faults": faults(&tally.faults),
         "situations": situations,
@@ -253,6 +254,21 @@ fn faults(counts: &BTreeMap<FaultName, FaultCount>) -> Map<String, Json> {
     counts
         .map(|(name, count)| (name.name().to_owned(), of_kind(count)))
         .collect()
+}
+
+/// The figures that Maelstrom reports, computed in its way.
+fn maelstrom(tally: &Tally) -> Json {
+    let [all, servers] = tally.messages_per_operation();
+    let latencies = tally.stable_latencies().map(|latencies| {
+        let millis = latencies.map(|latency| json!(u64::try_from(latency.as_millis()).ok()));
+        let percentiles = PERCENTILES.map(|percent| format!("p{percent}"));
+        percentiles.into_iter().zip(millis).collect::<Map<_, _>>()
+    });
+    json!({
+        "msgs_per_op": {"all": all, "servers": servers},
+        "stable_latencies_ms": latencies,
+        "ok_fraction": tally.availability(),
+    })
 }
 
 fn costs(efficiency: Efficiency) -> Json {

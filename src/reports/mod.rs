@@ -4,6 +4,8 @@
 //! formats only render and decide nothing.
 
 #[cfg(feature = "command-line")]
+mod causes;
+#[cfg(feature = "command-line")]
 mod caveats;
 #[cfg(feature = "command-line")]
 mod checked;
@@ -40,6 +42,8 @@ mod writer;
 use checked::situations;
 pub use human::verdict;
 pub use kept::kept;
+#[cfg(feature = "command-line")]
+pub(crate) use {causes::causes, kept::kept_by_both};
 #[cfg(feature = "command-line")]
 pub use {
     checked::{Checked, Oddity, ProgramFigures, Proof, Report, SCHEMA_VERSION},

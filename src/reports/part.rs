@@ -58,7 +58,7 @@ pub(super) fn of_check(report: &Report) -> Json {
     json!({
         "shard": report.shard.to_string(),
         "exit": report.exit().code(),
-        "command": report.command.strip_suffix(&flag).unwrap_or(&report.command),
+        "command": report.command.replace(&flag, ""),
         "checked": report.checked.iter().map(counted).collect::<Vec<_>>(),
     })
 }

@@ -61,7 +61,7 @@ use sibcheck_checkers::{
 
 use crate::{
     campaign::{
-        CampaignOn, Effort, FirstSighting, Observed, Rung, Subject, Tally, look_again,
+        CampaignOn, Effort, FirstSighting, Gap, Observed, Subject, Tally, look_again,
         without_ladder,
     },
     interrupt::Interrupt,
@@ -297,9 +297,15 @@ impl Check {
             return Err(self.problem(campaign.subject, &first));
         }
         // Faults that somebody asked for must have had an effect.
-        let untested = campaign.rungs.iter().find_map(Rung::why_untested);
-        if let Some(why) = untested.filter(|_| self.faults.is_some()) {
-            return Err(Problem::unknown(why));
+        let is_optional =
+            |gap: &Gap| self.faults.is_none() && matches!(gap, Gap::Faults(..) | Gap::Level(_));
+        if let Some(gap) = campaign
+            .coverage()
+            .gaps()
+            .iter()
+            .find(|gap| !is_optional(gap))
+        {
+            return Err(Problem::unknown(gap));
         }
         if campaign.tally.outcome() == Outcome::Valid {
             return Ok(campaign.tally);

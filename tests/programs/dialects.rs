@@ -277,7 +277,7 @@ fn clocks_are_read_and_sent_back_in_the_form_of_the_node() {
             "dvv" => ("2", &["VALID", "clock advance", "context covers"][..]),
             _ => ("1", &["VALID", "clock advance"][..]),
         };
-        let brief = ["--runs", "2", "--no-ladder", "--leave-out", "all"];
+        let brief = ["--runs", "3", "--no-ladder", "--leave-out", "all"];
         let flags = [&["--dialect", dialect, "--nodes", nodes], &brief[..]].concat();
         let place = Place::new(&format!("{dialect}-{form}"));
         place.check(&bin, &flags).expect(0, words);
@@ -297,7 +297,7 @@ fn contexts_that_nobody_can_read_are_carried_back_unread() {
             "--nodes",
             nodes,
             "--runs",
-            "2",
+            "3",
             "--no-ladder",
             "--save-first",
         ];

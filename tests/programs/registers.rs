@@ -360,10 +360,10 @@ fn habits_of_languages_are_no_faults() {
     if !have("python3") {
         return;
     }
-    for (flag, words) in [
-        ("--floats", &["VALID"][..]),
-        ("--identity", &["VALID", "compare-and-set: error 22"]),
-        ("--dumb", &["VALID", "no read returned a value"]),
+    for (flag, exit, words) in [
+        ("--floats", 0, &["VALID"][..]),
+        ("--identity", 0, &["VALID", "compare-and-set: error 22"]),
+        ("--dumb", 3, &["no read was answered", "refused every read"]),
     ] {
         let folder = empty_folder(&format!("registers-habits{flag}"));
         let node = bin(&format!("tests/nodes/odd_registers.py {flag}"));
@@ -378,7 +378,7 @@ fn habits_of_languages_are_no_faults() {
         ];
         let check = [&check[..], &["--runs", "6"]].concat();
         let (code, told) = said(&folder, &check);
-        assert_eq!(code, Some(0), "{told}");
+        assert_eq!(code, Some(exit), "{told}");
         for word in words {
             assert!(told.contains(word), "{flag}, {word}: {told}");
         }

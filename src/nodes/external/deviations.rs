@@ -111,7 +111,7 @@ deviations! {
         "take what [members] in the dialect file says, and keep it in mind until it can be done";
     /// A request got no answer in time.
     Silence: "requests that got no answer in time",
-        "answer every request, if only with an error, and flush stdout; a program that waits with \
+        "answer every request, if only with an error; a program that waits with \
          select and reads with a buffered reader sees a line only when the next one comes";
 }
 
@@ -138,6 +138,10 @@ pub struct Tolerated {
     pub(super) answers: AtomicBool,
     /// The program was given the full real time for its timers, and wrote nothing.
     pub(super) no_timers: AtomicBool,
+    /// In lockstep, a node was given real time to answer, and wrote nothing.
+    wait_failed: AtomicBool,
+    /// A node wrote something during such a wait.
+    wait_helped: AtomicBool,
 }
 
 impl Tolerated {
@@ -156,6 +160,8 @@ impl Tolerated {
             stays_alive: self.stay_alive(),
             answers: copy(&self.answers),
             no_timers: copy(&self.no_timers),
+            wait_failed: copy(&self.wait_failed),
+            wait_helped: copy(&self.wait_helped),
             ..Self::default()
         }
     }
@@ -169,9 +175,26 @@ impl Tolerated {
         for (flag, shown) in [
             (&self.answers, &run.answers),
             (&self.no_timers, &run.no_timers),
+            (&self.wait_failed, &run.wait_failed),
+            (&self.wait_helped, &run.wait_helped),
         ] {
             flag.fetch_or(shown.load(Ordering::Relaxed), Ordering::Relaxed);
         }
+    }
+
+    /// Notes whether a node wrote something when it was given real time to answer.
+    pub(super) fn note_wait(&self, helped: bool) {
+        let outcome = if helped {
+            &self.wait_helped
+        } else {
+            &self.wait_failed
+        };
+        outcome.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether nodes were given real time to answer, and it never helped.
+    pub(super) fn waiting_is_useless(&self) -> bool {
+        self.wait_failed.load(Ordering::Relaxed) && !self.wait_helped.load(Ordering::Relaxed)
     }
 
     /// True when nodes did not exit after their input had been closed.

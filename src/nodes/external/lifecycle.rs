@@ -1,8 +1,6 @@
-//! The life cycle of a run's nodes: starting, sending, receiving and ending.
+//! The life cycle of a run's nodes: spawning, sending, receiving and ending.
 
 use std::{path::PathBuf, time::Duration};
-
-use serde_json::json;
 
 use crate::{
     files,
@@ -11,12 +9,11 @@ use crate::{
         process::{ExternalError, Idle, Launch, Line, Process, Unsettled, Waited, now},
     },
     simulation::Death,
-    workloads::{Wording as _, Workload},
+    workloads::Workload,
 };
 
 use super::{
-    Deviation, External, FailureKind, INITIATOR, NodeFailure, Starting, Wire, intake::Intake,
-    silence::Silence,
+    Deviation, External, FailureKind, NodeFailure, Wire, intake::Intake, silence::Silence,
 };
 
 /// The maximum amount of a node's stderr that is kept with a finding, from its end.
@@ -24,9 +21,6 @@ const MOST_LOG_BYTES: u64 = 16 << 20;
 
 /// How long a node may take to exit after its input was closed.
 pub(super) const GRACE: Duration = Duration::from_secs(1);
-
-/// The real time between two checks of a starting node.
-const START_SLICE: Duration = Duration::from_millis(20);
 
 impl<W: Workload> External<'_, W> {
     /// Shuts down all nodes: closes their input, and kills those that have not exited after a grace period,
@@ -155,6 +149,7 @@ impl<W: Workload> External<'_, W> {
     pub(super) fn spawn(&mut self, node: u32) -> Result<(), ExternalError> {
         self.members[node as usize].intake = Intake::default();
         self.members[node as usize].initialised = false;
+        self.members[node as usize].greeting_pending = false;
         let name = &self.names[node as usize];
         let folder = self.folder.join(name.as_str());
         let launch = Launch {
@@ -166,119 +161,6 @@ impl<W: Workload> External<'_, W> {
         self.members[node as usize].process = Some(Process::spawn(&launch)?);
         self.tell_time(node);
         Ok(())
-    }
-
-    /// Starts a node's process and sends it its `init`. Waits for the answer in virtual time, and before a
-    /// run in real time begins. During a run in real time it does not wait, so that the other nodes are not
-    /// held up.
-    pub(super) fn launch(
-        &mut self,
-        node: u32,
-        out: &mut Vec<Output<Wire>>,
-    ) -> Result<(), ExternalError> {
-        if self.members[node as usize].process.is_none() {
-            self.spawn(node)?;
-        }
-        let name = &self.names[node as usize];
-        let body = json!({"type": "init", "msg_id": 1, "node_id": name, "node_ids": self.names});
-        let init = json!({"src": INITIATOR, "dest": name, "body": body}).to_string();
-        let Some(process) = self.members[node as usize].process.as_mut() else {
-            return Ok(());
-        };
-        process.set_patience(self.program.busy_patience);
-        let mut lines = Vec::new();
-        process.send(&init, &mut lines)?;
-        // Some languages take seconds to start.
-        let mut left = self.program.start_patience;
-        if self.time.began().is_some() {
-            self.members[node as usize].starting = Some(Starting {
-                deadline: now() + left,
-                held: Vec::new(),
-            });
-            return Ok(());
-        }
-        while !self.members[node as usize].initialised && self.failure.is_none() {
-            if self.hand_over_owed(node, out) || self.let_start(node, out) {
-                continue;
-            }
-            if left.is_zero() {
-                self.fail_silent(node);
-                return Ok(());
-            }
-            let slice = START_SLICE.min(left);
-            left -= slice;
-            let mut all = Vec::new();
-            if !self.let_time_pass(node, slice, &mut all) {
-                left = Duration::ZERO;
-            }
-            out.extend(all.into_iter().map(|(_, output)| output));
-        }
-        let member = &mut self.members[node as usize];
-        let Some(process) = member.process.as_mut() else {
-            return Ok(());
-        };
-        let settled = if self.failure.is_none() && !self.time.is_real() {
-            process.settle(&mut lines)
-        } else {
-            Ok(Idle::Reached)
-        };
-        if member.paused {
-            process.pause()?;
-        }
-        self.take_in(node, &lines, settled, out);
-        self.hand_over_owed(node, out);
-        self.greet(node, out);
-        Ok(())
-    }
-
-    /// Hands a starting node what services have answered it. Returns whether there was anything.
-    fn hand_over_owed(&mut self, node: u32, out: &mut Vec<Output<Wire>>) -> bool {
-        let owed = std::mem::take(&mut self.members[node as usize].owed);
-        for line in &owed {
-            self.hand_over(node, line, out);
-        }
-        !owed.is_empty()
-    }
-
-    /// Tells a node that has started what the workload has to say to every node first.
-    fn greet(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
-        let Some(mut body) = self.words.greeting(&self.names, self.topology) else {
-            return;
-        };
-        if self.failure.is_none() {
-            body.insert("msg_id".into(), 2.into());
-            let name = &self.names[node as usize];
-            let line = json!({"src": INITIATOR, "dest": name, "body": body}).to_string();
-            self.hand_over(node, &line, out);
-        }
-    }
-
-    /// Lets a node on a simulated clock take its next step towards starting. Returns false when there is
-    /// none.
-    fn let_start(&mut self, node: u32, out: &mut Vec<Output<Wire>>) -> bool {
-        let Some(process) = self.members[node as usize].process.as_mut() else {
-            return false;
-        };
-        if !process.is_traced() {
-            return false;
-        }
-        let mut lines = Vec::new();
-        let settled = process.settle(&mut lines);
-        let rests = matches!(settled, Ok(Idle::Reached));
-        self.take_in(node, &lines, settled, out);
-        if self.members[node as usize].initialised || !rests {
-            return true;
-        }
-        let Some(process) = self.members[node as usize].process.as_mut() else {
-            return false;
-        };
-        let Some(due) = process.due() else {
-            return false;
-        };
-        process.pass_to(due);
-        let fired = process.fire().map(|()| Idle::Reached);
-        self.take_in(node, &[], fired, out);
-        true
     }
 
     /// Passes the current time to a node on a simulated clock.
@@ -350,27 +232,6 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Once a node has answered its `init`, sends it the messages held back for it; fails if it has not
-    /// answered in time.
-    pub(super) fn welcome(&mut self, node: u32) {
-        let Some(starting) = &self.members[node as usize].starting else {
-            return;
-        };
-        if !self.members[node as usize].initialised {
-            if now() >= starting.deadline {
-                self.fail_silent(node);
-            }
-            self.hand_over_owed(node, &mut Vec::new());
-            return;
-        }
-        let held = self.members[node as usize].starting.take();
-        self.greet(node, &mut Vec::new());
-        for line in held.into_iter().flat_map(|starting| starting.held) {
-            // In real time the output is collected later, not here.
-            self.hand_over(node, &line, &mut Vec::new());
-        }
-    }
-
     /// Lets real time pass for a node, and adds what it wrote. Returns false if more time would be in vain.
     pub(super) fn let_time_pass(
         &mut self,
@@ -378,22 +239,32 @@ impl<W: Workload> External<'_, W> {
         span: Duration,
         all: &mut Vec<(u32, Output<Wire>)>,
     ) -> bool {
+        let mut out = Vec::new();
+        let waited = self.wait_for(node, span, &mut out);
+        all.extend(out.into_iter().map(|output| (node, output)));
+        waited != Waited::ForEver
+    }
+
+    /// Waits up to `span` of real time for a node's output, and routes it.
+    pub(super) fn wait_for(
+        &mut self,
+        node: u32,
+        span: Duration,
+        out: &mut Vec<Output<Wire>>,
+    ) -> Waited {
         let Some(process) = self.members[node as usize].process.as_mut() else {
-            return false;
+            return Waited::ForEver;
         };
         let mut lines = Vec::new();
         let result = process.wait(span, &mut lines);
-        let may_act = matches!(result, Ok(waited) if waited != Waited::ForEver);
-        let mut out = Vec::new();
-        self.route_written(node, &lines, result.is_err(), &mut out);
+        self.route_written(node, &lines, result.is_err(), out);
         if matches!(result, Ok(Waited::Wrote | Waited::Silent | Waited::ForEver)) {
-            self.take_unfinished_line(node, !self.time.is_real(), &mut out);
+            self.take_unfinished_line(node, !self.time.is_real(), out);
         }
-        all.extend(out.into_iter().map(|output| (node, output)));
-        if let Err(error) = result {
+        result.unwrap_or_else(|error| {
             self.fail_process(&error);
-        }
-        may_act
+            Waited::ForEver
+        })
     }
 
     /// Makes a node die in this way just before its n-th file operation; `None` cancels that. Returns false

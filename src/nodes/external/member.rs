@@ -2,9 +2,12 @@
 
 use std::{sync::Arc, time::Instant};
 
-use crate::{nodes::process::Process, simulation::Death};
+use crate::{
+    nodes::{Output, process::Process},
+    simulation::Death,
+};
 
-use super::intake::Intake;
+use super::{intake::Intake, wire::Wire};
 
 /// A node of a run.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
@@ -15,9 +18,13 @@ pub(super) struct Member {
     pub(super) intake: Intake,
     /// Whether it has answered its `init`.
     pub(super) initialised: bool,
-    /// In real time, what it waits for after a restart until it has answered its `init`.
+    /// Whether it was sent the workload's greeting, such as `topology`, and has not answered yet.
+    pub(super) greeting_pending: bool,
+    /// What it wrote while it started.
+    pub(super) outbox: Vec<Output<Wire>>,
+    /// In real time, what it waits for after a restart until it is ready.
     pub(super) starting: Option<Starting>,
-    /// What services have answered before it has answered its `init`.
+    /// What services have answered before it is ready.
     pub(super) owed: Vec<String>,
     /// The number of consecutive requests that it has not answered.
     pub(super) in_vain: u32,
@@ -36,6 +43,8 @@ impl Default for Member {
             process: None,
             intake: Intake::default(),
             initialised: false,
+            greeting_pending: false,
+            outbox: Vec::new(),
             starting: None,
             owed: Vec::new(),
             in_vain: 0,
@@ -47,6 +56,13 @@ impl Default for Member {
     }
 }
 
+impl Member {
+    /// Whether it has answered its `init` and its greeting.
+    pub(super) const fn is_ready(&self) -> bool {
+        self.initialised && !self.greeting_pending
+    }
+}
+
 /// The processes that run.
 pub(super) fn processes(members: &[Member]) -> impl Iterator<Item = &Process> {
     members.iter().flat_map(|member| &member.process)
@@ -54,8 +70,10 @@ pub(super) fn processes(members: &[Member]) -> impl Iterator<Item = &Process> {
 
 /// A node that was restarted during a run in real time.
 pub(super) struct Starting {
-    /// Until when it must answer its `init`.
+    /// Until when it must answer its `init`, and then its greeting.
     pub(super) deadline: Instant,
-    /// The messages that it gets once it has answered its `init`.
+    /// Whether it was sent its greeting.
+    pub(super) greeted: bool,
+    /// The messages that it gets once it is ready.
     pub(super) held: Vec<Arc<str>>,
 }

@@ -19,12 +19,15 @@ mod member;
 mod names;
 mod pace;
 mod program;
+mod responses;
 mod routing;
 mod silence;
 mod speech;
+mod startup;
 mod timers;
 mod trials;
 mod virtual_time;
+mod waiting;
 mod wire;
 
 pub use super::failure::{FailureKind, NodeFailure};
@@ -38,14 +41,14 @@ pub use trials::{Followers, NotJudged, NotTaken, Trials, Undetected, UnknownRequ
 pub use trials::{detect, kinds_not_taken};
 pub use wire::Wire;
 
-use std::{collections::BTreeMap, path::PathBuf, sync::atomic::Ordering, time::Duration};
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use compact_str::CompactString;
 use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::outside::Outside;
 
 use crate::{
+    big_integers::to_text,
     clocks::Actor,
     plans::{Plan, Time},
     services::Services,
@@ -55,8 +58,8 @@ use crate::{
 };
 
 use super::{
-    Grace, Nodes, Output,
-    process::{ExternalError, Idle, Leaks, Process, await_any, let_start_together, nanos, now},
+    Grace, Nodes, Output, SERVICE_REQUESTS,
+    process::{ExternalError, Idle, Leaks, Process, await_any, nanos, now},
 };
 use demands::Demands;
 use lull::Lull;
@@ -87,6 +90,8 @@ pub struct External<'p, W: Workload> {
     names: Vec<Actor>,
     /// The nodes, in the order of their names.
     members: Vec<Member>,
+    /// The number of nodes until they are started, then 0.
+    unstarted: u32,
     speaker: W::Speaker<'p>,
     folder: PathBuf,
     /// The requests by id.
@@ -103,6 +108,8 @@ pub struct External<'p, W: Workload> {
     rounds: u32,
     lull: Lull,
     hurried: bool,
+    /// The time after which clients make no more requests.
+    pub(crate) time_limit: Option<Nanos>,
     time: Pace,
     /// Nodes that died at a file operation since the last [`Nodes::take_fallen`], and the number of their files
     /// that were set back.
@@ -129,16 +136,6 @@ const INITIATOR: &str = "c0";
 /// The sender of requests to join or to leave.
 const OPERATOR: &str = "operator";
 
-/// The maximum number of gossip rounds for nodes to converge.
-const MOST_ROUNDS: u32 = 20;
-
-/// How long a round of simultaneous gossip takes. A round is over when all nodes have been silent for this
-/// long, or have been sending messages for twice as long.
-const ROUND: Duration = Duration::from_millis(200);
-
-/// After this many consecutive unanswered requests, a node gets only a tenth of the real time to answer.
-const IN_VAIN: u32 = 10;
-
 /// The remedy for a line that is not a message.
 const STDOUT_IS_FOR_MESSAGES: &str =
     "write nothing but messages to stdout, one JSON object a line; logs belong on stderr";
@@ -163,6 +160,7 @@ impl<'p, W: Workload> External<'p, W> {
             speaker: W::Speaker::new(words, &names, plan.clients.len(), values),
             names,
             members: (0..nodes).map(|_| Member::default()).collect(),
+            unstarted: nodes,
             folder,
             asked: BTreeMap::new(),
             numbered: BTreeMap::new(),
@@ -173,6 +171,7 @@ impl<'p, W: Workload> External<'p, W> {
             rounds: 0,
             lull: Lull::default(),
             hurried: false,
+            time_limit: None,
             time: Pace::of(plan),
             crashed: Vec::new(),
             together: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
@@ -219,23 +218,16 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     type Message = Wire;
 
     fn start(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
-        let mut started = Ok(());
-        let none_lives = self.members.iter().all(|member| member.process.is_none());
-        if node == 0 && none_lives && self.asked.is_empty() && self.failure.is_none() {
-            // Start all processes in parallel, as some languages start slowly.
-            let nodes = u32::try_from(self.names.len()).unwrap_or(0);
-            started = (0..nodes).try_for_each(|node| self.spawn(node));
-            if started.is_ok() && self.time.simulated().is_some() {
-                let all = self
-                    .members
-                    .iter_mut()
-                    .flat_map(|member| &mut member.process);
-                started = let_start_together(all, self.program.start_patience);
-            }
-        }
-        if let Err(error) = started.and_then(|()| self.launch(node, out)) {
+        // All nodes start together when the first one is asked to.
+        let first = std::mem::replace(&mut self.unstarted, 0);
+        let nodes = if first > 0 { 0..first } else { node..node + 1 };
+        if self.members[node as usize].process.is_none()
+            && self.failure.is_none()
+            && let Err(error) = self.launch(&nodes)
+        {
             self.fail_process(&error);
         }
+        out.append(&mut self.members[node as usize].outbox);
     }
 
     fn request(&mut self, request: Request<W>) -> Wire {
@@ -260,7 +252,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         let message = json!({"src": request.client, "dest": to, "body": body});
         Wire::Request {
             request: request.id,
-            line: message.to_string().into(),
+            line: to_text(&message).into(),
         }
     }
 
@@ -284,15 +276,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         match self.speaker.understand(question, &body) {
             Ok(reply) => Some((request, reply)),
             Err(why) => {
-                let shown = deviations::cut(&Json::Object((*body).clone()).to_string());
-                let dialect = &self.program.dialect;
-                let kind = Outside(self.speaker.kind(question).to_owned());
-                self.fail(
-                    FailureKind::Output,
-                    node,
-                    &format!("its answer to {kind} makes no sense: {why}\n  {shown}"),
-                    &format!("it should answer as the dialect {dialect} does; is --dialect right?"),
-                );
+                self.fail_response(node, request, &body, &why);
                 None
             }
         }
@@ -405,12 +389,12 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
                     Err(_) => Json::from(line.as_ref()).to_string(),
                 }
             }
-            Wire::Service { service, body } => json!({"dest": service, "body": **body}).to_string(),
+            Wire::Service { service, body } => to_text(&json!({"dest": service, "body": **body})),
             Wire::Answer { node, body, .. } => {
                 let from = Json::from(self.names[*node as usize].as_str());
                 format!(
                     r#"{{"src":{from},"body":{}}}"#,
-                    Json::Object((**body).clone())
+                    to_text(&Json::Object((**body).clone()))
                 )
             }
         }
@@ -419,6 +403,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     fn wall_time(&self) -> Option<Nanos> {
         let began = self.time.began()?;
         Some(Nanos(nanos(now().duration_since(began))))
+    }
+
+    fn time_limit(&self) -> Option<Nanos> {
+        self.time_limit
     }
 
     fn begin(&mut self) {
@@ -504,6 +492,14 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         self.speaker.behaviour()
     }
 
+    /// Only those that arose: most programs use no service.
+    fn situations(&self) -> Vec<(&'static str, u64)> {
+        let mut situations = vec![(SERVICE_REQUESTS, self.services.requests())];
+        situations.extend(self.services.stale_answers());
+        situations.retain(|(_, count)| *count > 0);
+        situations
+    }
+
     fn failed(&self) -> bool {
         self.failure.is_some()
     }
@@ -513,86 +509,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn await_answer(&mut self, request: u32) -> Vec<(u32, Output<Wire>)> {
-        let mut all = Vec::new();
-        if let Some(asked) = self.asked.get_mut(&request)
-            && !asked.answered
-            && !asked.waited
-            && let Some(node) = asked.node
-        {
-            asked.waited = true;
-            if self.time.simulated().is_some() {
-                // The node is idle, so only a later event can make it answer.
-                self.note_silence(request, node);
-                return all;
-            }
-            let patience = self.program.patience;
-            let fair = self.members[node as usize].in_vain < IN_VAIN;
-            let patience = if fair { patience } else { patience / 10 };
-            self.let_time_pass(node, patience, &mut all);
-            self.note_silence(request, node);
-        }
-        all
+        self.wait_for_response(request)
     }
 
     fn await_timers(&mut self, changed: bool) -> Option<Grace<Wire>> {
-        if let Some(time) = self.time.simulated_mut() {
-            let mut processes = member::processes(&self.members);
-            let acts = processes.any(|process| process.due().is_some());
-            return (acts && time.goes_on(changed, self.hurried)).then(|| Grace {
-                outputs: Vec::new(),
-                settle: Nanos::ZERO,
-            });
-        }
-        if changed {
-            self.lull = Lull::default();
-        }
-        let patience = self.program.timer_patience;
-        let no_timers = !self.time.is_real() && self.tolerated.no_timers.load(Ordering::Relaxed);
-        let over = self.lull.is_over(self.names.len(), patience, self.hurried);
-        if self.rounds >= MOST_ROUNDS || over || no_timers {
-            return None;
-        }
-        self.rounds += 1;
-        let mut outputs = Vec::new();
-        if self.time.is_real() {
-            // In total as long as the rounds below.
-            let settle = patience / 2;
-            self.lull.add(settle, []);
-            let settle = Nanos(nanos(settle));
-            return Some(Grace { outputs, settle });
-        }
-        let began = now();
-        let mut talk = None;
-        let mut may_act;
-        loop {
-            let before = outputs.len();
-            may_act = false;
-            for node in 0..u32::try_from(self.members.len()).unwrap_or(u32::MAX) {
-                may_act |= self.let_time_pass(node, Duration::ZERO, &mut outputs);
-            }
-            let moment = now();
-            if outputs.len() > before {
-                talk = Some((talk.map_or(moment, |(first, _)| first), moment));
-            }
-            let round = talk.is_some_and(|(first, latest)| {
-                moment - latest >= ROUND || moment - first >= ROUND * 2
-            });
-            if round || !may_act || moment - began >= patience || self.failure.is_some() {
-                break;
-            }
-            let awaited: Vec<&Process> = member::processes(&self.members).collect();
-            await_any(&awaited, ROUND / 2);
-        }
-        if outputs.is_empty() {
-            // Where no time was let pass, there may still be timers that are set on occasion.
-            self.tolerated
-                .no_timers
-                .fetch_or(may_act, Ordering::Relaxed);
-            return None;
-        }
-        let talkers = outputs.iter().map(|(node, _)| *node);
-        self.lull.add(now() - began, talkers);
-        let settle = Nanos::ZERO;
-        Some(Grace { outputs, settle })
+        self.wait_for_gossip(changed)
     }
 }

@@ -14,6 +14,7 @@ use std::{
 use crate::{
     interrupt::Interrupt,
     nodes::process::{ExternalError, Launch, locate},
+    plans::Plan,
     workloads::Dialect,
 };
 
@@ -63,6 +64,18 @@ impl Program {
         let program = self.argv.first().map_or("", String::as_str);
         locate(self.names.of(0).as_str(), program).map_err(|error| NodeFailure::process(&error))?;
         Ok(())
+    }
+
+    /// The same program for a saved plan of this dialect. Unless it has names of its own, its nodes are called as when
+    /// the plan was drawn.
+    pub(crate) fn for_plan(&self, dialect: Dialect, plan: &Plan) -> Self {
+        let recorded =
+            NodeNames::in_command(&plan.origin).filter(|_| self.names == NodeNames::default());
+        Self {
+            dialect,
+            names: recorded.unwrap_or_else(|| self.names.clone()),
+            ..self.clone()
+        }
     }
 
     /// How to start it as a node of this name, on the real clock.

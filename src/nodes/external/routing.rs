@@ -4,9 +4,10 @@
 use std::sync::{Arc, atomic::Ordering};
 
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers::{history::Operation, outside::Outside};
+use sibcheck_checkers::outside::Outside;
 
 use crate::{
+    big_integers,
     protocol::ErrorCode,
     services::Services,
     simulation::Address,
@@ -14,8 +15,8 @@ use crate::{
 };
 
 use super::{
-    Deviation, External, FailureKind, INITIATOR, NodeFailure, OPERATOR, Output,
-    STDOUT_IS_FOR_MESSAGES, Wire, deviations,
+    Deviation, External, INITIATOR, NodeFailure, OPERATOR, Output, STDOUT_IS_FOR_MESSAGES, Wire,
+    deviations,
     intake::{Garbage, Taken},
     program::BadLine,
     speech,
@@ -24,9 +25,6 @@ use crate::nodes::process::Line;
 
 /// The most types of messages that are counted. Usually there are a few.
 const MOST_TYPES: usize = 100;
-
-/// The remedy for a silent node.
-const DUTY: &str = "it should answer every request";
 
 /// The body of a message.
 type Body = Map<String, Json>;
@@ -125,7 +123,7 @@ impl<W: Workload> External<'_, W> {
     ) {
         // The message goes to the node itself, as services have no address of their own: no fault between nodes
         // affects it.
-        if !self.members[node as usize].initialised {
+        if !self.members[node as usize].is_ready() {
             // It may wait for this before it answers, and no time passes until then.
             let name = self.names[node as usize].as_str();
             let answer = self.services.answer(service, name, &body);
@@ -162,7 +160,7 @@ impl<W: Workload> External<'_, W> {
             let line = if alone {
                 taken.text.as_str().into()
             } else {
-                Json::Object(object).to_string().into()
+                big_integers::to_text(&Json::Object(object)).into()
             };
             let peer = u32::try_from(peer).unwrap_or(u32::MAX);
             self.members[node as usize].talked = true;
@@ -178,7 +176,9 @@ impl<W: Workload> External<'_, W> {
             let greeted = self.members[node as usize].initialised
                 && body.get("type") != Some(&"init_ok".into())
                 && self.words.greeting(&self.names, self.topology).is_some();
-            if !greeted {
+            if greeted {
+                self.members[node as usize].greeting_pending = false;
+            } else {
                 self.answer_to_init(node, &body, taken);
             }
         } else if to == OPERATOR {
@@ -265,10 +265,11 @@ impl<W: Workload> External<'_, W> {
         &mut self,
         node: u32,
         client: u32,
-        body: Body,
+        mut body: Body,
         taken: &Taken,
         out: &mut Vec<Output<Wire>>,
     ) {
+        body.values_mut().for_each(big_integers::restore_floats);
         self.check_types(node, &body, taken);
         let request = if let Some(number) = speech::id(&body, "in_reply_to") {
             match self.request_of(client, number) {
@@ -425,60 +426,6 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Notes that a client gave up waiting for this node's answer.
-    pub(super) fn note_silence(&mut self, request: u32, node: u32) {
-        let asked = self.asked.get(&request);
-        if self.failure.is_some() || asked.is_none_or(|asked| asked.answered) {
-            return;
-        }
-        self.members[node as usize].in_vain += 1;
-        let name = &self.names[node as usize];
-        // A node that is cut off may have no answer, nor one that waits for a late message.
-        if self.demands.answers_in_time {
-            self.tolerated.note(Deviation::Silence, || {
-                let asked = &self.asked[&request];
-                let client = self.client_name(asked.client);
-                format!("{name}, msg_id {} of {client}", asked.number)
-            });
-        }
-        // A store without a quorum may have to stay silent; its final reads are checked in any case.
-        let never = !self.tolerated.answers.load(Ordering::Relaxed);
-        let in_vain: u32 = self.members.iter().map(|member| member.in_vain).sum();
-        if never && self.demands.mute_after.is_some_and(|most| in_vain >= most) {
-            let what = format!("none of its first {in_vain} requests was answered");
-            self.fail_mute(FailureKind::Mute, node, &what, DUTY);
-        }
-    }
-
-    /// Fails when a node answered none of its final reads, although all faults had ended: such a run
-    /// could hide anything. The final reads are the operations from `first` on.
-    ///
-    /// Nodes that agree before they answer, and have no timers, are excused if there were faults: nothing makes them
-    /// send a lost message again, and what they answered before can be judged without final reads.
-    pub fn check_final_reads(&mut self, operations: &[Operation<W::Object>], first: usize) {
-        for node in 0..u32::try_from(self.names.len()).unwrap_or(u32::MAX) {
-            let mut final_reads = (0..)
-                .zip(operations)
-                .skip(first)
-                .filter(|(_, operation)| operation.node == node)
-                .filter_map(|(op, _)| self.asked.get(&op))
-                .peekable();
-            if final_reads.peek().is_some()
-                && final_reads.all(|asked| !asked.answered && asked.node.is_some())
-                && self.failure.is_none()
-            {
-                if W::AGREES_FIRST && self.demands.mute_after.is_none() && self.time.is_lockstep() {
-                    let name = &self.names[node as usize];
-                    let stuck = || format!("{name} after a fault, since it has no timers");
-                    self.tolerated.note(Deviation::Silence, stuck);
-                    continue;
-                }
-                let what = "it answered no read after all faults had healed";
-                self.fail_mute(FailureKind::Silence, node, what, DUTY);
-            }
-        }
-    }
-
     fn deviation(&mut self, node: u32, deviation: Deviation, taken: &Taken) {
         let name = &self.names[node as usize];
         self.tolerated.note(deviation, || {
@@ -512,7 +459,7 @@ impl<W: Workload> External<'_, W> {
         );
     }
 
-    fn client_name(&self, client: u32) -> String {
+    pub(super) fn client_name(&self, client: u32) -> String {
         let named = self.clients.iter().find(|(_, known)| **known == client);
         named.map_or_else(String::new, |(name, _)| Outside(name).to_string())
     }

@@ -7,7 +7,7 @@
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers::outside::Outside;
 
-use crate::protocol::kind;
+use crate::{big_integers, protocol::kind};
 
 /// Why a line holds no messages.
 #[derive(Debug, PartialEq)]
@@ -19,7 +19,7 @@ pub(super) struct Unreadable {
 
 /// The JSON objects on a line: usually one, but more when threads write without a lock.
 pub(super) fn objects(line: &[u8]) -> Result<Vec<Map<String, Json>>, Unreadable> {
-    serde_json::Deserializer::from_slice(line)
+    serde_json::Deserializer::from_slice(&big_integers::wrap(line))
         .into_iter::<Json>()
         .map(|json| match json {
             Ok(Json::Object(object)) => Ok(object),

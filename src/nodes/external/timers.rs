@@ -3,7 +3,7 @@
 //!
 //! The node gets its `init` and [`KEYS`] writes, and is then left alone for [`LEFT_ALONE`] of virtual time;
 //! its messages to peers are dropped. Only written output counts as activity, not a runtime's waiting
-//! threads. This costs the start of one process, plus the program's own work during that time.
+//! threads, nor what follows a message within [`REACTION`]. This costs the start of one process, plus the program's own work during that time.
 
 use std::{fs, time::Duration};
 
@@ -29,6 +29,12 @@ const LEFT_ALONE: Duration = Duration::from_secs(30);
 
 /// How long that may take in real time.
 const BUDGET: Duration = Duration::from_secs(5);
+
+/// How long after a message a runtime may still be handling it. In virtual time Go needs 3 ms to start a handler.
+const REACTION: Duration = Duration::from_millis(10);
+
+/// After so many acts the period is known.
+const ENOUGH_ACTS: usize = 300;
 
 /// The shortest and longest periods of a node's own activity for which plans are made.
 pub const PERIODS: [Nanos; 2] = [Nanos::from_millis(1), Nanos::from_millis(30_000)];
@@ -113,19 +119,31 @@ fn exchange(
     process: &mut Process,
     services: &mut Services,
     node: &str,
-    line: &str,
+    (client, body): (&str, &Json),
 ) -> Result<Option<Vec<Line>>, ExternalError> {
     let mut lines = Vec::new();
-    if let Idle::Never(_) = process.deliver(line, &mut lines)? {
+    let line = json!({"src": client, "dest": node, "body": body}).to_string();
+    if let Idle::Never(_) = process.deliver(&line, &mut lines)? {
         return Ok(None);
     }
     ask_services(process, services, node, &mut lines)?;
     // Let time pass for anything that it waits for before it answers.
     let end = process.time().unwrap_or_default() + LEFT_ALONE;
-    while lines.is_empty() {
-        match act(process, end, &mut lines)? {
+    // Nothing else is sent until the node has started.
+    let is_setup = client == INITIATOR;
+    let is_done = |lines: &[Line]| {
+        let mut messages = lines
+            .iter()
+            .flat_map(|line| speech::objects(&line.bytes).unwrap_or_default());
+        messages
+            .any(|message| !is_setup || message.get("dest").is_none_or(|dest| dest == INITIATOR))
+    };
+    while !is_done(&lines) && lines.len() < ENOUGH_ACTS {
+        let mut more = Vec::new();
+        match act(process, end, &mut more)? {
             Acted::At(_) => {
-                ask_services(process, services, node, &mut lines)?;
+                ask_services(process, services, node, &mut more)?;
+                lines.append(&mut more);
             }
             Acted::Nothing => break,
             Acted::Restless => return Ok(None),
@@ -189,8 +207,8 @@ fn watch<W: Workload>(
     };
     let mut answers = false;
     for (client, body) in said {
-        let line = json!({"src": client, "dest": node, "body": body}).to_string();
-        let Some(lines) = exchange(&mut process, &mut services, node.as_str(), &line)? else {
+        let Some(lines) = exchange(&mut process, &mut services, node.as_str(), (client, &body))?
+        else {
             return Ok(None);
         };
         answers |= hear(&lines);
@@ -212,15 +230,18 @@ fn leave_alone(
     let alone_since = process.time().unwrap_or_default();
     let mut moments = vec![alone_since];
     let mut lines = Vec::new();
-    loop {
+    let mut last_input = alone_since;
+    while moments.len() < ENOUGH_ACTS {
         let moment = match act(process, alone_since + LEFT_ALONE, &mut lines)? {
             Acted::At(moment) => moment,
             Acted::Nothing => break,
             Acted::Restless => return Ok(None),
         };
-        let acted = lines.iter().any(|line| !is_for_services(line));
-        if acted && moments.last() != Some(&moment) {
+        if !lines.is_empty() && moment > last_input + REACTION && moments.last() != Some(&moment) {
             moments.push(moment);
+        }
+        if lines.iter().any(is_for_services) {
+            last_input = moment;
         }
         ask_services(process, services, node, &mut lines)?;
         hear(&lines);
@@ -232,7 +253,7 @@ fn leave_alone(
     Ok(Some(moments))
 }
 
-/// Whether all messages on a line are requests to services: they belong to what a client has asked.
+/// Whether all messages on a line are requests to services.
 fn is_for_services(line: &Line) -> bool {
     let to_service = |message: &Map<String, Json>| {
         let to = message.get("dest").and_then(Json::as_str);
@@ -312,11 +333,15 @@ fn act(
     }
 }
 
-/// The median time between consecutive moments, rounded, within [`PERIODS`].
+/// The median time between consecutive moments, rounded, within [`PERIODS`]. Moments that come in bursts, such as the
+/// retries of several messages, count as one.
 pub(super) fn median_gap(moments: &[Duration]) -> Option<Nanos> {
     let pairs = moments.windows(2);
     let mut gaps: Vec<Duration> = pairs.map(|pair| pair[1].saturating_sub(pair[0])).collect();
     gaps.sort_unstable();
+    let (short, long) = gaps.split_at(gaps.partition_point(|gap| *gap <= REACTION));
+    let are_bursts = long.iter().sum::<Duration>() > short.iter().sum();
+    let gaps = if are_bursts { long } else { &gaps };
     let median = *gaps.get(gaps.len() / 2)?;
     Some(rounded(within_periods(Nanos(nanos(median)))))
 }
@@ -349,6 +374,10 @@ mod tests {
         assert_eq!(
             median_gap(&moments(&[0, 200, 400, 900, 1_100])),
             Some(Nanos::from_millis(200))
+        );
+        assert_eq!(
+            median_gap(&moments(&[0, 3, 6, 1_006, 1_009, 1_012, 2_012, 2_015])),
+            Some(Nanos::from_millis(1_000))
         );
         assert_eq!(
             median_gap(&[Duration::ZERO, Duration::from_nanos(5)]),

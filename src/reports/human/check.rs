@@ -38,6 +38,12 @@ pub(super) fn write_check(
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
     writeln!(out, "seed {}", report.seed)?;
+    let programs = report.checked.iter().flat_map(|checked| &checked.program);
+    let dialects: Vec<&str> = programs.map(|program| program.dialect.name()).collect();
+    if dialects.len() > 1 {
+        let text = format!("dialects checked: {}", dialects.join(", "));
+        writeln!(out, "{}", wrapped(&text, "", "  ", width))?;
+    }
     let mut checked: Vec<&Checked> = report.checked.iter().collect();
     checked.order_by_key(|checked| checked.proof.is_some() || checked.failed());
     // A saved proof has a command of its own that runs it again.
@@ -77,7 +83,13 @@ fn write_headline(out: &mut String, checked: &Checked, report: &Report) -> fmt::
         if checked.failed() {
             format!("{red}FAILED{red:#}", red = color(Outcome::Violated))
         } else if outcome == Outcome::Valid && !checked.exceeded().is_empty() {
-            format!("{red}TOO COSTLY{red:#}", red = color(Outcome::Violated))
+            let unavailable = checked.limits.unavailable(&checked.tally).is_some();
+            let word = if unavailable {
+                "UNAVAILABLE"
+            } else {
+                "TOO COSTLY"
+            };
+            format!("{red}{word}{red:#}", red = color(Outcome::Violated))
         } else {
             verdict_word(outcome)
         },
@@ -175,6 +187,14 @@ fn write_program(
     for rung in &program.rungs {
         writeln!(out, "    {:<22}{}", rung.name, rung_result(rung))?;
     }
+    let coverage = checked.coverage();
+    if checked.proof.is_none()
+        && coverage.needs_no_messages()
+        && program.rungs.iter().any(|rung| coverage.is_dormant(rung))
+    {
+        let text = "faults between nodes had nothing to act on: the nodes sent no messages to each other, and need none";
+        writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
+    }
     if let Some(text) = first_failure(&program.rungs, faultless) {
         writeln!(out, "{}", wrapped(&text, "    ", "      ", width))?;
     }
@@ -257,7 +277,7 @@ fn virtual_time(shape: &Shape) -> String {
         ""
     };
     format!(
-        "virtual, for the program's timers, too{}{}{agrees}",
+        "virtual, for the program's timers, too{}{}{agrees}; its threads share one processor",
         period.unwrap_or_default(),
         recovery.unwrap_or_default()
     )

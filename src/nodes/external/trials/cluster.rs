@@ -13,11 +13,15 @@ use std::{
 use serde_json::{Map, Value as Json, json};
 
 use crate::{
+    big_integers,
     clocks::Actor,
     nodes::{
         external::{
-            FailureKind, INITIATOR, NodeFailure, Program, deviations, intake::Intake,
-            silence::Silence, speech,
+            FailureKind, INITIATOR, NodeFailure, Program, deviations,
+            intake::Intake,
+            silence::Silence,
+            speech,
+            startup::{GREETING_TIMEOUT, INIT_TIMEOUT},
         },
         process::{
             ExternalError, Idle, Launch, Line, Process, Tracing, Waited, await_any,
@@ -29,14 +33,13 @@ use crate::{
     workloads::{Topology, Wording as _, with_words},
 };
 
+use super::halt::Halt;
+
 /// The client that asks.
 const CLIENT: &str = "c1";
 
 /// How long a message takes between two nodes on simulated clocks.
 const LATENCY: Duration = Duration::from_millis(1);
-
-/// How much simulated time a node may take to answer its `init`.
-const TIME_TO_START: Duration = Duration::from_mins(1);
 
 /// Timers may take this much processor time, or else as much as simulated time has passed.
 const FAIR_TIME: Duration = Duration::from_secs(4);
@@ -55,34 +58,6 @@ const SLICE: Duration = Duration::from_millis(5);
 /// How long a starting node is waited for before it is asked whether it has answered its `init`: then it never
 /// becomes idle, else it may be slow to start.
 const STARTING_TURN: Duration = Duration::from_secs(1);
-
-/// Why a cluster cannot go on.
-#[derive(Debug)]
-pub(in crate::nodes::external) enum Halt {
-    /// A node failed.
-    Failed(NodeFailure),
-    /// The nodes did not start, or failed before anything was asked.
-    NotStarted(NodeFailure),
-    /// The program's clock cannot be simulated here, with the reason as a sentence.
-    Unfit(String),
-    /// The program never becomes idle, or only for such short moments that simulated time passes more slowly than
-    /// real time.
-    Restless,
-}
-
-impl From<ExternalError> for Halt {
-    fn from(error: ExternalError) -> Self {
-        match error {
-            ExternalError::System {
-                action: Process::TRACE,
-                source,
-                remedy,
-                ..
-            } => Self::Unfit(format!("{source}; {remedy}")),
-            error => Self::Failed(NodeFailure::process(&error)),
-        }
-    }
-}
 
 /// A message between two nodes.
 struct UnderWay {
@@ -124,6 +99,11 @@ pub(in crate::nodes::external) struct Cluster {
     services: Services,
     leadership: Leadership,
     cut_off: Option<usize>,
+    /// How long nodes get to answer a greeting, and how many have not answered the last one.
+    greeting_timeout: Duration,
+    ungreeted: usize,
+    /// Whether a node wrote to a name such as `n0` that no node has.
+    missed_a_node: bool,
 }
 
 impl Cluster {
@@ -177,6 +157,13 @@ impl Cluster {
             answers: BTreeMap::new(),
             services: Services::new(0),
             cut_off: None,
+            greeting_timeout: if simulated {
+                GREETING_TIMEOUT
+            } else {
+                program.patience
+            },
+            ungreeted: 0,
+            missed_a_node: false,
         };
         match cluster.initialise(program) {
             Err(Halt::Failed(failure)) => Err(Halt::NotStarted(failure)),
@@ -197,7 +184,7 @@ impl Cluster {
             );
         }
         let patience = if self.simulated {
-            TIME_TO_START
+            INIT_TIMEOUT
         } else {
             program.start_patience
         };
@@ -246,18 +233,41 @@ impl Cluster {
         let words = program.dialect.words();
         let greeting =
             with_words!(words, W, words => words.greeting(&self.names, Topology::default()));
-        self.greet(greeting);
-        Ok(())
+        self.greet(greeting)
     }
 
-    /// Tells every node what a workload has to say first.
-    pub(in crate::nodes::external) fn greet(&mut self, greeting: Option<Map<String, Json>>) {
-        let Some(mut body) = greeting else { return };
+    /// Tells every node what a workload has to say first, and waits for their responses.
+    pub(in crate::nodes::external) fn greet(
+        &mut self,
+        greeting: Option<Map<String, Json>>,
+    ) -> Result<(), Halt> {
+        let Some(mut body) = greeting else {
+            return Ok(());
+        };
         body.insert("msg_id".into(), 2.into());
         for node in 0..self.names.len() {
             let message = json!({"src": INITIATOR, "dest": self.names[node], "body": body});
             self.put(None, node, &message);
         }
+        self.ungreeted = self.names.len();
+        let until = self.time() + self.greeting_timeout;
+        while self.ungreeted > 0 && self.step(until)? {}
+        Ok(())
+    }
+
+    /// Whether a node wrote to a name such as `n0` that no node has.
+    pub(super) const fn missed_a_node(&self) -> bool {
+        self.missed_a_node
+    }
+
+    /// Whether a node has asked a service.
+    pub(super) const fn uses_services(&self) -> bool {
+        self.services.requests() > 0
+    }
+
+    /// Makes the next request reuse the `msg_id` of the last one.
+    pub(super) fn reuse_message_id(&mut self) {
+        self.asked = self.asked.saturating_sub(1);
     }
 
     /// Whether some node had no chance to answer in time.
@@ -372,7 +382,7 @@ impl Cluster {
     }
 
     fn put(&mut self, from: Option<usize>, to: usize, message: &Json) {
-        self.send(from, to, message.to_string());
+        self.send(from, to, big_integers::to_text(message));
     }
 
     fn send(&mut self, from: Option<usize>, to: usize, line: String) {
@@ -531,7 +541,7 @@ impl Cluster {
             .and_then(Json::as_str)
             .unwrap_or_default();
         if let Some(peer) = self.names.iter().position(|name| name.as_str() == to) {
-            self.send(Some(node), peer, Json::Object(message).to_string());
+            self.put(Some(node), peer, &Json::Object(message));
             return Ok(());
         }
         if let Some(service) = Services::named(to) {
@@ -543,9 +553,12 @@ impl Cluster {
             }
             return Ok(());
         }
+        self.missed_a_node |= to
+            .strip_prefix('n')
+            .is_some_and(|number| number.parse::<u32>().is_ok());
         let initiator = to == INITIATOR;
         let client = to == CLIENT || to.is_empty();
-        let body = match message.remove("body") {
+        let mut body = match message.remove("body") {
             Some(Json::Object(body)) => body,
             // An answer without its envelope.
             _ => message,
@@ -564,7 +577,9 @@ impl Cluster {
                 initiator || body.get("type").is_some_and(|kind| kind == "init_ok");
             return Ok(());
         }
+        self.ungreeted = self.ungreeted.saturating_sub(initiator.into());
         if client {
+            body.values_mut().for_each(big_integers::restore_floats);
             let id = speech::id(&body, "in_reply_to").unwrap_or(self.asked);
             self.answers.insert(id, body);
         }

@@ -1,16 +1,22 @@
-//! Detects which dialect a program speaks.
+//! Detects which dialects a program speaks.
+//!
+//! A probe of one or two requests rules most dialects out. The others are *confirmed* by a write and a read whose
+//! responses have the right fields. A dialect that is not confirmed counts only if no other one explains the program:
+//! then the runs show what is wrong with its responses.
 
 use std::fmt::{self, Write};
 
-use serde_json::Value as Json;
+use serde_json::{Map, Value as Json};
+use sibcheck_checkers::calls::Model;
 
 use crate::{
-    nodes::external::{FailureKind, NodeFailure, deviations},
+    nodes::external::{FailureKind, NodeFailure, NodeNames, deviations},
+    plans::Shape,
     protocol::{ErrorCode, Workload, workload_probes},
     workloads::{Dialect, Topology, Wording as _, Workload as _, with_words},
 };
 
-use super::{Program, Trials, cluster::Halt, likely};
+use super::{Program, Trials, halt::Halt, likely, vocabulary::Talk};
 
 /// Why no dialect was detected.
 #[derive(Debug)]
@@ -65,6 +71,18 @@ enum Came {
     Nothing,
 }
 
+/// The results of the probes so far.
+#[derive(Default)]
+struct Probed {
+    confirmed: Vec<Dialect>,
+    /// The dialects that passed their probe, and were not confirmed.
+    plausible: Vec<Dialect>,
+    /// The requests that were answered, but not by an error with a code. If it was one without, the dialect may be spoken.
+    answered: Vec<(String, Option<Dialect>)>,
+    /// Each reaction to the probes of other dialects, with the requests that caused it.
+    refused: Vec<(String, Vec<String>)>,
+}
+
 /// What is said of requests without an answer.
 const NOTHING: &str = "no answer came";
 
@@ -82,7 +100,48 @@ impl Trials {
     /// When the program fails before the first request, speaks a workload that is not judged, or answers
     /// the read of no dialect; the last error lists the result for each dialect.
     pub fn detect(&mut self) -> Result<Dialect, Undetected> {
-        let found = self.ask_for_dialect();
+        self.find_dialects(false).map(|mut found| found.remove(0))
+    }
+
+    /// Detects the dialects that the program speaks, at least one: `all` of them, or the first. With `may_rename`, a
+    /// program that needs a node `n0` is asked again with Maelstrom's names, which then stay set.
+    pub(crate) fn dialects(
+        &mut self,
+        all: bool,
+        may_rename: bool,
+    ) -> Result<Vec<Dialect>, Undetected> {
+        let first = self.find_dialects(all);
+        let (names, nodes) = (self.program.names.clone(), self.nodes);
+        let may_do_better = match &first {
+            Ok(_) => self.missed_a_node,
+            Err(Undetected::Failed(failure)) => {
+                matches!(failure.kind(), FailureKind::Output | FailureKind::Death)
+                    || self.missed_a_node
+            }
+            Err(Undetected::NotJudged(_)) => false,
+        };
+        if !may_rename || !may_do_better {
+            return first;
+        }
+        // The folder of the first attempt is named in its failure.
+        let folder = self.program.folder.with_extension("n0");
+        let folder = std::mem::replace(&mut self.program.folder, folder);
+        self.set_cluster(NodeNames::from_zero(), nodes.max(Shape::NODES));
+        let second = self.find_dialects(all);
+        self.remove_files();
+        self.program.folder = folder;
+        let count = |found: &Result<Vec<Dialect>, Undetected>| found.as_ref().map_or(0, Vec::len);
+        if count(&second) > count(&first) {
+            self.set_cluster(NodeNames::from_zero(), nodes);
+            self.remove_files();
+            return second;
+        }
+        self.set_cluster(names, nodes);
+        first
+    }
+
+    fn find_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
+        let found = self.ask_for_dialects(all);
         self.end();
         if !matches!(found, Err(Undetected::Failed(_))) {
             // The files are useful only after a failure.
@@ -91,70 +150,146 @@ impl Trials {
         found
     }
 
-    fn ask_for_dialect(&mut self) -> Result<Dialect, Undetected> {
-        let mut tried: Vec<(String, Vec<String>)> = Vec::new();
-        // The requests that were answered, but not by an error with a code. If it was one without, the dialect may be spoken.
-        let mut answered: Vec<(String, Option<Dialect>)> = Vec::new();
+    fn ask_for_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
+        let mut probed = Probed::default();
         let mut left = Dialect::BUILT_IN.to_vec();
-        // Whoever speaks these speaks `lin-kv`, too.
-        left.retain(|dialect| !matches!(dialect, Dialect::Store(_)));
+        // Whoever speaks the first of these speaks `lin-kv`, too, and the last has the words of `g-counter`.
+        left.retain(|dialect| {
+            !matches!(
+                dialect,
+                Dialect::Store(_) | Dialect::Calls(Model::PnCounter)
+            )
+        });
         likely::first(&mut left, &self.program);
-        while !left.is_empty() {
+        while !left.is_empty() && (all || probed.confirmed.is_empty()) {
             // In real time each question takes long, so Maelstrom's workloads, which are the most common, come first.
             let common = |dialect: &Dialect| matches!(dialect, Dialect::Calls(_));
             let next = left.iter().position(common).filter(|_| !self.simulated);
-            let dialect = left.remove(next.unwrap_or(0));
-            let kind = with_words!(dialect.words(), W, words => {
-                let probe = words.probe();
-                let kind = probe.first().and_then(|body| body.get("type")?.as_str());
-                kind.unwrap_or_default().to_owned()
-            });
-            let came = match self.try_dialect(&dialect) {
-                Ok(Came::Spoken) => return Ok(dialect),
-                Ok(Came::Answered(answer)) => {
-                    if answer.as_object().and_then(ErrorCode::of).is_none() {
-                        answered.push((kind.clone(), None));
-                    }
-                    deviations::cut(&answer.to_string()).replace(&kind, "…")
-                }
-                Ok(Came::Unclear(answer)) => {
-                    answered.push((kind.clone(), Some(dialect)));
-                    deviations::cut(&answer.to_string()).replace(&kind, "…")
-                }
-                Ok(Came::Nothing) => {
-                    // A thread of it may have died of the request. In real time another start costs too much.
-                    if self.simulated {
-                        self.end();
-                    }
-                    NOTHING.to_owned()
-                }
-                // No request is the cause: report this once.
-                Err(Halt::NotStarted(failure)) => return Err(Undetected::Failed(failure)),
-                Err(Halt::Failed(failure)) if failure.kind() == FailureKind::Interrupted => {
-                    return Err(Undetected::Failed(failure));
-                }
-                Err(Halt::Failed(failure)) => failure.to_string().replace(&kind, "…"),
-                Err(Halt::Unfit(why)) => why,
-                Err(Halt::Restless) => "it never becomes idle".to_owned(),
-            };
-            match tried.iter_mut().find(|(before, _)| *before == came) {
-                // Several workloads begin with the same request.
-                Some((_, kinds)) if kinds.contains(&kind) => {}
-                Some((_, kinds)) => kinds.push(kind),
-                None => tried.push((came, vec![kind])),
-            }
+            self.probe(left.remove(next.unwrap_or(0)), &mut probed)
+                .map_err(Undetected::Failed)?;
         }
+        let Probed {
+            mut confirmed,
+            plausible,
+            answered,
+            refused,
+        } = probed;
         // Whoever answers one request and no other knows it.
-        if let Some((kind, Some(dialect))) = answered.first()
-            && answered.iter().all(|(other, _)| other == kind)
-        {
-            return Ok(dialect.clone());
+        let only_answered = answered
+            .first()
+            .filter(|(kind, _)| answered.iter().all(|(other, _)| other == kind));
+        let unclear = only_answered
+            .and_then(|(_, dialect)| dialect.clone())
+            .filter(|_| confirmed.is_empty());
+        let unconfirmed = plausible.into_iter().next().or(unclear);
+        let unconfirmed = unconfirmed.filter(|_| !confirmed.iter().any(Dialect::has_shared_state));
+        let accepts_anything = unconfirmed.is_some() && self.accepts_anything();
+        confirmed.extend(unconfirmed.filter(|_| !accepts_anything));
+        if !confirmed.is_empty() {
+            return Ok(confirmed);
+        }
+        if accepts_anything {
+            return Err(self.no_dialect(refused));
         }
         let not_judged = self.ask_for_workload().map_err(Undetected::Failed)?;
         if let Some(not_judged) = not_judged {
             return Err(Undetected::NotJudged(not_judged));
         }
-        Err(self.no_dialect(tried))
+        Err(self.no_dialect(refused))
+    }
+
+    /// Probes for one dialect, and adds the result.
+    ///
+    /// # Errors
+    ///
+    /// When no request is the cause of a failure.
+    fn probe(&mut self, dialect: Dialect, probed: &mut Probed) -> Result<(), NodeFailure> {
+        let kind = with_words!(dialect.words(), W, words => {
+            let probe = words.probe();
+            let kind = probe.first().and_then(|body| body.get("type")?.as_str());
+            kind.unwrap_or_default().to_owned()
+        });
+        let came = self.try_dialect(&dialect);
+        let is_refusal = |answer: &Json| answer.as_object().and_then(ErrorCode::of).is_some();
+        let is_confirmed = matches!(came, Ok(Came::Spoken)) && self.confirms(&dialect);
+        // Unless it refused the request, that may have changed its state or killed a thread. In real time another start
+        // for each unanswered request costs too much.
+        match &came {
+            Ok(Came::Answered(answer)) if is_refusal(answer) => {}
+            Ok(Came::Nothing) if !self.simulated => {}
+            _ => self.end(),
+        }
+        let came = match came {
+            Ok(Came::Spoken) if is_confirmed => {
+                probed.confirmed.push(dialect);
+                return Ok(());
+            }
+            Ok(Came::Spoken) => {
+                probed.plausible.push(dialect);
+                "an answer without the fields that belong to it".to_owned()
+            }
+            Ok(Came::Answered(answer)) => {
+                if !is_refusal(&answer) {
+                    probed.answered.push((kind.clone(), None));
+                }
+                deviations::cut(&answer.to_string()).replace(&kind, "…")
+            }
+            Ok(Came::Unclear(answer)) => {
+                probed.answered.push((kind.clone(), Some(dialect)));
+                deviations::cut(&answer.to_string()).replace(&kind, "…")
+            }
+            Ok(Came::Nothing) => NOTHING.to_owned(),
+            Err(Halt::NotStarted(failure)) => return Err(failure),
+            Err(Halt::Failed(failure)) if failure.kind() == FailureKind::Interrupted => {
+                return Err(failure);
+            }
+            Err(Halt::Failed(failure)) => failure.to_string().replace(&kind, "…"),
+            Err(Halt::Unfit(why)) => why,
+            Err(Halt::Restless) => "it never becomes idle".to_owned(),
+        };
+        match probed
+            .refused
+            .iter_mut()
+            .find(|(before, _)| *before == came)
+        {
+            // Several workloads begin with the same request.
+            Some((_, kinds)) if kinds.contains(&kind) => {}
+            Some((_, kinds)) => kinds.push(kind),
+            None => probed.refused.push((came, vec![kind])),
+        }
+        Ok(())
+    }
+
+    /// Whether some node takes a write in this dialect, and returns something to a read.
+    fn confirms(&mut self, dialect: &Dialect) -> bool {
+        let between = self.between_attempts();
+        with_words!(dialect.words(), W, words => {
+            let values = [W::plain_value(0, true)];
+            let mut talk = Talk::<W>::new(words, &values, self);
+            let confirmed = self.ask(|cluster| {
+                let nodes = cluster.names().len();
+                for attempt in 0..ROUNDS * nodes {
+                    if talk.writes_and_reads(cluster, attempt % nodes)? == (true, true) {
+                        return Ok(true);
+                    }
+                    cluster.pass(between)?;
+                }
+                Ok(false)
+            });
+            confirmed.unwrap_or(false)
+        })
+    }
+
+    /// Whether it reports success for a request that means nothing. Then its other successes show nothing either.
+    fn accepts_anything(&mut self) -> bool {
+        let body = Map::from_iter([("type".to_owned(), "no_such_request".into())]);
+        let patience = self.patience();
+        let answer = self.ask(|cluster| cluster.ask(0, &body, patience));
+        let kind = answer
+            .ok()
+            .flatten()
+            .and_then(|mut answer| answer.remove("type"));
+        kind.is_some_and(|kind| kind == "no_such_request_ok")
     }
 
     /// The failure that lists what came, each with the requests that it came of.
@@ -183,7 +318,7 @@ impl Trials {
             let probe = words.probe();
             self.ask(|cluster| {
                 let nodes = cluster.names().len();
-                cluster.greet(words.greeting(cluster.names(), Topology::default()));
+                cluster.greet(words.greeting(cluster.names(), Topology::default()))?;
                 // Nodes that agree first may still have to elect a leader, or block each other.
                 let attempts = if W::AGREES_FIRST { ROUNDS * nodes } else { 1 };
                 let mut came = Came::Nothing;

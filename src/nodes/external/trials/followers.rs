@@ -15,11 +15,7 @@ use crate::{
     workloads::{Workload, with_words},
 };
 
-use super::{
-    Trials,
-    cluster::{Cluster, Halt},
-    vocabulary::Talk,
-};
+use super::{Trials, cluster::Cluster, halt::Halt, vocabulary::Talk};
 
 /// How long the cluster is left alone, in simulated time.
 const LEFT_ALONE: Duration = Duration::from_secs(10);
@@ -66,34 +62,6 @@ impl Trials {
         self.end();
         self.remove_files();
         found.ok().flatten()
-    }
-}
-
-/// The number of keys that are written to see whether nodes talk to each other. A node may keep some of them
-/// to itself.
-const KEYS: usize = 8;
-
-impl Trials {
-    /// Whether nodes send messages to each other, by themselves or when a client writes.
-    pub fn talk_to_each_other(&mut self) -> bool {
-        let dialect = self.program.dialect.clone();
-        let found = with_words!(dialect.words(), W, words => {
-            let values = [W::plain_value(0, true)];
-            let mut talk = Talk::<W>::new(words, &values, self);
-            let patience = self.patience();
-            self.ask(|cluster| {
-                for at in 0..KEYS {
-                    talk.writes_plainly(cluster, at % cluster.names().len(), patience)?;
-                }
-                if cluster.leader().is_none() && cluster.is_simulated() {
-                    cluster.pass(LEFT_ALONE)?;
-                }
-                Ok(cluster.leader().is_some())
-            })
-        });
-        self.end();
-        self.remove_files();
-        found.unwrap_or(false)
     }
 }
 

@@ -7,7 +7,9 @@
 mod cluster;
 mod detect;
 mod followers;
+mod halt;
 mod likely;
+mod survey;
 mod survival;
 mod tasks;
 mod vocabulary;
@@ -24,8 +26,9 @@ use std::{fs, time::Duration};
 
 use crate::workloads::Dialect;
 
-use super::{FailureKind, Program};
-use cluster::{Cluster, Halt};
+use super::{FailureKind, NodeNames, Program};
+use cluster::Cluster;
+use halt::Halt;
 
 /// How much simulated time a node gets to answer.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -44,6 +47,8 @@ pub struct Trials {
     simulated: bool,
     /// Whether it was seen to be busy all the time.
     restless: bool,
+    /// Whether a node wrote to a name such as `n0` that no node has.
+    missed_a_node: bool,
     cluster: Option<Cluster>,
     /// How many clusters were started.
     started: u32,
@@ -61,6 +66,7 @@ impl Trials {
             nodes: nodes.max(1),
             simulated: true,
             restless: false,
+            missed_a_node: false,
             cluster: None,
             started: 0,
         }
@@ -69,6 +75,17 @@ impl Trials {
     /// Sets the dialect of the next questions.
     pub fn speak(&mut self, dialect: Dialect) {
         self.program.dialect = dialect;
+    }
+
+    /// Sets the names and the number of the nodes for the next questions.
+    pub(crate) fn set_cluster(&mut self, names: NodeNames, nodes: u32) {
+        self.end();
+        (self.program.names, self.nodes, self.missed_a_node) = (names, nodes.max(1), false);
+    }
+
+    /// The names of the nodes.
+    pub(crate) const fn names(&self) -> &NodeNames {
+        &self.program.names
     }
 
     /// Whether the program was seen to be busy all the time, so that it has to be checked in real time.
@@ -95,6 +112,7 @@ impl Trials {
             let answer = cluster.and_then(|mut cluster| {
                 cluster.begin_question();
                 let answer = question(&mut cluster);
+                self.missed_a_node |= cluster.missed_a_node();
                 if answer.is_ok() {
                     self.cluster = Some(cluster);
                 }

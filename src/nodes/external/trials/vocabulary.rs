@@ -24,10 +24,7 @@ use crate::{
     workloads::{Request, Speaker, Workload, with_words},
 };
 
-use super::{
-    BETWEEN_ATTEMPTS, Program, Trials,
-    cluster::{Cluster, Halt},
-};
+use super::{BETWEEN_ATTEMPTS, Program, Trials, cluster::Cluster, halt::Halt};
 
 /// A kind of keys or values that a program does not accept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,7 +64,7 @@ const BUDGET: Duration = Duration::from_secs(20);
 const NO_TIME: &str = "not tried for want of time";
 
 /// How often each node is asked for a plain value before nodes that agree first are given up.
-const ROUNDS: usize = 4;
+pub(super) const ROUNDS: usize = 4;
 
 /// The first of the plain keys that are used for values, each key once.
 const OWN_KEYS: usize = 1_000;
@@ -305,6 +302,27 @@ impl<'p, W: Workload> Talk<'p, W> {
             return Ok(false);
         };
         Ok(self.try_one(cluster, what, key, ask)?.is_ok())
+    }
+
+    /// Writes a plain value at a node and reads. Returns whether both responses are successful and have the fields that
+    /// the dialect asks for, and whether the read returned something.
+    pub(super) fn writes_and_reads(
+        &mut self,
+        cluster: &mut Cluster,
+        node: usize,
+    ) -> Result<(bool, bool), Halt> {
+        self.home = node;
+        let key = W::plain_key(OWN_KEYS + self.asked as usize);
+        let mut returned = Vec::new();
+        for (what, ask) in self.speaker.trial(0, self.asked.into()) {
+            if what != OPTIONAL {
+                let Ok(values) = self.try_one(cluster, what, key.clone(), ask)? else {
+                    return Ok((false, false));
+                };
+                returned = values;
+            }
+        }
+        Ok((true, returned.iter().any(|value| !value.is_null())))
     }
 
     /// Writes a value to a certain key, or reads whether it is still there. Asks one node after the other, since

@@ -1,0 +1,36 @@
+//! Prints the messages and the nodes' stderr after each run, on request.
+
+use sibcheck_checkers::outside;
+
+/// What is printed of each run of a campaign.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Logging {
+    /// Whether that is what nodes write to stderr.
+    pub(crate) stderr: bool,
+    /// The events of the trace, such as `sent`.
+    pub(crate) events: &'static [&'static str],
+    /// Prints a line.
+    pub(crate) print: fn(&str),
+}
+
+impl Logging {
+    /// Prints the chosen parts of a run.
+    pub(super) fn log(self, trace: &str, logs: &[(String, Vec<u8>)]) {
+        let events: Vec<String> = self
+            .events
+            .iter()
+            .map(|event| format!(r#","event":"{event}""#))
+            .collect();
+        for line in trace.lines() {
+            let after_time = line.trim_start_matches(|letter| letter != ',');
+            if events.iter().any(|event| after_time.starts_with(event)) {
+                (self.print)(&outside::json_text(line));
+            }
+        }
+        for (node, log) in logs.iter().filter(|_| self.stderr) {
+            for line in String::from_utf8_lossy(log).lines() {
+                (self.print)(&format!("{node}: {}", outside::Outside(line)));
+            }
+        }
+    }
+}

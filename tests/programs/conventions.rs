@@ -1,0 +1,412 @@
+//! Tests the rule for VALID, and that programs which rely on Maelstrom's behaviour are judged right.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::{fs, path::Path};
+
+use serde_json::Value as Json;
+
+use crate::support::{Said, empty_folder, have, of_each, sibcheck};
+
+const NODE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/conventions.py");
+
+/// Runs a command line in which `NODE` stands for the program with these traits.
+fn run(folder: &Path, line: &str, traits: &str) -> Said {
+    let bin = format!("python3 {NODE} {traits}");
+    let words = line.split_whitespace();
+    let words: Vec<&str> = words
+        .map(|word| if word == "NODE" { &bin } else { word })
+        .collect();
+    Said::by(&mut sibcheck(folder, &words))
+}
+
+/// Checks the program with these traits, with few and small runs unless the options say otherwise.
+fn check(traits: &str, options: &str) -> Said {
+    let name: String = [traits, options]
+        .concat()
+        .chars()
+        .filter(char::is_ascii_alphanumeric)
+        .collect();
+    let mut line = format!("check --bin NODE --seed 1 {options}");
+    for (option, value) in [
+        ("--runs", "2"),
+        ("--ops", "30"),
+        ("--shrink-for", "0s"),
+        ("--leave-out", "all,cas"),
+    ] {
+        if !options.contains(option) {
+            line += &[" ", option, " ", value].concat();
+        }
+    }
+    run(&empty_folder(&format!("conventions-{name}")), &line, traits)
+}
+
+fn first_store(said: &Said) -> Json {
+    serde_json::from_str::<Json>(&said.stdout).unwrap()["stores"][0].take()
+}
+
+/// Checks each program with its options, and expects an exit code and some words.
+fn expect_all(cases: &[(&str, &str, i32, &[&str])]) {
+    if have("python3") {
+        of_each(cases, |(traits, options, code, words)| {
+            check(traits, options).expect(*code, words);
+        });
+    }
+}
+
+#[test]
+fn what_was_not_exercised_is_not_valid() {
+    let silent = "the nodes exchanged no message through sibcheck";
+    expect_all(&[
+        (
+            "registers files",
+            "--dialect lin-kv --nodes 3",
+            3,
+            &[silent, "--faults pause,crash"],
+        ),
+        (
+            "registers files",
+            "--dialect lin-kv --nodes 3 --faults none",
+            0,
+            &[silent],
+        ),
+        (
+            "kafka refuses",
+            "--dialect kafka --faults none",
+            3,
+            &["no write was acknowledged", "refused every write"],
+        ),
+        ("ids", "--faults partition", 0, &["had nothing to act on"]),
+        // Its nodes talk only when a client reads.
+        ("counter", "--runs 4", 0, &["partitions held in"]),
+    ]);
+}
+
+#[test]
+fn levels_without_messages_to_act_on_get_one_run() {
+    if !have("python3") {
+        return;
+    }
+    let line = "check --bin NODE --dialect unique-ids --seed 1 --ops 10 --for 1ms --format json";
+    let said = run(&empty_folder("conventions-dormant"), line, "ids").expect(0, &[]);
+    let rungs = first_store(&said)["program"]["rungs"].take();
+    assert_eq!(
+        [0, 1, 2].map(|level| rungs[level]["planned"].clone()),
+        [8, 1, 1]
+    );
+}
+
+#[test]
+fn every_dialect_is_checked() {
+    expect_all(&[
+        (
+            "echo+ids+broadcast",
+            "--faults none",
+            0,
+            &["dialects checked: echo, unique-ids, broadcast"],
+        ),
+        (
+            "echo+ids+broadcast same-ids",
+            "",
+            1,
+            &["VIOLATED: unique ids", "broadcast (--dialect broadcast)"],
+        ),
+        ("echo agreeable", "", 0, &["(dialect echo)"]),
+        ("nothing agreeable", "", 4, &["no dialect"]),
+    ]);
+}
+
+#[test]
+fn a_retry_that_is_recognized_by_its_message_id_alone_is_found() {
+    if !have("python3") {
+        return;
+    }
+    let bin = concat!(
+        "python3 ",
+        env!("CARGO_MANIFEST_DIR"),
+        "/examples/nodes/python/retries_kv.py --by-message"
+    );
+    let check = [
+        "check",
+        "--bin",
+        bin,
+        "--seed",
+        "1",
+        "--runs",
+        "20",
+        "--leave-out",
+        "all",
+        "--shrink-for",
+        "0s",
+    ];
+    Said::by(&mut sibcheck(&empty_folder("conventions-retries"), &check)).expect(
+        1,
+        &[
+            "(dialect store-retries)",
+            "twice in this run, after a timeout",
+        ],
+    );
+}
+
+#[test]
+fn nodes_get_the_names_that_they_need() {
+    expect_all(&[
+        ("kafka leader=n0", "--faults none", 0, &["--node-names n0"]),
+        ("kafka leader=n3", "--faults none --dialect kafka", 0, &[]),
+        (
+            "registers leader=n0",
+            "--faults none",
+            0,
+            &["--node-names n0", "on 3 nodes"],
+        ),
+        ("registers", "", 0, &["on 1 node"]),
+    ]);
+}
+
+#[test]
+fn a_saved_plan_is_replayed_with_its_names() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("conventions-replay");
+    let check = "check --bin NODE --dialect kafka --seed 1 --ops 30 --shrink-for 0s";
+    run(&folder, check, "kafka leader=n0 first-key").expect(1, &["no lost update: the final poll"]);
+    let replay = "replay --bin NODE sibcheck-results/program-seed-1/plan.json";
+    run(&folder, replay, "kafka leader=n0 first-key").expect(1, &[]);
+    run(&folder, replay, "kafka leader=n0").expect(0, &[]);
+}
+
+#[test]
+fn nodes_start_together_and_clients_wait_for_them() {
+    for time in ["virtual", "lockstep", "real"] {
+        let options = format!("--faults none --runs 1 --nodes 3 --time {time}");
+        expect_all(&[("broadcast init-asks-peer late-topology", &options, 0, &[])]);
+    }
+}
+
+#[test]
+fn slow_nodes_get_their_time() {
+    expect_all(&[
+        (
+            "broadcast stop-and-wait",
+            "--faults none --latency 50ms",
+            0,
+            &[],
+        ),
+        (
+            "broadcast stop-and-wait",
+            "--faults none --latency 50ms --time lockstep",
+            0,
+            &[],
+        ),
+        (
+            "broadcast gossip past-deadline processors",
+            "--faults none",
+            0,
+            &["every 500ms", "one processor"],
+        ),
+    ]);
+    if have("python3") {
+        let slow = check("kafka slow", "--dialect kafka --nodes 1 --format json").expect(0, &[]);
+        let store = first_store(&slow);
+        assert_eq!(store["maelstrom"]["ok_fraction"], 1.0, "{store}");
+        assert!(!slow.stdout.contains("no answer in time"), "{store}");
+    }
+}
+
+#[test]
+fn a_batch_that_is_sent_once_is_lost_in_the_first_runs() {
+    expect_all(&[
+        (
+            "broadcast gossip once",
+            "--dialect broadcast --runs 4",
+            1,
+            &["first failed with partitions"],
+        ),
+        ("broadcast gossip", "--dialect broadcast --runs 4", 0, &[]),
+    ]);
+}
+
+#[test]
+fn findings_name_their_causes() {
+    expect_all(&[
+        (
+            "counter seq-kv",
+            "--runs 20 --faults none",
+            1,
+            &["the final read by", "seq-kv returned an old value"],
+        ),
+        (
+            "broadcast duplicates",
+            "--faults none",
+            1,
+            &["(Maelstrom does not check this)"],
+        ),
+        (
+            "registers crossed",
+            "--ops 200",
+            4,
+            &["belongs to another request, a write"],
+        ),
+    ]);
+}
+
+#[test]
+fn a_weaker_claim_is_offered_only_if_the_shrunk_run_keeps_it() {
+    let folder = empty_folder("conventions-weaker");
+    let check = "check --store faulty:stale-leader --seed 11 --runs 1";
+    run(&folder, check, "").expect(1, &["to check for it: --claim eventual"]);
+    let history = "sibcheck-results/faulty-stale-leader-seed-11/history.jsonl";
+    for (claim, code) in [("eventual", 0), ("read-your-writes", 1)] {
+        run(&folder, &format!("verify --claim {claim} {history}"), "").expect(code, &[]);
+    }
+}
+
+#[test]
+fn costs_do_not_depend_on_the_seed() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("conventions-costs");
+    for seed in 1..=3 {
+        let line = format!(
+            "check --bin NODE --dialect broadcast --seed {seed} --runs 1 --faults none --ops 40 --limits messages=9 --format json"
+        );
+        let store = first_store(&run(&folder, &line, "broadcast").expect(0, &[]));
+        assert_eq!(store["messages"]["between_nodes"], 40, "{store}");
+    }
+}
+
+#[test]
+fn maelstroms_line_is_translated_and_its_figures_are_reported() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("conventions-test");
+    let line = format!(
+        "test -w broadcast --bin python3 --node-count 3 --time-limit 5 --rate 40 --concurrency 2n --latency 100 \
+         --topology tree --availability total --seed 1 --log-stderr --log-net-recv -- {NODE} broadcast stderr"
+    );
+    let logged = [
+        "n0: got topology",
+        r#""event":"delivered""#,
+        "ok-fraction 1.000",
+        "on 3 nodes",
+    ];
+    let said = run(&folder, &line, "").expect(0, &logged);
+    assert!(!said.stderr.contains(r#""event":"sent""#));
+    let equivalent = said
+        .stdout
+        .lines()
+        .next()
+        .unwrap()
+        .strip_prefix("equivalent to: sibcheck ")
+        .unwrap();
+    let words = shell_words::split(&format!("{equivalent} --format json")).unwrap();
+    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    let store = first_store(&Said::by(&mut sibcheck(&folder, &words)).expect(0, &[]));
+    assert_eq!((&store["clients"], &store["nodes"]), (&6.into(), &3.into()));
+    assert!(
+        (190..=200).contains(&store["operations"].as_u64().unwrap()),
+        "{store}"
+    );
+    // Each broadcast costs two messages, and arrives everywhere after one latency.
+    let servers = store["maelstrom"]["msgs_per_op"]["servers"]
+        .as_f64()
+        .unwrap();
+    assert!((0.95..=1.05).contains(&servers), "{store}");
+    let longest = store["maelstrom"]["stable_latencies_ms"]["p100"]
+        .as_u64()
+        .unwrap();
+    assert!((80..=100).contains(&longest), "{store}");
+    said.expect(
+        0,
+        &[
+            &format!("servers {servers:.2}"),
+            &format!(", 1 {longest}}} ms"),
+        ],
+    );
+}
+
+#[test]
+fn maelstroms_options_have_their_meaning() {
+    if !have("python3") {
+        return;
+    }
+    let partitions = "--node-count 3 --time-limit 20 --nemesis partition --nemesis-interval 2";
+    let cases: [(&str, String, i32, &[&str]); 8] = [
+        (
+            "broadcast",
+            format!("-w broadcast {partitions} --shrink-for 0s"),
+            1,
+            &["no lost update"],
+        ),
+        (
+            "counter",
+            format!("-w g-counter {partitions} --availability 0.99"),
+            1,
+            &["UNAVAILABLE"],
+        ),
+        (
+            "ids",
+            format!("-w unique-ids {partitions} --availability total --test-count 2"),
+            0,
+            &["2 of 2"],
+        ),
+        (
+            "echo",
+            "-w echo --time-limit 2".to_owned(),
+            0,
+            &["--nodes 5 --node-names n1", "--ops 10 "],
+        ),
+        (
+            "echo",
+            "-w echo --nodes-file names -n c --rate 0.5".to_owned(),
+            2,
+            &["--node-names a,b,c", "clients"],
+        ),
+        (
+            "kafka slow",
+            "-w kafka --nodes n1 --rate 100 --time-limit 5".to_owned(),
+            0,
+            &["3 operations"],
+        ),
+        (
+            "echo",
+            "-w txn-list-append".to_owned(),
+            2,
+            &["not checked yet"],
+        ),
+        (
+            "echo",
+            "-w echo --rate 10000".to_owned(),
+            2,
+            &["--rate 10000 with --time-limit 60"],
+        ),
+    ];
+    let folder = empty_folder("conventions-options");
+    fs::write(folder.join("names"), "a\nb\n\n").unwrap();
+    of_each(&cases, |(traits, options, code, words)| {
+        run(
+            &folder,
+            &format!("test --bin NODE --seed 1 {options}"),
+            traits,
+        )
+        .expect(*code, words);
+    });
+}
+
+#[test]
+fn check_answers_maelstroms_options_with_a_hint() {
+    let folder = empty_folder("conventions-hints");
+    for (option, hint) in [
+        ("--node-count 3", "--nodes N"),
+        ("-w echo", "--dialect NAME"),
+        ("--nemesis=partition", "--faults partition"),
+        ("--log-net-send", "sibcheck test"),
+        ("--latency 100", "as in 100ms"),
+    ] {
+        run(&folder, &format!("check --bin NODE {option}"), "echo").expect(2, &[hint]);
+    }
+}
