@@ -313,6 +313,8 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     /// Whether no message was sent while it was left alone.
     was_quiet: bool,
     retried_writes: u64,
+    /// The operation whose node wrote something at the last moment before its timeout.
+    reprieved: Option<OpId>,
 }
 
 /// What a node can have heard of the others in the simulation.
@@ -379,6 +381,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             sent_before_settling: 0,
             was_quiet: false,
             retried_writes: 0,
+            reprieved: None,
         }
     }
 
@@ -391,6 +394,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             let next = self.next();
             if let Some(progress) = self.nodes.go_on(next) {
                 let event_is_due = progress.event_is_due;
+                if let Some(op) = next.given_up.filter(|_| self.plan.time == Time::Lockstep) {
+                    self.reprieved = Some(OpId(op));
+                }
                 self.follow(progress);
                 if !event_is_due {
                     continue;
@@ -1009,6 +1015,13 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             if again.is_some_and(|again| again.due > self.simulation.now()) {
                 // It was sent again since.
                 return;
+            }
+            if self.reprieved.take() == Some(op) {
+                // In lockstep a node's own timers fire only now, and its response needs time to arrive.
+                let due = self.simulation.now() + self.plan.network.client_latency.longest();
+                return self
+                    .simulation
+                    .set_alarm(due + Nanos(1), Alarm::Timeout(op).pack());
             }
             if self.memory.repeats() && self.send_next(client, op) {
                 return;

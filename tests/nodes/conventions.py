@@ -191,8 +191,8 @@ if "idle-thread" in TRAITS:
     later(3600, lambda: None)
 for line in sys.stdin:
     message = json.loads(line)
-    if "slow" in TRAITS and message["src"].startswith("c") and message["body"]["type"] != "init":
-        later(2, lambda message=message: handle(message["src"], message["body"]))
+    if {"slow", "deferred"} & TRAITS and message["src"].startswith("c") and message["body"]["type"] != "init":
+        later(2 if "slow" in TRAITS else 0.03, lambda message=message: handle(message["src"], message["body"]))
         continue
     if "stderr" in TRAITS:
         print("got", message["body"]["type"], file=sys.stderr, flush=True)
