@@ -143,14 +143,15 @@ impl Schedule {
     }
 }
 
-/// Binds each client to one node, and draws pauses that add up to `duration`.
+/// Binds each client to one node, and draws pauses that fill `duration` if nodes respond at once.
 fn spread(plan: &mut Plan, duration: Nanos, choices: &mut impl Choices) {
     for (client, steps) in (0..).zip(&mut plan.clients) {
         let weights: Vec<u64> = steps
             .iter()
             .map(|_| choices.between(Purpose::Operations, 1, 1_000))
             .collect();
-        let unit = duration.0 / weights.iter().sum::<u64>().max(1);
+        let pauses = duration.since(LOCAL.round_trip().times(steps.len() as u64));
+        let unit = pauses.0 / weights.iter().sum::<u64>().max(1);
         for (step, weight) in steps.iter_mut().zip(weights) {
             step.node = client % plan.nodes;
             step.think_ns = Nanos(unit * weight);
