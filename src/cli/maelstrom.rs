@@ -36,14 +36,14 @@ const DEFAULT_KEYS: u32 = 10;
 #[command(
     args_override_self = true,
     after_help = "\
-The options have Maelstrom's defaults and meaning. Time is virtual, so a test mostly takes less
-than its limit. The equivalent `sibcheck check` line is printed first. Options for SSH, logs in
+The options have Maelstrom's defaults and meaning. Time is virtual, so a test mostly takes less \
+than its limit. The equivalent `sibcheck check` line is printed first. Options for SSH, logs in \
 JSON and transactions are accepted, and have no effect.
 
 Examples:
   sibcheck test -w echo --bin ./node --node-count 1 --time-limit 10
-  sibcheck test -w broadcast --bin ./node --node-count 5 --rate 10 --nemesis partition
-  sibcheck test -w lin-kv --bin python3 --node-count 3 --concurrency 2n -- raft.py"
+  sibcheck test -w broadcast --bin ./node --rate 10 --nemesis partition
+  sibcheck test -w lin-kv --bin python3 --concurrency 2n -- raft.py"
 )]
 pub(super) struct Arguments {
     /// The workload
@@ -411,7 +411,7 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
     if let Some(checked) = report
         .checked
         .first()
-        .filter(|checked| checked.proof.is_none())
+        .filter(|checked| checked.proof.is_none() && !checked.tally.outcomes.is_empty())
         && arguments.format.is_text_on_stdout()
     {
         output::print(&figures(&checked.tally))?;

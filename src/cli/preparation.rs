@@ -117,8 +117,8 @@ pub(super) fn prepare(
         ..detected.program.clone()
     };
     probes.speak(dialect.clone());
-    let cooperates = choose_cluster(arguments, probes, &mut program)?;
-    let mut shape = shape_for(arguments, dialect, cooperates)?;
+    let replicated = choose_cluster(arguments, probes, &mut program)?;
+    let mut shape = shape_for(arguments, dialect, replicated == Some(true))?;
     enough_names(arguments, &shape)?;
     enough_runs(arguments, &shape)?;
     probes.set_cluster(program.names.clone(), shape.nodes);
@@ -139,10 +139,15 @@ pub(super) fn prepare(
     } else if !arguments.names_a_size() {
         size_runs(&subject, &mut shape);
     }
-    let shared = "3, as they share their registers; for another number: --nodes";
+    let surveyed = replicated.map(|replicated| {
+        if replicated {
+            "3, as they share their registers; for another number: --nodes"
+        } else {
+            "1, as three exchanged no message, so replication is NOT checked; for that: --nodes 3"
+        }
+    });
     Ok(Prepared {
-        nodes_because: nodes_because(arguments, shape.nodes)
-            .or(cooperates.then(|| shared.to_owned())),
+        nodes_because: nodes_because(arguments, shape.nodes).or(surveyed.map(str::to_owned)),
         subject,
         cluster,
         shape,
@@ -153,13 +158,13 @@ pub(super) fn prepare(
     })
 }
 
-/// Chooses the names of the nodes, unless the command line gives them. Returns whether a store of registers, which would
-/// be checked on one node, turns out to be replicated.
+/// Chooses the names of the nodes, unless the command line gives them. For a store of registers, which would be
+/// checked on one node, returns whether it turns out to be replicated.
 fn choose_cluster(
     arguments: &Arguments,
     probes: &mut Trials,
     program: &mut Program,
-) -> Result<bool, Failure> {
+) -> Result<Option<bool>, Failure> {
     let dialect = &program.dialect;
     let nodes = shape_for(arguments, dialect, false)?.nodes;
     let has_registers = matches!(dialect, Dialect::LinKv | Dialect::Store(_));
@@ -177,10 +182,10 @@ fn choose_cluster(
     let survey = match (may_rename, may_grow) {
         (true, _) => probes.choose_names(),
         (false, true) => probes.survey(),
-        (false, false) => return Ok(false),
+        (false, false) => return Ok(None),
     };
     program.names = probes.names().clone();
-    Ok(may_grow && survey.cooperates())
+    Ok(may_grow.then(|| survey.cooperates()))
 }
 
 /// Refuses faults that a steady schedule does not have.

@@ -50,6 +50,18 @@ impl Report {
             .chain(interrupted)
             .fold(Exit::Holds, Exit::and)
     }
+
+    /// The name of one result: the store, or the program's command line, with the dialect if several were checked.
+    pub(super) fn name_of(&self, checked: &Checked) -> String {
+        let Some(program) = &checked.program else {
+            return checked.subject();
+        };
+        let command_line = Outside(&program.command_line);
+        match self.checked.len() {
+            1 => command_line.to_string(),
+            _ => format!("{command_line} (dialect {})", Outside(&program.dialect)),
+        }
+    }
 }
 
 /// The results for one store or program.

@@ -160,12 +160,7 @@ fn invariants(
 
 fn check(checked: &Checked, report: &Report) -> TestSuite {
     let (shape, tally) = (&checked.shape, &checked.tally);
-    let program = checked.program.as_ref();
-    let subject = program.map_or_else(
-        || checked.subject(),
-        |program| Outside(&program.command_line).to_string(),
-    );
-    let mut suite = TestSuite::new(subject);
+    let mut suite = TestSuite::new(report.name_of(checked));
     suite.set_time(checked.elapsed);
     let proof = checked.proof.as_ref();
     let repeat = proof.map_or(&report.command, |proof| &proof.command);

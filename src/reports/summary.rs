@@ -115,10 +115,7 @@ fn headline(judged: &dyn AnyJudged) -> Option<String> {
 
 fn check(checked: &Checked, report: &Report) -> Item {
     let program = checked.program.as_ref();
-    let name = program.map_or_else(
-        || checked.subject(),
-        |program| Outside(&program.command_line).to_string(),
-    );
+    let name = report.name_of(checked);
     let proof = checked.proof.as_ref();
     let command = proof.map_or(&report.command, |proof| &proof.command);
     let repeat = format!("repeat with: {}", Outside(command));

@@ -112,6 +112,15 @@ fn every_dialect_is_checked() {
             1,
             &["VIOLATED: unique ids", "broadcast (--dialect broadcast)"],
         ),
+        (
+            "echo+ids",
+            "--faults none --format junit",
+            0,
+            &[
+                "echo+ids (dialect echo)\"",
+                "echo+ids (dialect unique-ids)\"",
+            ],
+        ),
         ("echo agreeable", "", 0, &["(dialect echo)"]),
         ("nothing agreeable", "", 4, &["no dialect"]),
     ]);
@@ -160,7 +169,12 @@ fn nodes_get_the_names_that_they_need() {
             0,
             &["--node-names n0", "on 3 nodes"],
         ),
-        ("registers", "", 0, &["on 1 node"]),
+        (
+            "registers",
+            "",
+            0,
+            &["on 1 node", "replication is NOT checked"],
+        ),
     ]);
 }
 
@@ -213,6 +227,12 @@ fn slow_nodes_get_their_time() {
         assert_eq!(store["maelstrom"]["ok_fraction"], 1.0, "{store}");
         assert!(!slow.stdout.contains("no answer in time"), "{store}");
     }
+}
+
+#[test]
+fn in_lockstep_a_response_from_a_timer_is_no_timeout() {
+    let options = "--dialect unique-ids --faults none --runs 1 --ops 6 --time lockstep --limits availability=1";
+    expect_all(&[("ids deferred", options, 0, &[])]);
 }
 
 #[test]

@@ -3,7 +3,8 @@
 //!
 //! The node gets its `init` and [`KEYS`] writes, and is then left alone for [`LEFT_ALONE`] of virtual time;
 //! its messages to peers are dropped. Only written output counts as activity, not a runtime's waiting
-//! threads, nor what follows a message within [`REACTION`]. This costs the start of one process, plus the program's own work during that time.
+//! threads, nor what follows a message within `REACTION`. This costs the start of one process, plus the program's own
+//! work during that time.
 
 use std::{fs, time::Duration};
 
