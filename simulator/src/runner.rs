@@ -203,6 +203,11 @@ enum Stage {
 struct FinalAnswers(BTreeMap<(u32, u32), Option<String>>);
 
 impl FinalAnswers {
+    /// Whether every node answered.
+    fn are_complete(&self) -> bool {
+        self.0.values().all(Option::is_some)
+    }
+
     /// Whether every node answered, and all with the same value for each key.
     fn agree(&self) -> bool {
         let mut of_key = BTreeMap::new();
@@ -608,7 +613,11 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.planned = self.history.operations.len();
                 self.simulation.heal();
                 self.healed = self.simulation.now();
-                self.settle(self.plan.settle_ns);
+                let mut span = self.plan.settle_ns;
+                if self.reads_once() {
+                    span = span + self.time_to_converge();
+                }
+                self.settle(span);
             }
             Stage::FinalReads => self.end_final_reads(),
             Stage::Settling | Stage::Done => {}
@@ -623,6 +632,10 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             return;
         }
         let answers = self.final_answers();
+        if self.reads_once() && self.was_quiet && answers.are_complete() {
+            self.stage = Stage::Done;
+            return;
+        }
         let simulated = self.nodes.wall_time().is_none();
         let may_lag = simulated && self.plan.claim != Claim::Linearizable;
         if answers.agree()
@@ -652,6 +665,15 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             Some(grace) => self.settle_again(grace),
             None => self.stage = Stage::Done,
         }
+    }
+
+    /// Whether the nodes share state through services alone. Every request lets a stale service catch up, so a second round
+    /// of final reads would hide what the first one showed. Such nodes get all their time before the first.
+    fn reads_once(&self) -> bool {
+        self.plan.time == Time::Virtual
+            && self.plan.claim != Claim::Linearizable
+            && self.simulation.traffic().between == 0
+            && self.nodes.used_services()
     }
 
     /// How much longer than the plan says the nodes get to converge. A node that doubles the pause between its retries

@@ -249,6 +249,17 @@ fn a_batch_that_is_sent_once_is_lost_in_the_first_runs() {
 }
 
 #[test]
+fn a_second_round_of_final_reads_does_not_hide_a_stale_service() {
+    if !have("python3") {
+        return;
+    }
+    let options = "--runs 20 --faults none --time virtual --format json";
+    let store = first_store(&check("counter seq-kv", options).expect(1, &[]));
+    let runs = store["runs"]["valid"].as_u64().unwrap() + 1;
+    assert_eq!(store["final_reads"], 3 * runs, "{store}");
+}
+
+#[test]
 fn findings_name_their_causes() {
     expect_all(&[
         (

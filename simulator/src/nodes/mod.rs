@@ -269,6 +269,11 @@ pub trait Nodes<W: Workload = Siblings> {
         None
     }
 
+    /// Whether a node has sent a request to a service, such as `seq-kv`.
+    fn used_services(&self) -> bool {
+        false
+    }
+
     /// The time after which clients begin no further step of the plan, if there is one.
     fn time_limit(&self) -> Option<Nanos> {
         None

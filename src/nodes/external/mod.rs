@@ -500,6 +500,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         situations
     }
 
+    fn used_services(&self) -> bool {
+        self.services.requests() > 0
+    }
+
     fn failed(&self) -> bool {
         self.failure.is_some()
     }
