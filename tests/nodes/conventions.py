@@ -94,6 +94,9 @@ def counter(kind, body, ok):
     global total
     if kind == "add" and set(body) == {"type", "msg_id", "delta"}:
         total += body["delta"]
+        if "buffered" in TRAITS:
+            later(0.05, lambda: call("seq-kv", lambda _: None, type="write", key=me, value=total))
+            return ok()
         call("seq-kv", lambda _: ok(), type="write", key=me, value=total) if "seq-kv" in TRAITS else ok()
     elif kind == "own":
         ok(value=total)
@@ -116,15 +119,19 @@ def kafka(kind, body, ok):
             return ok(type="error", code=11)
         log = logs.setdefault(int(body["key"]), [])
         log.append(body["msg"])
-        ok(offset=len(log) - 1)
+        ok(offset=-len(log) if "negative" in TRAITS else len(log) - 1)
     elif kind == "poll":
         asked = sorted(body["offsets"].items())[: 1 if "first-key" in TRAITS else None]
+        if "bare-messages" in TRAITS:
+            return ok(msgs={key: [7] for key, _ in asked})
         ok(msgs={key: list(enumerate(logs.get(int(key), [])))[at:] for key, at in asked})
     elif kind == "commit_offsets":
         commits.update({key: max(at + 1, commits.get(key, 0)) for key, at in body["offsets"].items()})
         ok()
     elif kind == "list_committed_offsets":
-        ok(offsets={key: commits[key] for key in body["keys"] if key in commits})
+        none = {"minus-one": -1, "null": None, "text": "none"}
+        absent = {key: none[trait] for trait in TRAITS & set(none) for key in body["keys"]}
+        ok(offsets={**absent, **{key: commits[key] for key in body["keys"] if key in commits}})
     else:
         return False
 

@@ -71,3 +71,33 @@ fn argument(moment: &Moment<'_>) -> Option<Json> {
         _ => Some(json!(moment.named)),
     }
 }
+
+/// Checks the offsets in a response. A committed offset that is null or negative is removed: as in Kafka, it means that
+/// none was committed.
+///
+/// # Errors
+///
+/// With the form that the response should have.
+pub(super) fn read_offsets(call: Call, answer: &mut Json) -> Result<(), &'static str> {
+    let is_message = |message: &Json| matches!(message.as_array().map(Vec::as_slice), Some([offset, _]) if offset.is_u64());
+    let is_log =
+        |log: &Json| log.is_null() || log.as_array().is_some_and(|log| log.iter().all(is_message));
+    let (fits, form) = match (call, answer) {
+        (Call::Send, offset) => (offset.is_u64(), "an integer from 0"),
+        (Call::Poll, Json::Object(logs)) => (
+            logs.values().all(is_log),
+            "an object with a list of [offset, message] for each log, and offsets from 0",
+        ),
+        (Call::ListCommittedOffsets, Json::Object(offsets)) => {
+            offsets.retain(|_, offset| {
+                !offset.is_null() && offset.as_i64().is_none_or(|offset| offset >= 0)
+            });
+            (
+                offsets.values().all(Json::is_u64),
+                "an object with an integer for each log",
+            )
+        }
+        _ => return Ok(()),
+    };
+    if fits { Ok(()) } else { Err(form) }
+}

@@ -6,7 +6,7 @@ use sibcheck_checkers::{
     import::make_numbers_exact,
 };
 
-use super::{Ask, Calls, Description, Reply, Words, spec};
+use super::{Ask, Calls, Description, Reply, Words, kafka, spec};
 use crate::{
     clocks::Actor,
     protocol::ErrorCode,
@@ -88,7 +88,9 @@ impl<'p> workloads::Speaker<'p, Calls> for Speaker {
             let answer = described.answer(question.call, &question.asked, body)?;
             return match (answer, answers) {
                 (None, _) => Ok(Reply::Refused),
-                (Some(answer), Some((_, form, _))) => in_form(answer, "what it answers", form),
+                (Some(answer), Some((_, form, _))) => {
+                    in_form(question.call, answer, "what it answers", form)
+                }
                 (Some(answer), None) => Ok(Reply::Answered(answer)),
             };
         }
@@ -111,7 +113,7 @@ impl<'p> workloads::Speaker<'p, Calls> for Speaker {
                  object with a \"value\""
             ));
         }
-        in_form(answer, &format!("its {name:?}"), form)
+        in_form(question.call, answer, &format!("its {name:?}"), form)
     }
 
     fn value_field(&self) -> Option<&str> {
@@ -162,7 +164,7 @@ impl<'p> workloads::Speaker<'p, Calls> for Speaker {
 }
 
 /// An answer of the type that a workload asks for.
-fn in_form(mut answer: Json, name: &str, form: &str) -> Result<Reply, String> {
+fn in_form(call: Call, mut answer: Json, name: &str, form: &str) -> Result<Reply, String> {
     if form != "any JSON" {
         make_numbers_exact(&mut answer);
     }
@@ -180,6 +182,8 @@ fn in_form(mut answer: Json, name: &str, form: &str) -> Result<Reply, String> {
         _ => true,
     };
     if fits {
+        kafka::read_offsets(call, &mut answer)
+            .map_err(|form| format!("{name} should be {form}"))?;
         return Ok(Reply::Answered(answer));
     }
     let article = if form.starts_with(['i', 'o']) {
