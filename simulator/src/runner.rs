@@ -317,6 +317,8 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     sent_before_settling: u64,
     /// Whether no message was sent while it was left alone.
     was_quiet: bool,
+    /// When a node last wrote something.
+    last_output: Nanos,
     retried_writes: u64,
     /// The operation whose node wrote something at the last moment before its timeout.
     reprieved: Option<OpId>,
@@ -385,6 +387,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             final_answers: None,
             sent_before_settling: 0,
             was_quiet: false,
+            last_output: Nanos::ZERO,
             retried_writes: 0,
             reprieved: None,
         }
@@ -824,7 +827,13 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             }
             Alarm::Settled => {
                 self.stage = Stage::FinalReads;
-                self.was_quiet = self.simulation.traffic().sent == self.sent_before_settling;
+                self.was_quiet = if self.reads_once() {
+                    // Writing buffered updates to a service just after the last request is no sign of a timer that reads.
+                    let busy = self.last_output.since(self.healed);
+                    busy < self.simulation.now().since(self.last_output)
+                } else {
+                    self.simulation.traffic().sent == self.sent_before_settling
+                };
                 self.first_final_read = self.history.operations.len();
                 self.clients.clear();
                 for node in 0..self.plan.nodes {
@@ -853,6 +862,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     }
 
     fn flush(&mut self, node: u32) {
+        if !self.out.is_empty() {
+            self.last_output = self.simulation.now();
+        }
         if self.simulation.clock_is_wrong(node) && self.nodes.clock_was_used(node) {
             self.simulation.note_clock_used(node);
         }
