@@ -6,6 +6,7 @@
 use std::{fs, path::Path};
 
 use serde_json::Value as Json;
+use sibcheck::plans::{SeededChoices, Shape, generate};
 
 use crate::support::{Said, empty_folder, have, of_each, sibcheck};
 
@@ -254,9 +255,35 @@ fn a_second_round_of_final_reads_does_not_hide_a_stale_service() {
         return;
     }
     let options = "--runs 20 --faults none --time virtual --format json";
-    let store = first_store(&check("counter seq-kv", options).expect(1, &[]));
-    let runs = store["runs"]["valid"].as_u64().unwrap() + 1;
-    assert_eq!(store["final_reads"], 3 * runs, "{store}");
+    for traits in ["counter seq-kv", "counter seq-kv buffered"] {
+        let store = first_store(&check(traits, options).expect(1, &[]));
+        let runs = store["runs"]["valid"].as_u64().unwrap() + 1;
+        assert_eq!(store["final_reads"], 3 * runs, "{store}");
+    }
+}
+
+#[test]
+fn offsets_are_understood_or_refused_with_their_form() {
+    let options = "--dialect kafka --nodes 1 --faults none --ops 100";
+    expect_all(&[
+        ("kafka minus-one", options, 0, &[]),
+        ("kafka null", options, 0, &[]),
+        ("kafka text", options, 4, &["an integer for each log"]),
+        ("kafka negative", options, 4, &["an integer from 0"]),
+        ("kafka bare-messages", options, 4, &["[offset, message]"]),
+    ]);
+}
+
+#[test]
+fn clients_of_maelstroms_workloads_stay_at_one_node() {
+    for dialect in ["g-counter", "broadcast", "kafka"] {
+        let shape = Shape::of_program(dialect.parse().unwrap(), 3);
+        for seed in 0..32 {
+            for steps in generate(&shape, &mut SeededChoices::new(seed), String::new()).clients {
+                assert!(steps.iter().all(|step| step.node == steps[0].node));
+            }
+        }
+    }
 }
 
 #[test]

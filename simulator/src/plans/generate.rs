@@ -125,6 +125,11 @@ impl<W: Workload> Group<W> {
         let mut drawing = W::Drawing::draw(choices);
         let mut ways = Ways::draw(choices);
         ways.impose(stratum);
+        // Maelstrom binds each client to one node, and programs for its workloads rely on that.
+        let program = shape.program.as_ref();
+        if program.is_some_and(Dialect::is_maelstrom_workload) {
+            ways.impose(Stratum::Staying);
+        }
         if let Some(habit) = stratum.habit() {
             drawing.lay_down(habit);
         }
