@@ -129,6 +129,10 @@ impl<W: Workload> Group<W> {
         let program = shape.program.as_ref();
         if program.is_some_and(Dialect::is_maelstrom_workload) {
             ways.impose(Stratum::Staying);
+            // Only a stronger claim says what a read at another node shows right after a write.
+            if shape.claim == Claim::Eventual {
+                ways.passing_on_percent = 0;
+            }
         }
         if let Some(habit) = stratum.habit() {
             drawing.lay_down(habit);
