@@ -101,8 +101,19 @@ pub struct DataFolder {
     path: PathBuf,
     store: StoreName,
     header: Option<Header>,
-    /// Holds the lock.
-    _lock: File,
+    _lock: Lock,
+}
+
+/// A locked file, which is unlocked when dropped. Closing it is not enough: a child that another thread is starting has a
+/// copy of the descriptor until it executes its program.
+#[derive(Debug)]
+struct Lock(File);
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        // If this fails, closing the last copy releases the lock.
+        let _ = self.0.unlock();
+    }
 }
 
 impl DataFolder {
@@ -128,6 +139,7 @@ impl DataFolder {
             Err(TryLockError::WouldBlock) => return Err(FolderFault::InUse),
             Err(TryLockError::Error(error)) => return Err(FolderFault::failed("lock it")(error)),
         }
+        let lock = Lock(lock);
         let header = Header::read(&path.join(HEADER))?;
         if let Some(header) = &header {
             header.serves(store)?;
