@@ -63,6 +63,8 @@ pub fn detect(program: &Program) -> Result<Dialect, Undetected> {
 enum Came {
     /// They speak it.
     Spoken,
+    /// They only said that they are temporarily unavailable, as nodes of this dialect do without a leader.
+    Unavailable,
     /// They gave another answer.
     Answered(Json),
     /// They gave an error without a code, and no other answer.
@@ -77,6 +79,8 @@ struct Probed {
     confirmed: Vec<Dialect>,
     /// The dialects that passed their probe, and were not confirmed.
     plausible: Vec<Dialect>,
+    /// The first dialect whose probe found the nodes temporarily unavailable, and that was not confirmed.
+    unavailable: Option<Dialect>,
     /// The requests that were answered, but not by an error with a code. If it was one without, the dialect may be spoken.
     answered: Vec<(String, Option<Dialect>)>,
     /// Each reaction to the probes of other dialects, with the requests that caused it.
@@ -171,6 +175,7 @@ impl Trials {
         let Probed {
             mut confirmed,
             plausible,
+            unavailable,
             answered,
             refused,
         } = probed;
@@ -181,9 +186,19 @@ impl Trials {
         let unclear = only_answered
             .and_then(|(_, dialect)| dialect.clone())
             .filter(|_| confirmed.is_empty());
-        let unconfirmed = plausible.into_iter().next().or(unclear);
-        let unconfirmed = unconfirmed.filter(|_| !confirmed.iter().any(Dialect::has_shared_state));
-        let accepts_anything = unconfirmed.is_some() && self.accepts_anything();
+        if confirmed.iter().any(Dialect::has_shared_state) {
+            return Ok(confirmed);
+        }
+        // What a program also says to a meaningless request is no evidence.
+        let suspected = !plausible.is_empty() || unavailable.is_some() || unclear.is_some();
+        let control = suspected.then(|| self.ask_nonsense()).flatten();
+        let control = control.unwrap_or_default();
+        let accepts_anything = control
+            .get("type")
+            .is_some_and(|kind| kind == "no_such_request_ok");
+        let refuses_anything = ErrorCode::of(&control) == Some(ErrorCode::TemporarilyUnavailable);
+        let unavailable = unavailable.filter(|_| confirmed.is_empty() || !refuses_anything);
+        let unconfirmed = plausible.into_iter().next().or(unavailable).or(unclear);
         confirmed.extend(unconfirmed.filter(|_| !accepts_anything));
         if !confirmed.is_empty() {
             return Ok(confirmed);
@@ -211,7 +226,8 @@ impl Trials {
         });
         let came = self.try_dialect(&dialect);
         let is_refusal = |answer: &Json| answer.as_object().and_then(ErrorCode::of).is_some();
-        let is_confirmed = matches!(came, Ok(Came::Spoken)) && self.confirms(&dialect);
+        let is_confirmed =
+            matches!(came, Ok(Came::Spoken | Came::Unavailable)) && self.confirms(&dialect);
         // Unless it refused the request, that may have changed its state or killed a thread. In real time another start
         // for each unanswered request costs too much.
         match &came {
@@ -220,13 +236,17 @@ impl Trials {
             _ => self.end(),
         }
         let came = match came {
-            Ok(Came::Spoken) if is_confirmed => {
+            _ if is_confirmed => {
                 probed.confirmed.push(dialect);
                 return Ok(());
             }
             Ok(Came::Spoken) => {
                 probed.plausible.push(dialect);
                 "an answer without the fields that belong to it".to_owned()
+            }
+            Ok(Came::Unavailable) => {
+                probed.unavailable.get_or_insert(dialect);
+                "error 11 (temporarily unavailable)".to_owned()
             }
             Ok(Came::Answered(answer)) => {
                 if !is_refusal(&answer) {
@@ -280,16 +300,12 @@ impl Trials {
         })
     }
 
-    /// Whether it reports success for a request that means nothing. Then its other successes show nothing either.
-    fn accepts_anything(&mut self) -> bool {
+    /// The response to a request that means nothing.
+    fn ask_nonsense(&mut self) -> Option<Map<String, Json>> {
         let body = Map::from_iter([("type".to_owned(), "no_such_request".into())]);
         let patience = self.patience();
         let answer = self.ask(|cluster| cluster.ask(0, &body, patience));
-        let kind = answer
-            .ok()
-            .flatten()
-            .and_then(|mut answer| answer.remove("type"));
-        kind.is_some_and(|kind| kind == "no_such_request_ok")
+        answer.ok().flatten()
     }
 
     /// The failure that lists what came, each with the requests that it came of.
@@ -360,7 +376,7 @@ impl Trials {
                 }
                 Ok(match came {
                     // Nothing contradicts that it speaks the dialect.
-                    Came::Answered(answer) if words.is_spoken(&answer) => Came::Spoken,
+                    Came::Answered(answer) if words.is_spoken(&answer) => Came::Unavailable,
                     came => came,
                 })
             })
