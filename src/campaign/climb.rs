@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-use super::{Coverage, FirstSighting, Purpose, RunError, Rung, Subject, Tally};
+use super::{Allowance, Coverage, FirstSighting, Purpose, RunError, Rung, Subject, Tally};
 use crate::{
     interrupt::Interrupt,
     plans::{Plan, Shape, Time, fewest_runs},
@@ -137,19 +137,20 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         interrupt: &Interrupt,
         go_on: impl FnMut(u64, u64) -> bool,
     ) -> Result<Option<FirstSighting>, RunError> {
-        self.run_as_one_of(1, interrupt, go_on)
+        self.run_within(Allowance::alone(), interrupt, go_on)
     }
 
-    /// Does the same as [`CampaignOn::run_while`], as one of so many campaigns that share the usual time.
-    pub(crate) fn run_as_one_of(
+    /// Does the same as [`CampaignOn::run_while`], in a share of the usual time of a check.
+    pub(crate) fn run_within(
         &mut self,
-        campaigns: u32,
+        allowance: Allowance,
         interrupt: &Interrupt,
         mut go_on: impl FnMut(u64, u64) -> bool,
     ) -> Result<Option<FirstSighting>, RunError> {
         let watch = Stopwatch::start();
         let first_runs = fewest_runs(self.shape.groups);
-        let budget = self.budget() / campaigns.max(1);
+        let budget = allowance.share_of(self.budget());
+        let available = allowance.for_runs();
         // The number of climbs, unless each rung has a planned number of runs.
         let mut climbs = first_runs;
         // The number of runs that each rung has had.
@@ -159,9 +160,15 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
             let elapsed = watch.elapsed();
             let mut at_once = self.climbs_at_once(climb);
             match self.effort {
-                Effort::Usual if climb > 0 && elapsed > LONGEST.max(budget) => climbs = climb,
-                Effort::Usual if climb == first_runs => {
-                    climbs = climb + more_climbs(budget.saturating_sub(elapsed), elapsed, climb);
+                Effort::Usual if climb > 0 => {
+                    if climb == first_runs {
+                        climbs += more_climbs(budget.saturating_sub(elapsed), elapsed, climb);
+                    }
+                    let fitting = climbs_in(available.saturating_sub(elapsed), elapsed, climb);
+                    at_once = at_once.min(fitting);
+                    if fitting == 0 || elapsed > LONGEST.max(budget) {
+                        climbs = climb;
+                    }
                 }
                 Effort::For(budget) if climb >= first_runs && elapsed <= budget => {
                     at_once =

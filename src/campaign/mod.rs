@@ -6,6 +6,7 @@
 //! counted and forgotten, and only the first finding is kept. The result does not depend on the number of threads.
 
 mod again;
+mod allowance;
 mod climb;
 mod coverage;
 mod efficiency;
@@ -19,6 +20,7 @@ mod subject;
 mod tally;
 
 pub use again::{Again, FirstSighting, Repeats, look_again};
+pub(crate) use allowance::Allowance;
 pub use climb::{CampaignOn, Effort};
 pub(crate) use coverage::{Coverage, Gap};
 #[cfg(feature = "command-line")]

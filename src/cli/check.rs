@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use crate::{
-    campaign::{CampaignOn, Effort, without_ladder},
+    campaign::{Allowance, CampaignOn, Effort, without_ladder},
     plans::Shape,
     reports::Report,
     stopwatch::Stopwatch,
@@ -75,7 +75,7 @@ fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
         }
         let conducted = conduct(
             &mut campaign,
-            (&store.to_string(), 1),
+            (&store.to_string(), Allowance::alone()),
             arguments,
             &listening,
         );

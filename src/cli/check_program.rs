@@ -3,11 +3,12 @@
 use sibcheck_checkers::outside::Outside;
 
 use crate::{
-    campaign::{Effort, Shard, Wanted},
+    campaign::{Allowance, Effort, Shard, Wanted},
     files::IfEmpty,
     plans::Shape,
     program_under_test::{Logging, ProgramCampaign, ProgramUnderTest},
     reports::{Checked, Oddity, ProgramFigures, Report},
+    stopwatch::Stopwatch,
     workloads::Dialect,
 };
 
@@ -26,11 +27,11 @@ use super::{
 fn set_effort(
     campaign: &mut ProgramCampaign<'_>,
     arguments: &Arguments,
-    campaigns: u32,
+    allowance: Allowance,
 ) -> Result<Option<Vec<u64>>, Failure> {
     campaign.effort = match arguments.duration {
         _ if !arguments.runs.is_empty() => Effort::Planned,
-        Some(duration) => Effort::For(*duration / campaigns),
+        Some(duration) => Effort::For(allowance.share_of(*duration)),
         None => Effort::Usual,
     };
     campaign.jobs = check_flags::jobs(arguments);
@@ -63,6 +64,7 @@ pub(super) fn check_program(
     logging: Option<Logging>,
     listening: &Listening,
 ) -> Result<Report, Failure> {
+    let began = Stopwatch::start();
     can_save(&arguments.results)?;
     let _results = IfEmpty::goes(&arguments.results);
     let _nodes = IfEmpty::goes(&folder_of_nodes(arguments));
@@ -79,9 +81,11 @@ pub(super) fn check_program(
     let mut commands = Vec::new();
     for dialect in &dialects {
         let prepared = prepare(arguments, command_line, (&mut detected, dialect), logging)?;
-        let campaigns = u32::try_from(dialects.len()).unwrap_or(u32::MAX);
+        let remaining = dialects[report.checked.len()..].iter();
+        let remaining = remaining.filter(|dialect| dialect.has_shared_state());
+        let allowance = Allowance::of_check(began, dialects.len(), remaining.count());
         let (checked, command) =
-            check_dialect(arguments, prepared, (report.seed, campaigns), listening)?;
+            check_dialect(arguments, prepared, (report.seed, allowance), listening)?;
         // The parts of a check have to list the same dialects.
         let is_over =
             (checked.proof.is_some() || checked.failed()) && arguments.shard == Shard::WHOLE;
@@ -130,11 +134,11 @@ fn fitting(arguments: &Arguments, dialects: &[Dialect]) -> Result<Vec<Dialect>, 
     Ok(fitting)
 }
 
-/// Runs the campaign of one dialect, as one of so many. Also returns the command line that repeats it.
+/// Runs the campaign of one dialect, in its share of the time. Also returns the command line that repeats it.
 fn check_dialect(
     arguments: &Arguments,
     prepared: Prepared,
-    (seed, campaigns): (u64, u32),
+    (seed, allowance): (u64, Allowance),
     listening: &Listening,
 ) -> Result<(Checked, String), Failure> {
     let Prepared {
@@ -148,9 +152,9 @@ fn check_dialect(
         nodes_because,
     } = prepared;
     let mut campaign = ProgramCampaign::new(&subject, shape, rungs, seed);
-    let all = set_effort(&mut campaign, arguments, campaigns)?;
+    let all = set_effort(&mut campaign, arguments, allowance)?;
     let name = Outside(subject.command_line()).to_string();
-    let mut conducted = conduct(&mut campaign, (&name, campaigns), arguments, listening);
+    let mut conducted = conduct(&mut campaign, (&name, allowance), arguments, listening);
     let all = all.unwrap_or_else(|| campaign.rungs.iter().map(|rung| rung.planned).collect());
     let command = whole_command(&campaign, arguments, (seed, all), &faults);
     let usual = arguments.nodes.is_none() && arguments.claim.is_none();
@@ -216,10 +220,14 @@ fn whole_command(
     if arguments.no_ladder {
         flags.push_str(" --no-ladder");
     }
+    // An interrupt may come before any run is planned.
+    let runs = match runs::flag(runs) {
+        none if none.is_empty() => none,
+        runs => format!(" --runs {runs}"),
+    };
     format!(
-        "{} --seed {seed} --runs {}{flags}{}{}",
+        "{} --seed {seed}{runs}{flags}{}{}",
         campaign.subject.command(),
-        runs::flag(runs),
         arguments.limits(),
         arguments.shard.flag(),
     )

@@ -3,7 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use crate::{
-    campaign::{CampaignOn, Purpose, RunError, Subject},
+    campaign::{Allowance, CampaignOn, Effort, Purpose, RunError, Subject},
     reports::{Checked, ProgramFigures, Proof},
     stopwatch::Stopwatch,
     stores::StoreName,
@@ -32,17 +32,17 @@ pub(super) struct Conducted {
     pub(super) held: bool,
 }
 
-/// Makes the runs, as one of so many campaigns that share the usual time, and shows their progress under this name.
+/// Makes the runs, in their share of the usual time, and shows their progress under this name.
 pub(super) fn conduct<S: Subject>(
     campaign: &mut CampaignOn<'_, S>,
-    (name, campaigns): (&str, u32),
+    (name, allowance): (&str, Allowance),
     arguments: &Arguments,
     listening: &Listening,
 ) -> Conducted {
     let interrupt = &listening.interrupt;
     let watch = Stopwatch::start();
     let mut progress = Progress::new(name, 0);
-    let end = campaign.run_as_one_of(campaigns, interrupt, |done, all| {
+    let end = campaign.run_within(allowance, interrupt, |done, all| {
         progress.expect(all);
         progress.tell(done);
         true
@@ -54,9 +54,12 @@ pub(super) fn conduct<S: Subject>(
         Err(RunError::Interrupted) => (None, None),
         Err(RunError::Machine(why)) => (None, Some(why)),
     };
+    let shortened = allowance
+        .for_shrinking()
+        .filter(|_| campaign.effort == Effort::Usual);
     let handling = Handling {
         results: &arguments.results,
-        shrink_for: arguments.shrink_for.map(Into::into),
+        shrink_for: arguments.shrink_for.map(Into::into).or(shortened),
     };
     let proof = sighting.map(|found| follow_up(campaign.subject, handling, listening, found));
     let held = proof.is_none() && refused.is_none() && !interrupt.is_raised();
