@@ -241,6 +241,7 @@ impl<W: Workload> External<'_, W> {
     ) -> bool {
         let mut out = Vec::new();
         let waited = self.wait_for(node, span, &mut out);
+        self.cascade.reset();
         all.extend(out.into_iter().map(|output| (node, output)));
         waited != Waited::ForEver
     }

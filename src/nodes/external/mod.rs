@@ -24,6 +24,7 @@ mod routing;
 mod silence;
 mod speech;
 mod startup;
+mod storm;
 mod timers;
 mod trials;
 mod virtual_time;
@@ -65,6 +66,7 @@ use demands::Demands;
 use lull::Lull;
 use member::{Member, Starting};
 use pace::Pace;
+use storm::Cascade;
 use virtual_time::VirtualTime;
 
 /// A request that a client has sent.
@@ -107,6 +109,7 @@ pub struct External<'p, W: Workload> {
     /// The number of gossip rounds granted since the faults ended.
     rounds: u32,
     lull: Lull,
+    cascade: Cascade,
     hurried: bool,
     /// The time after which clients make no more requests.
     pub(crate) time_limit: Option<Nanos>,
@@ -170,6 +173,7 @@ impl<'p, W: Workload> External<'p, W> {
             demands: Demands::of(plan, W::AGREES_FIRST),
             rounds: 0,
             lull: Lull::default(),
+            cascade: Cascade::new(plan),
             hurried: false,
             time_limit: None,
             time: Pace::of(plan),
@@ -292,6 +296,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
                 return;
             }
             Wire::Request { request, line } => {
+                self.cascade.reset();
                 if let Some(asked) = self.asked.get_mut(&request) {
                     asked.node = Some(node);
                     self.open.entry(asked.client).or_default().push(request);
@@ -467,6 +472,9 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         };
         let mut lines = Vec::new();
         let settled = process.fire().and_then(|()| process.settle(&mut lines));
+        if !lines.is_empty() {
+            self.cascade.reset();
+        }
         self.take_in(node, &lines, settled, out);
     }
 

@@ -15,8 +15,8 @@ use crate::{
 };
 
 use super::{
-    Deviation, External, INITIATOR, NodeFailure, OPERATOR, Output, STDOUT_IS_FOR_MESSAGES, Wire,
-    deviations,
+    Deviation, External, FailureKind, INITIATOR, NodeFailure, OPERATOR, Output,
+    STDOUT_IS_FOR_MESSAGES, Wire, deviations,
     intake::{Garbage, Taken},
     program::BadLine,
     speech,
@@ -103,14 +103,23 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Counts a message between nodes by its type.
-    fn count_sent(&mut self, object: &Body) {
+    /// Counts a message between nodes by its type, and ends the run if it is part of a storm.
+    fn count_sent(&mut self, node: u32, object: &Body) {
         let kind = object.get("body").and_then(|body| body["type"].as_str());
         let kind = kind.unwrap_or("without a type");
         if let Some(count) = self.sent.get_mut(kind) {
             *count += 1;
         } else if self.sent.len() < MOST_TYPES {
             self.sent.insert(kind.to_owned(), 1);
+        }
+        if let Some(limit) = self.cascade.sent().filter(|_| !self.time.is_real()) {
+            let what = format!(
+                "message storm: the nodes sent each other more than {limit} messages without a new \
+                 request or timeout, the last of type {}",
+                Outside(kind)
+            );
+            let remedy = "forward a value only the first time that it is received, and do not reply to a response";
+            self.fail(FailureKind::Output, node, &what, remedy);
         }
     }
 
@@ -153,7 +162,7 @@ impl<W: Workload> External<'_, W> {
         let peer = self.names.iter().position(|name| name.as_str() == to);
         self.check_sender(node, object.get("src"), peer.is_some(), taken);
         if let Some(peer) = peer {
-            self.count_sent(&object);
+            self.count_sent(node, &object);
             if !self.members[node as usize].initialised {
                 self.deviation(node, Deviation::EarlyTalk, taken);
             }
