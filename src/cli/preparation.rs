@@ -6,7 +6,7 @@ use crate::{
     campaign::{Rung, Wanted, ladder, without_ladder},
     interrupt::Interrupt,
     nodes::external::{NodeNames, Program, Trials, Vocabulary},
-    plans::Shape,
+    plans::{Shape, Time},
     program_under_test::{Logging, ProgramUnderTest, settle_time, size_runs},
     simulation::FaultName,
     workloads::{Dialect, Wording, Words, Workload, WorkloadName, siblings, with_words},
@@ -349,5 +349,9 @@ fn choose_time(
         let faults = faults.join(" and ");
         Failure::usage(format!("{needed}; leave {faults} out of --faults"))
     })?;
+    if trials.polls_constantly && arguments.time.0.is_none() && settled.is_none() {
+        // On the machine's clock it would never be idle.
+        shape.time = Time::Virtual;
+    }
     Ok((false, settled))
 }

@@ -2,7 +2,7 @@
 
 The first one names the workload: broadcast, counter, kafka, ids, echo or registers. Several may be joined by `+`.
 """
-import ctypes, json, os, sys, threading, time
+import ctypes, json, os, select, sys, threading, time
 
 WORKLOADS, TRAITS = sys.argv[1].split("+"), set(sys.argv[2:])
 me, nodes, lock = None, [], threading.RLock()
@@ -73,6 +73,7 @@ def broadcast(kind, body, ok):
         if value not in seen or "duplicates" in TRAITS:
             seen.extend([value] * (1 + ("duplicates" in TRAITS)))
         unsent.append(value)
+        "ping-pong" in TRAITS and send(peers()[0], type="ping")
         if "stop-and-wait" in TRAITS:
             was_idle = not queue
             queue.extend((peer, value) for peer in peers())
@@ -84,6 +85,8 @@ def broadcast(kind, body, ok):
     elif kind == "values":
         seen.extend(value for value in body["values"] if value not in seen)
         "msg_id" in body and ok()
+        for peer in peers() if "forwards-again" in TRAITS else []:
+            send(peer, type="values", values=body["values"])
     elif kind == "read":
         ok(messages=seen)
     else:
@@ -183,6 +186,8 @@ def handle(src, body):
         call(nodes[nodes.index(me) - 1], lambda _: ok(), type="hello") if "init-asks-peer" in TRAITS else ok()
     elif kind == "hello":
         ok()
+    elif kind == "ping":
+        send(src, type="ping")
     elif leader != me:
         def relay(answer):
             ok(**{**answer, "in_reply_to": body["msg_id"]})
@@ -190,13 +195,25 @@ def handle(src, body):
     else:
         serve = {"broadcast": broadcast, "counter": counter, "kafka": kafka, "ids": ids, "echo": echo, "registers": store}
         if all(serve[name](kind, body, ok) is False for name in WORKLOADS if name in serve):
-            ok() if "agreeable" in TRAITS else ok(type="error", code=10)
+            if "goes-deaf" in TRAITS:
+                threading.Event().wait()
+            ok() if "agreeable" in TRAITS else ok(type="error", code=11 if "unavailable" in TRAITS else 10)
+
+
+def polled(nap):
+    """The lines of stdin, which is polled. It does not notice their end."""
+    rest = b""
+    while True:
+        if select.select([0], [], [], 0)[0]:
+            *lines, rest = (rest + os.read(0, 1 << 16)).split(b"\n")
+            yield from lines
+        time.sleep(nap)
 
 
 assert "processors" not in TRAITS or len(os.sched_getaffinity(0)) > 1
 if "idle-thread" in TRAITS:
     later(3600, lambda: None)
-for line in sys.stdin:
+for line in polled(0.001) if "naps" in TRAITS else polled(0) if "polls" in TRAITS else sys.stdin:
     message = json.loads(line)
     if {"slow", "deferred"} & TRAITS and message["src"].startswith("c") and message["body"]["type"] != "init":
         later(2 if "slow" in TRAITS else 0.03, lambda message=message: handle(message["src"], message["body"]))

@@ -99,6 +99,51 @@ fn levels_without_messages_to_act_on_get_one_run() {
 }
 
 #[test]
+fn a_refusal_of_every_unknown_request_is_no_further_dialect() {
+    if have("python3") {
+        let said = check("ids unavailable", "--faults none").expect(0, &["dialect unique-ids"]);
+        assert!(!said.stdout.contains("lin-kv"), "{}", said.stdout);
+    }
+}
+
+#[test]
+fn programs_that_poll_their_input_get_virtual_time() {
+    expect_all(&[
+        ("registers polls", "--runs 1", 0, &["time virtual"]),
+        ("registers naps", "--runs 1", 0, &["time virtual"]),
+    ]);
+}
+
+#[test]
+fn a_message_storm_ends_the_run() {
+    let options = "--dialect broadcast --faults none --ops 4 --period 5s";
+    expect_all(&[
+        (
+            "broadcast forwards-again",
+            options,
+            4,
+            &["message storm", "type values"],
+        ),
+        (
+            "broadcast ping-pong",
+            options,
+            4,
+            &["message storm", "type ping"],
+        ),
+    ]);
+}
+
+#[test]
+fn a_node_that_stops_reading_after_a_probe_is_started_again() {
+    expect_all(&[(
+        "broadcast goes-deaf",
+        "--faults none --nodes 1",
+        0,
+        &["dialect broadcast"],
+    )]);
+}
+
+#[test]
 fn every_dialect_is_checked() {
     expect_all(&[
         (

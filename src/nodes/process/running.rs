@@ -50,6 +50,8 @@ const LONGEST_DEAFNESS: Duration = Duration::from_millis(50);
 /// The longest time between two checks that counts as patience. If there is more, this process could not run
 /// either, and the program most likely neither.
 const LONGEST_CHECK: Duration = Duration::from_millis(5);
+/// The same if stops of a traced program were handled in between, which may take long.
+const LONGEST_PUMP: Duration = Duration::from_secs(2);
 /// By how many times its patience a program's time is extended at most when others kept it from running.
 const MOST_HELD_UP: u32 = 9;
 /// The maximum time from a closed pipe to the end of the process that closed it.
@@ -312,6 +314,11 @@ impl Process {
             }
             None => false,
         }
+    }
+
+    /// Whether it polls for input all the time, so that only a simulated clock lets it become idle.
+    pub(crate) fn polls_constantly(&self) -> bool {
+        self.tracer.as_ref().is_some_and(Tracer::polls_constantly)
     }
 
     /// Whether it died because of [`Process::doom`].
@@ -676,8 +683,9 @@ impl Process {
         let mut active = now();
         let mut computing = Computing::since(now());
         loop {
+            let mut longest = LONGEST_CHECK;
             if self.pump()? {
-                active = now();
+                (active, longest) = (now(), LONGEST_PUMP);
                 computing = Computing::since(active);
                 eager_until = active + EAGER;
             }
@@ -727,7 +735,7 @@ impl Process {
                 Some(Activity::Busy) => Unsettled::Running,
             };
             let moment = now();
-            unseen += (moment - checked).saturating_sub(LONGEST_CHECK);
+            unseen += (moment - checked).saturating_sub(longest);
             if !eager {
                 self.crowd
                     .add(moment - checked, crowd::running(), crowd::processors());

@@ -24,7 +24,7 @@ use crate::{
             startup::{GREETING_TIMEOUT, INIT_TIMEOUT},
         },
         process::{
-            ExternalError, Idle, Launch, Line, Process, Tracing, Waited, await_any,
+            ExternalError, Idle, Launch, Line, Process, Tracing, Unsettled, Waited, await_any,
             let_start_together, now,
         },
     },
@@ -33,7 +33,7 @@ use crate::{
     workloads::{Topology, Wording as _, with_words},
 };
 
-use super::halt::Halt;
+use super::halt::{Halt, not_started};
 
 /// The client that asks.
 const CLIENT: &str = "c1";
@@ -258,6 +258,11 @@ impl Cluster {
     /// Whether a node wrote to a name such as `n0` that no node has.
     pub(super) const fn missed_a_node(&self) -> bool {
         self.missed_a_node
+    }
+
+    /// Whether a node polls for input all the time.
+    pub(super) fn polls_constantly(&self) -> bool {
+        (self.members.iter()).any(|member| member.process.polls_constantly())
     }
 
     /// Whether a node has asked a service.
@@ -530,6 +535,9 @@ impl Cluster {
                 self.members[node].starting = true;
                 Ok(())
             }
+            Idle::Never(Unsettled::InputUnread) if self.simulated => {
+                Err(Halt::deaf(&self.names[node]))
+            }
             Idle::Never(_) if self.simulated => Err(self.restless(node)),
             Idle::Never(_) | Idle::Reached | Idle::Paused => Ok(()),
         }
@@ -584,13 +592,6 @@ impl Cluster {
             self.answers.insert(id, body);
         }
         Ok(())
-    }
-}
-
-fn not_started(error: ExternalError) -> Halt {
-    match error.into() {
-        Halt::Failed(failure) => Halt::NotStarted(failure),
-        halt => halt,
     }
 }
 

@@ -1,8 +1,11 @@
 //! Why a probe cluster cannot go on.
 
-use crate::nodes::{
-    external::NodeFailure,
-    process::{ExternalError, Process},
+use crate::{
+    clocks::Actor,
+    nodes::{
+        external::{FailureKind, NodeFailure},
+        process::{ExternalError, Process},
+    },
 };
 
 /// Why a cluster cannot go on.
@@ -30,5 +33,26 @@ impl From<ExternalError> for Halt {
             } => Self::Unfit(format!("{source}; {remedy}")),
             error => Self::Failed(NodeFailure::process(&error)),
         }
+    }
+}
+
+impl Halt {
+    /// The failure of a node that no longer reads its input. Its reading thread may have died of an earlier request.
+    pub(super) fn deaf(node: &Actor) -> Self {
+        let remedy = "it should read every line of its stdin as it comes";
+        Self::Failed(NodeFailure::new(
+            FailureKind::Silence,
+            node.as_str(),
+            "it stopped reading its input",
+            remedy,
+        ))
+    }
+}
+
+/// The same error for a cluster that has not started yet.
+pub(super) fn not_started(error: ExternalError) -> Halt {
+    match error.into() {
+        Halt::Failed(failure) => Halt::NotStarted(failure),
+        halt => halt,
     }
 }

@@ -40,6 +40,7 @@ const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(500);
 const REAL_TIME_BETWEEN_ATTEMPTS: Duration = Duration::from_millis(50);
 
 /// Questions to a program under test.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Trials {
     program: Program,
     nodes: u32,
@@ -47,6 +48,8 @@ pub struct Trials {
     simulated: bool,
     /// Whether it was seen to be busy all the time.
     restless: bool,
+    /// Whether it was seen to poll for input all the time.
+    pub(crate) polls_constantly: bool,
     /// Whether a node wrote to a name such as `n0` that no node has.
     missed_a_node: bool,
     cluster: Option<Cluster>,
@@ -66,6 +69,7 @@ impl Trials {
             nodes: nodes.max(1),
             simulated: true,
             restless: false,
+            polls_constantly: false,
             missed_a_node: false,
             cluster: None,
             started: 0,
@@ -113,6 +117,7 @@ impl Trials {
                 cluster.begin_question();
                 let answer = question(&mut cluster);
                 self.missed_a_node |= cluster.missed_a_node();
+                self.polls_constantly |= cluster.polls_constantly();
                 if answer.is_ok() {
                     self.cluster = Some(cluster);
                 }

@@ -56,6 +56,10 @@ impl Tracer {
         match *self {}
     }
 
+    pub(in crate::nodes::process) fn polls_constantly(&self) -> bool {
+        match *self {}
+    }
+
     pub(in crate::nodes::process) fn has_crashed(&self) -> bool {
         match *self {}
     }

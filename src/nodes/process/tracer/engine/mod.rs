@@ -323,6 +323,11 @@ impl Tracer {
         self.planned_crash = nth.map_or(PlannedCrash::None, PlannedCrash::AtFileOperation);
     }
 
+    /// Whether one of its threads polls all the time.
+    pub(in crate::nodes::process) fn polls_constantly(&self) -> bool {
+        self.threads.values().any(|thread| thread.in_vain.is_some())
+    }
+
     /// Whether it was made to crash.
     pub(in crate::nodes::process) fn has_crashed(&self) -> bool {
         matches!(self.planned_crash, PlannedCrash::Happened)
@@ -361,7 +366,10 @@ impl Tracer {
     pub(in crate::nodes::process) fn rested(&mut self) {
         for thread in self.threads.values_mut() {
             thread.readings.clear();
-            thread.polls = 0;
+            // A loop that naps between its polls still polls all the time.
+            if !matches!(&thread.doing, Doing::Waiting(wait) if wait.is_nap(&self.clock)) {
+                thread.polls = 0;
+            }
         }
         if std::mem::take(&mut self.used_up) {
             self.show(MOST_CHEAP_READINGS);

@@ -37,6 +37,9 @@ const SHORTEST: u64 = 1_500_000;
 const FIRST_POLL: u64 = 2_000_000;
 const MOST_DOUBLINGS: u32 = 4;
 
+/// The longest sleep between two polls of a thread that polls all the time.
+const LONGEST_NAP: u64 = 10_000_000;
+
 /// A thread's wait for a time, with the original call.
 #[derive(Clone, Debug)]
 pub(super) struct Wait {
@@ -266,6 +269,12 @@ impl Limit {
 }
 
 impl Wait {
+    /// Whether it is a short sleep.
+    pub(super) fn is_nap(&self, clock: &NodeClock) -> bool {
+        matches!(self.kind, Kind::Sleep { .. })
+            && clock.when(self.until).saturating_sub(self.began) <= LONGEST_NAP
+    }
+
     /// Adjusts the registers at the end of the call, however it ended. `due` means that it was
     /// interrupted because its time had come.
     pub(super) fn end(
