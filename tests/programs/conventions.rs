@@ -115,6 +115,16 @@ fn programs_that_poll_their_input_get_virtual_time() {
 }
 
 #[test]
+fn steady_runs_get_virtual_time() {
+    expect_all(&[(
+        "ids",
+        "--dialect unique-ids --steady-for 1s",
+        0,
+        &["time virtual"],
+    )]);
+}
+
+#[test]
 fn a_message_storm_ends_the_run() {
     let options = "--dialect broadcast --faults none --ops 4 --period 5s";
     expect_all(&[
