@@ -49,6 +49,7 @@ mod parallel;
 mod pieces;
 #[cfg(test)]
 mod property_tests;
+mod raw_json;
 pub mod registers;
 pub mod relations;
 pub mod shown;

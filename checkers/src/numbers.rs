@@ -22,16 +22,6 @@ pub(crate) fn has_whole_floats(value: &Json) -> bool {
     any_number(value, |number| whole(number).is_some())
 }
 
-/// True when the value contains a number so large that it may be a rounded integer.
-pub(crate) fn may_be_rounded(value: &Json) -> bool {
-    /// 2⁶³: smaller integers are read exactly.
-    const EXACT: f64 = 9_223_372_036_854_775_808.0;
-    any_number(value, |number| {
-        let float = number.as_f64().filter(|_| number.is_f64());
-        float.is_some_and(|float| float.abs() >= EXACT)
-    })
-}
-
 fn any_number(value: &Json, is_it: fn(&Number) -> bool) -> bool {
     match value {
         Json::Number(number) => is_it(number),

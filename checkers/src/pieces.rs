@@ -18,6 +18,8 @@ pub(crate) struct Piece {
     pub(crate) text: Vec<u8>,
     /// The number of lines before it.
     pub(crate) line: u64,
+    /// Whether nothing follows it.
+    pub(crate) is_last: bool,
     /// Why reading ended behind it, if it failed, and on which line.
     pub(crate) failure: Option<(u64, io::Error)>,
 }
@@ -41,6 +43,8 @@ pub(crate) struct Pieces<R> {
     reader: R,
     /// The number of lines so far.
     pub(crate) line: u64,
+    /// Whether a piece may end within a line that is very long. Otherwise lines have a limit.
+    pub(crate) splits_long_lines: bool,
     is_over: bool,
 }
 
@@ -50,6 +54,7 @@ impl<R: BufRead> Pieces<R> {
         Self {
             reader,
             line,
+            splits_long_lines: false,
             is_over: false,
         }
     }
@@ -66,7 +71,15 @@ impl<R: BufRead> Pieces<R> {
             .read_to_end(&mut text);
         let whole = read.and_then(|read| {
             self.is_over = read < PIECE;
-            if !self.is_over && !text.ends_with(b"\n") {
+            if self.is_over || text.ends_with(b"\n") {
+                return Ok(());
+            }
+            if self.splits_long_lines {
+                self.reader
+                    .by_ref()
+                    .take(BATCH as u64)
+                    .read_until(b'\n', &mut text)?;
+            } else {
                 bounded::read_line(&mut self.reader, &mut text)?;
             }
             Ok(())
@@ -77,11 +90,12 @@ impl<R: BufRead> Pieces<R> {
             text.truncate(whole);
         }
         self.line += memchr::memchr_iter(b'\n', &text).count() as u64;
-        self.line += u64::from(!text.is_empty() && !text.ends_with(b"\n"));
+        self.line += u64::from(self.is_over && !text.is_empty() && !text.ends_with(b"\n"));
         let failure = whole.err().map(|error| (self.line + 1, error));
         Some(Piece {
             text,
             line,
+            is_last: self.is_over,
             failure,
         })
     }

@@ -1,5 +1,7 @@
 //! Counters.
 //!
+//! - *No thin air*: any other than a final read lies between the least and the greatest sum of some of the numbers that
+//!   were added by its end. If the final sum is wrong, only that is reported, since its proof names the cause.
 //! - *Exact sum*: a final read returns the sum of all acknowledged numbers, and of some of those whose outcome is
 //!   unknown.
 //! - *Regular reads* (by the claim `quorum`): a read returns the sum of what was acknowledged before it began, and of
@@ -37,7 +39,7 @@ impl Sums {
     /// The sum of the acknowledged numbers, with some of the others.
     fn of(acknowledged: Sum, others: &[Sum]) -> Self {
         let mut sums = BTreeSet::from([acknowledged]);
-        for other in others {
+        for other in others.iter().filter(|other| **other != 0) {
             let more: Vec<Sum> = sums.iter().map(|sum| sum + other).collect();
             sums.extend(more);
             if sums.len() > MOST_SUMS {
@@ -177,10 +179,23 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
         tested.lacks_final_read(*write);
     }
     for &(op, _, sum) in finals {
-        let broken = (!sums.has(sum)).then(|| wrong_sum((op, sum), &sums, &adds));
-        tested.test(Invariant::ExactSum, broken);
+        let proof = || Some(wrong_sum((op, sum), &sums, &adds));
+        tested.test_many(Invariant::ExactSum, (1, u64::from(!sums.has(sum))), proof);
     }
     let bounds = Bounds::of(&adds);
+    let is_exact = !tested.found.contains_key(&(Invariant::ExactSum, 0));
+    for &(op, read, sum) in reads
+        .iter()
+        .filter(|(_, read, _)| is_exact && !read.action.last)
+    {
+        let possible = bounds.of_some(read.completed.unwrap_or(u64::MAX));
+        let proof = || Some(bounds.proof(op, possible));
+        tested.test_many(
+            Invariant::NoThinAir,
+            (1, is_out(sum, possible).into()),
+            proof,
+        );
+    }
     if tested.has_regular_reads() {
         for &(op, read, sum) in &reads {
             let possible = bounds.with_all(read.invoked, read.completed.unwrap_or(u64::MAX));

@@ -179,7 +179,10 @@ impl Object for Action {
                 Model::GCounter | Model::PnCounter => {
                     super::whole(&operation.action.answered) != Some(0)
                 }
-                Model::Kafka => super::fields(&operation.action.answered).next().is_some(),
+                Model::Kafka => crate::raw_json::Raw(&operation.action.answered.text())
+                    .fields()
+                    .next()
+                    .is_some(),
                 Model::Transactions => transactions::returned_something(operation),
                 _ => sets::returned_something(operation),
             };

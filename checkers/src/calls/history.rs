@@ -57,8 +57,9 @@ impl Model {
     /// The invariants that its histories are tested for.
     pub const fn invariants(self) -> &'static [Invariant] {
         use Invariant::{
-            CommittedOffsets, CompletePolls, ExactSum, NoLostUpdate, NoRepeatedElement, NoThinAir,
-            RegularReads, ReplicaMonotonicity, StableOffsets, StrictSerializability, UniqueIds,
+            CommittedOffsets, CompletePolls, ExactSum, MonotonicWrites, NoLostUpdate,
+            NoRepeatedElement, NoThinAir, RegularReads, ReplicaMonotonicity, StableOffsets,
+            StrictSerializability, UniqueIds,
         };
         match self {
             Self::Echo => &[NoThinAir],
@@ -70,11 +71,14 @@ impl Model {
                 ReplicaMonotonicity,
                 NoRepeatedElement,
             ],
-            Self::GCounter | Self::PnCounter => &[RegularReads, ReplicaMonotonicity, ExactSum],
+            Self::GCounter | Self::PnCounter => {
+                &[NoThinAir, RegularReads, ReplicaMonotonicity, ExactSum]
+            }
             Self::Kafka => &[
                 NoThinAir,
                 NoLostUpdate,
                 RegularReads,
+                MonotonicWrites,
                 NoRepeatedElement,
                 StableOffsets,
                 CompletePolls,

@@ -4,34 +4,47 @@ use std::{collections::BTreeMap, ops::Range};
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
-use serde_json::Value as Json;
 
 use super::{Finding, History, Operation, few::Few, identities::Identities, tries::Tries};
 use crate::{
-    history::{OpId, TimeNs},
+    history::{Data, OpId, TimeNs},
     index::number,
+    raw_json::Raw,
     sorting::Order,
     verdict::Invariant,
 };
 
-/// The messages of all logs by their numbers: the log to which each was first sent, and its place in there.
+/// The messages of all logs.
 #[derive(Default)]
 pub(super) struct Messages {
     numbers: Identities,
-    homes: Vec<(u32, u32)>,
+    /// By their numbers.
+    all: Vec<Origin>,
+    /// How many messages operations have shown so far.
+    shown: u64,
+}
+
+/// Where a message first appeared.
+struct Origin {
+    log: u32,
+    /// Its place among the messages of that log.
+    place: u32,
+    /// Whether anybody has sent it, to any log.
+    is_sent: bool,
+    value: Data,
 }
 
 /// A log, and what operations have shown of it.
-pub(super) struct Log<'h> {
+pub(super) struct Log {
     number: u32,
     /// Every message, in the order in which they first appeared.
     messages: Vec<Message>,
-    /// The places of those that were first sent to another log, by their numbers.
+    /// The places of those that first appeared in another log, by their numbers.
     strangers: HashMap<u32, u32, FxBuildHasher>,
     /// Operations that showed something, in the order of their invocation.
     shown: Vec<Shown>,
-    /// What they showed: messages at offsets.
-    items: Vec<(u64, Text<'h>)>,
+    /// What they showed: offsets, each with the place of its message.
+    items: Vec<(u64, u32)>,
     /// The positions in `shown` of each node's final polls.
     finals: BTreeMap<u32, Vec<usize>>,
     /// What is known in the end, in the order of offsets.
@@ -43,6 +56,8 @@ pub(super) struct Log<'h> {
 /// What is known of a message.
 #[derive(Default)]
 struct Message {
+    /// Its number among those of all logs.
+    number: u32,
     /// The requests to send it.
     sent: Tries,
     /// The offsets at which it was shown, in order, each with the first operation that showed it there.
@@ -64,14 +79,6 @@ struct Shown {
 /// Where a poll was asked to begin, if that is known.
 struct Poll {
     from: Option<u64>,
-}
-
-/// A message as an operation shows it.
-enum Text<'h> {
-    /// Its place among the messages of the log.
-    Known(usize),
-    /// As a poll returned it.
-    Returned(&'h Json),
 }
 
 /// The polls of a node after all faults had healed.
@@ -159,7 +166,7 @@ impl Tests {
     }
 }
 
-impl<'h> Log<'h> {
+impl Log {
     pub(super) fn new(number: u32) -> Self {
         Self {
             number,
@@ -174,75 +181,79 @@ impl<'h> Log<'h> {
     }
 
     /// The place of a message, which is added if it is new here.
-    fn place(&mut self, message: u32, all: &Messages) -> usize {
-        let next = number(self.messages.len());
-        let (home, place) = all.homes[message as usize];
-        let place = if home == self.number {
-            place
-        } else {
-            *self.strangers.entry(message).or_insert(next)
+    fn place(&mut self, text: Raw<'_>, all: &mut Messages) -> u32 {
+        let (value, next) = (text.to_json(), number(self.messages.len()));
+        let number = all.numbers.number(&value);
+        let place = match all.all.get(number as usize) {
+            Some(origin) if origin.log == self.number => origin.place,
+            Some(_) => *self.strangers.entry(number).or_insert(next),
+            None => {
+                all.all.push(Origin {
+                    log: self.number,
+                    place: next,
+                    is_sent: false,
+                    value: value.into(),
+                });
+                next
+            }
         };
         if place == next {
-            self.messages.push(Message::default());
+            self.messages.push(Message {
+                number,
+                ..Message::default()
+            });
         }
-        place as usize
+        place
     }
 
-    /// Takes in a request to send a message. `before` items were shown before it.
+    /// Takes in a request to send a message.
     pub(super) fn send(
         &mut self,
         (op, operation): (OpId, &Operation),
-        text: &Json,
+        text: Raw<'_>,
         all: &mut Messages,
-        before: &mut u64,
     ) {
-        let message = all.numbers.number(text);
-        if message as usize == all.homes.len() {
-            all.homes.push((self.number, number(self.messages.len())));
-        }
-        let place = self.place(message, all);
-        self.messages[place].sent.push(op, operation);
+        let place = self.place(text, all);
+        let message = &mut self.messages[place as usize];
+        message.sent.push(op, operation);
+        all.all[message.number as usize].is_sent = true;
         if let Some(completed) = operation.acknowledged() {
-            let offset = operation.action.answered.as_u64().unwrap_or(0);
-            let items = [(offset, Text::Known(place))];
-            self.show((op, completed), items, None, before);
+            self.items
+                .push((operation.action.answered.as_u64().unwrap_or(0), place));
+            self.show((op, completed), None, all);
         }
     }
 
     /// Takes in what an answered poll returned of this log, where it was asked to begin, and its node if it is a final one.
-    pub(super) fn poll(
+    pub(super) fn poll<'t>(
         &mut self,
         (op, completed): (OpId, TimeNs),
         (from, final_at): (Option<u64>, Option<u32>),
-        returned: impl Iterator<Item = (u64, &'h Json)>,
-        before: &mut u64,
+        returned: impl Iterator<Item = (u64, Raw<'t>)>,
+        all: &mut Messages,
     ) {
         if let Some(node) = final_at {
             self.finals.entry(node).or_default().push(self.shown.len());
         }
-        let returned = returned.map(|(offset, text)| (offset, Text::Returned(text)));
-        self.show((op, completed), returned, Some(Poll { from }), before);
+        for (offset, text) in returned {
+            let place = self.place(text, all);
+            self.items.push((offset, place));
+        }
+        self.show((op, completed), Some(Poll { from }), all);
     }
 
-    fn show(
-        &mut self,
-        (op, completed): (OpId, TimeNs),
-        items: impl IntoIterator<Item = (u64, Text<'h>)>,
-        poll: Option<Poll>,
-        before: &mut u64,
-    ) {
-        let start = self.items.len();
-        self.items.extend(items);
-        let items = start..self.items.len();
-        let count = items.len() as u64;
+    /// Notes the operation that showed the items since the last one.
+    fn show(&mut self, (op, completed): (OpId, TimeNs), poll: Option<Poll>, all: &mut Messages) {
+        let items = self.shown.last().map_or(0, |last| last.items.end)..self.items.len();
+        let before = all.shown;
+        all.shown += items.len() as u64;
         self.shown.push(Shown {
             op,
             completed,
             items,
-            before: *before,
+            before,
             poll,
         });
-        *before += count;
     }
 
     /// Tests everything but the final polls. `regular`: also the order of what was sent.
@@ -252,10 +263,10 @@ impl<'h> Log<'h> {
         all: &Messages,
         regular: bool,
     ) -> Vec<(Invariant, Tests)> {
-        let thin_air = self.resolve(all);
-        let stable = self.settle();
+        let stable = self.settle(all);
         let mut tests = vec![
-            (Invariant::NoThinAir, thin_air),
+            (Invariant::NoThinAir, self.origins(all)),
+            (Invariant::MonotonicWrites, self.order_of_senders(history)),
             (Invariant::StableOffsets, stable),
             (Invariant::CompletePolls, self.polls()),
             (Invariant::NoRepeatedElement, self.repeated()),
@@ -266,51 +277,34 @@ impl<'h> Log<'h> {
         tests
     }
 
-    /// Looks up the messages that polls returned, and checks where they come from. What nobody has ever sent is left out
-    /// from then on.
-    fn resolve(&mut self, all: &Messages) -> Tests {
+    /// Checks where the messages come from that polls returned.
+    fn origins(&self, all: &Messages) -> Tests {
         let mut tests = Tests::default();
-        for at in 0..self.shown.len() {
-            let Shown {
-                op,
-                completed,
-                ref items,
-                before,
-                ..
-            } = self.shown[at];
-            for (place, item) in (before..).zip(items.clone()) {
-                let Text::Returned(text) = self.items[item].1 else {
-                    continue;
-                };
-                let message = all.numbers.find(text);
-                let message = message.map(|message| self.place(message, all));
-                let sent = message.map(|message| &self.messages[message].sent);
-                let nowhere = sent.is_none_or(|sent| sent.by(completed) == 0);
-                tests.test(place, nowhere, || {
-                    let sent = sent.and_then(|sent| sent.all.first().copied());
-                    let element = text.clone().into();
+        for shown in self.shown.iter().filter(|shown| shown.poll.is_some()) {
+            for (place, (_, message)) in (shown.before..).zip(&self.items[shown.items.clone()]) {
+                let Message { number, sent, .. } = &self.messages[*message as usize];
+                tests.test(place, sent.by(shown.completed) == 0, || {
+                    let (op, sent) = (shown.op, sent.all.first().copied());
+                    let element = all.all[*number as usize].value.clone();
                     let evidence = sent.into_iter().chain([op]).collect();
                     (evidence, Finding::FromNowhere { op, element, sent })
                 });
-                if let Some(message) = message {
-                    self.items[item].1 = Text::Known(message);
-                }
             }
         }
         tests
     }
 
-    /// Finds the message at each offset. Another one at the same offset is a violation.
-    fn settle(&mut self) -> Tests {
+    /// Finds the message at each offset. Another one at the same offset is a violation. What nobody has ever sent is left
+    /// out.
+    fn settle(&mut self, all: &Messages) -> Tests {
         let mut tests = Tests::default();
         let shown = self.shown.iter().enumerate();
         let items = shown.flat_map(|(at, shown)| {
             let items = (shown.before..).zip(&self.items[shown.items.clone()]);
-            items.filter_map(move |(place, (offset, text))| match text {
-                Text::Known(message) => Some((*offset, place, *message, at)),
-                Text::Returned(_) => None,
-            })
+            items.map(move |(place, (offset, message))| (*offset, place, *message as usize, at))
         });
+        let items = items
+            .filter(|(_, _, message, _)| all.all[self.messages[*message].number as usize].is_sent);
         let mut items: Vec<_> = items.collect();
         // Places grow, so those with the same offset stay in order.
         items.sort_by_key(|(offset, ..)| *offset);
@@ -392,7 +386,7 @@ impl<'h> Log<'h> {
     /// No message is at more offsets than it was sent.
     fn repeated(&self) -> Tests {
         let mut tests = Tests::default();
-        for Message { sent, offsets } in &self.messages {
+        for Message { sent, offsets, .. } in &self.messages {
             if offsets.is_empty() {
                 continue;
             }
@@ -409,6 +403,27 @@ impl<'h> Log<'h> {
                 };
                 (sent.all.iter().copied().chain(shown).collect(), finding)
             });
+        }
+        tests
+    }
+
+    /// Compares each message with the previous one that its client sent through the same node.
+    fn order_of_senders(&self, history: &History) -> Tests {
+        let (mut tests, mut previous) = (Tests::default(), BTreeMap::new());
+        for shown in self.shown.iter().filter(|shown| shown.poll.is_none()) {
+            let (later, offset) = (
+                &history.operations[shown.op.at()],
+                self.items[shown.items.start].0,
+            );
+            let before = previous.insert((later.client, later.node), (shown, offset));
+            if let Some((earlier, greatest)) =
+                before.filter(|(earlier, _)| earlier.completed < later.invoked)
+            {
+                let (earlier, later) = (earlier.op, shown.op);
+                tests.test(shown.before, greatest > offset, || {
+                    (vec![earlier, later], Finding::OutOfOrder { earlier, later })
+                });
+            }
         }
         tests
     }

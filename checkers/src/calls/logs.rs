@@ -9,13 +9,13 @@
 //!   all later ones if it returned none.
 //! - *Committed offsets*: only offsets that somebody has committed are returned, or the next one to read after such an
 //!   offset, and they never go back.
+//! - *Monotonic writes*: the messages that a client sends to a log through one node get ascending offsets.
 //! - *Regular reads* (by the claim `quorum`): of two messages the one that was sent after the other had been acknowledged
 //!   has the larger offset.
 //!
 //! O((operations + returned messages) · log operations).
 
 use std::{
-    borrow::Cow,
     cmp::Reverse,
     collections::{BTreeMap, BinaryHeap},
     ops::Bound,
@@ -26,27 +26,28 @@ use rustc_hash::FxBuildHasher;
 use serde_json::Value as Json;
 
 use super::{
-    Call, Finding, History, Tested, field, fields, items,
+    Call, Finding, History, Operation, Tested, field, fields, items,
     log::{Coverage, FinalPolls, Log, Messages, Tests},
     tries::Tries,
 };
 use crate::{
-    history::{Content, Data, OpId},
+    history::{Data, OpId},
     index::number,
     parallel::map_each,
+    raw_json::Raw,
     verdict::Invariant,
 };
 
 /// The logs by their keys, in the order in which they first appeared.
 #[derive(Default)]
-struct Logs<'h> {
+struct Logs {
     places: HashMap<String, usize, FxBuildHasher>,
-    all: Vec<Log<'h>>,
+    all: Vec<Log>,
 }
 
-impl<'h> Logs<'h> {
+impl Logs {
     /// A log, which is made if there is none.
-    fn log(&mut self, key: &str) -> &mut Log<'h> {
+    fn log(&mut self, key: &str) -> &mut Log {
         let next = self.all.len();
         let place = *self.places.entry_ref(key).or_insert(next);
         if place == next {
@@ -56,41 +57,24 @@ impl<'h> Logs<'h> {
     }
 }
 
+/// Whether this is null, or an object of which all values pass a test.
+pub(super) fn is_map(data: &Data, is_valid: impl Fn(Raw<'_>) -> bool) -> bool {
+    let text = data.text();
+    let map = Raw(&text);
+    map.is_null() || map.is_object() && map.fields().all(|(_, value)| is_valid(value))
+}
+
 /// Whether this can be the answer to a poll.
 pub(super) fn is_answer(data: &Data) -> bool {
-    let is_message = |message: &Json| {
-        let pair = message.as_array();
-        pair.is_some_and(|pair| pair.len() == 2 && pair[0].is_u64())
-    };
-    let object = data.is_null() || matches!(data.content(), Content::Other(Json::Object(_)));
-    let of_lists = |(_, list): (&str, &Json)| {
-        list.is_null()
-            || list
-                .as_array()
-                .is_some_and(|list| list.iter().all(is_message))
-    };
-    object && fields(data).all(of_lists)
+    is_map(data, |list| {
+        list.is_null() || list.is_array() && list.items().all(|pair| message(pair).is_some())
+    })
 }
 
-/// The offsets and messages of one log in the answer to a poll.
-fn listed(list: &Json) -> impl Iterator<Item = (u64, &Json)> {
-    let pairs = list.as_array().into_iter().flatten();
-    pairs.filter_map(|pair| Some((pair.get(0)?.as_u64()?, pair.get(1)?)))
-}
-
-/// The key and the message of a request to send.
-fn message(asked: &Data) -> (Cow<'_, str>, &Json) {
-    let Content::Other(Json::Object(asked)) = asked.content() else {
-        return ("".into(), &Json::Null);
-    };
-    let key = asked.get("key").unwrap_or(&Json::Null);
-    let key = key.as_str().map_or_else(|| name(key).into(), Cow::from);
-    (key, asked.get("msg").unwrap_or(&Json::Null))
-}
-
-/// A key: programs may use texts or numbers.
-pub(super) fn name(key: &Json) -> String {
-    key.as_str().map_or_else(|| key.to_string(), str::to_owned)
+/// An offset and its message in the answer to a poll.
+fn message(pair: Raw<'_>) -> Option<(u64, Raw<'_>)> {
+    let [offset, message] = pair.tuple()?;
+    Some((offset.as_u64()?, message))
 }
 
 pub(super) fn judge(history: &History, tested: &mut Tested) {
@@ -140,53 +124,67 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
 
 /// What the operations of a history say of each log.
 #[derive(Default)]
-struct Gathered<'h> {
-    logs: Logs<'h>,
+struct Gathered {
+    logs: Logs,
     messages: Messages,
     finals: BTreeMap<u32, FinalPolls>,
 }
 
-impl<'h> Gathered<'h> {
-    fn of(history: &'h History) -> Self {
+impl Gathered {
+    fn of(history: &History) -> Self {
         let mut all = Self::default();
-        let mut shown = 0;
         for (op, operation) in history.numbered() {
-            let action = &operation.action;
-            match (action.call, operation.acknowledged()) {
+            match (operation.action.call, operation.acknowledged()) {
                 (Call::Send, _) => {
-                    let (key, text) = message(&action.asked);
-                    let log = all.logs.log(&key);
-                    log.send((op, operation), text, &mut all.messages, &mut shown);
+                    let asked = operation.action.asked.text();
+                    let [key, text] = ["key", "msg"].map(|wanted| {
+                        let field = Raw(&asked).fields().find(|(name, _)| name == wanted);
+                        field.map_or(Raw::NULL, |(_, value)| value)
+                    });
+                    all.logs
+                        .log(&key.as_name())
+                        .send((op, operation), text, &mut all.messages);
                 }
-                (Call::Poll, Some(completed)) => {
-                    if action.last {
-                        let polls = all.finals.entry(operation.node).or_insert(FinalPolls {
-                            began: operation.invoked,
-                            last: op,
-                            of_all: false,
-                        });
-                        polls.last = op;
-                        polls.of_all |= fields(&action.asked).next().is_none();
-                        // What was asked for and not answered counts, too.
-                        for (key, from) in fields(&action.asked) {
-                            if field(&action.answered, key).is_none() {
-                                let poll = (from.as_u64(), Some(operation.node));
-                                let log = all.logs.log(key);
-                                log.poll((op, completed), poll, std::iter::empty(), &mut shown);
-                            }
-                        }
-                    }
-                    for (key, list) in fields(&action.answered) {
-                        let from = field(&action.asked, key).and_then(Json::as_u64);
-                        let poll = (from, action.last.then_some(operation.node));
-                        let log = all.logs.log(key);
-                        log.poll((op, completed), poll, listed(list), &mut shown);
-                    }
-                }
+                (Call::Poll, Some(completed)) => all.poll((op, operation), completed),
                 _ => {}
             }
         }
         all
+    }
+
+    fn poll(&mut self, (op, operation): (OpId, &Operation), completed: u64) {
+        let (asked, answered) = (
+            operation.action.asked.text(),
+            operation.action.answered.text(),
+        );
+        let mut asked: BTreeMap<_, _> = Raw(&asked).fields().collect();
+        let final_at = operation.action.last.then_some(operation.node);
+        if let Some(node) = final_at {
+            let polls = self.finals.entry(node).or_insert(FinalPolls {
+                began: operation.invoked,
+                last: op,
+                of_all: false,
+            });
+            polls.last = op;
+            polls.of_all |= asked.is_empty();
+        }
+        for (key, list) in Raw(&answered).fields() {
+            let poll = (asked.remove(&key).and_then(Raw::as_u64), final_at);
+            let returned = list.items().filter_map(message);
+            self.logs
+                .log(&key)
+                .poll((op, completed), poll, returned, &mut self.messages);
+        }
+        // In the end, what was asked for and not answered counts, too.
+        for (key, from) in asked.into_iter().filter(|_| final_at.is_some()) {
+            let poll = (from.as_u64(), final_at);
+            self.logs.log(&key).poll(
+                (op, completed),
+                poll,
+                std::iter::empty(),
+                &mut self.messages,
+            );
+        }
     }
 }
 

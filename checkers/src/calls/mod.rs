@@ -59,8 +59,9 @@ pub use transactions::has_results;
 use crate::{
     by_claim::ByClaim,
     claim::{Claim, Promise},
-    history::{Content, Data, OpId, Status, TimeNs},
+    history::{Data, OpId, Status, TimeNs},
     parallel::map_each,
+    raw_json::Raw,
     verdict::{self, Exercised, Invariant, Judgeable, Outcome, Reason, Unknown},
 };
 use history::{field, fields, is_keyed, is_list, items, whole};
@@ -202,11 +203,7 @@ fn wrong(history: &History, operation: &Operation) -> Option<&'static str> {
         return Some("it completed before it was invoked");
     }
     let is_whole = |data: &Data| whole(data).is_some();
-    let of_offsets = |data: &Data| {
-        let offsets = fields(data).map(|(_, offset)| offset.is_u64());
-        (data.is_null() || matches!(data.content(), Content::Other(serde_json::Value::Object(_))))
-            && offsets.into_iter().all(|is_offset| is_offset)
-    };
+    let of_offsets = |data: &Data| logs::is_map(data, |offset| offset.as_u64().is_some());
     match call {
         Call::Add if counts && !is_whole(asked) => {
             Some("it adds something that is no whole number")
@@ -216,7 +213,9 @@ fn wrong(history: &History, operation: &Operation) -> Option<&'static str> {
         Call::Enqueue if asked.is_null() => {
             Some("it puts in null, which stands for an empty queue")
         }
-        Call::Send if fields(asked).count() != 2 => Some("it has no \"key\" and \"msg\""),
+        Call::Send if Raw(&asked.text()).fields().count() != 2 => {
+            Some("it has no \"key\" and \"msg\"")
+        }
         Call::Send if ok && answered.as_u64().is_none() => Some("it returned no offset"),
         Call::Poll | Call::CommitOffsets if !of_offsets(asked) => Some("it names no offsets"),
         Call::ListCommittedOffsets if ok && !of_offsets(answered) => Some("it returned no offsets"),

@@ -10,7 +10,6 @@ use super::{
     Finding, History, Operation, Tested,
     identities::Identities,
     items,
-    logs::name,
     orders::{ABSENT, Ordered, Step, Transaction, search},
     witness,
 };
@@ -25,6 +24,11 @@ enum Kind {
     Get,
     Put,
     Delete,
+}
+
+/// A key: programs may use texts or numbers.
+fn name(key: &Json) -> String {
+    key.as_str().map_or_else(|| key.to_string(), str::to_owned)
 }
 
 fn kind(operation: &Json) -> Option<Kind> {

@@ -169,6 +169,8 @@ impl Lined for Action {
     ) -> Result<Operation, FormatError> {
         let read: OperationLine = line.parse()?;
         line.expect_number(expected, read.op)?;
+        let of_log = matches!(read.call.0, Call::Send | Call::Poll);
+        let pack = |data: Data| if of_log { data.pack() } else { data };
         Ok(Operation {
             client: names.clients.number(read.client.as_str()),
             node: names.nodes.number(read.node.as_str()),
@@ -180,8 +182,8 @@ impl Lined for Action {
             status: read.status,
             action: Self {
                 call: read.call.0,
-                asked: read.asked,
-                answered: read.answered,
+                asked: pack(read.asked),
+                answered: pack(read.answered),
                 last: read.last,
             },
         })

@@ -152,6 +152,7 @@ mod tests {
         let none = || Operations::after(0, Interned::default(), A::Kept::default());
         let (mut pieces, mut lines) = (none(), none());
         let whole = Piece {
+            is_last: false,
             text: text.into(),
             line: 0,
             failure: None,

@@ -1,16 +1,33 @@
 //! Values in histories: any JSON, with a compact form for the common cases.
 
-use std::{fmt, sync::Arc};
+use std::{
+    borrow::Cow,
+    fmt,
+    sync::{Arc, OnceLock},
+};
 
+use compact_str::CompactString;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Number, Value as Json};
 
+use crate::raw_json::Raw;
+
 /// Any JSON value. Numbers and short texts are stored inline.
-///
-/// Equal JSON always has the same representation, so the derived equality is equality of JSON.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default)]
 pub struct Data(Held);
 
+/// Equality of JSON.
+impl PartialEq for Data {
+    #[inline]
+    fn eq(&self, other: &Self) -> bool {
+        match (&self.0, &other.0) {
+            (Held::Packed(_), _) | (_, Held::Packed(_)) => self.to_json() == other.to_json(),
+            (one, other) => one == other,
+        }
+    }
+}
+
+/// Unless it is packed, equal JSON has the same representation.
 #[derive(Clone, Debug, Default, PartialEq)]
 enum Held {
     #[default]
@@ -25,6 +42,15 @@ enum Held {
     Short(u8, [u8; SHORT]),
     /// Anything else. It is shared, so that a value that is read often is stored once.
     Other(Arc<Json>),
+    /// An array or an object as text, which takes a tenth of the memory of a small tree.
+    Packed(Arc<Packed>),
+}
+
+#[derive(Debug, PartialEq)]
+struct Packed {
+    text: CompactString,
+    /// The tree, once somebody has asked for it.
+    tree: OnceLock<Box<Json>>,
 }
 
 const SHORT: usize = 14;
@@ -69,6 +95,31 @@ impl Data {
             Held::Fraction(number) => Json::from(*number),
             Held::Short(length, bytes) => Json::from(text(*length, bytes)),
             Held::Other(json) => (**json).clone(),
+            Held::Packed(packed) => Raw(&packed.text).to_json(),
+        }
+    }
+
+    /// The array or object with this JSON text, which is kept as it is.
+    pub(crate) fn packed(text: &str) -> Self {
+        let (text, tree) = (text.into(), OnceLock::new());
+        Self(Held::Packed(Arc::new(Packed { text, tree })))
+    }
+
+    /// The same value, packed if it is an object.
+    pub(crate) fn pack(self) -> Self {
+        match &self.0 {
+            Held::Other(json) if json.is_object() => Self::packed(&json.to_string()),
+            _ => self,
+        }
+    }
+
+    /// The JSON text.
+    pub(crate) fn text(&self) -> Cow<'_, str> {
+        match &self.0 {
+            Held::Null => Raw::NULL.0.into(),
+            Held::Packed(packed) => packed.text.as_str().into(),
+            Held::Other(json) => json.to_string().into(),
+            _ => self.to_string().into(),
         }
     }
 
@@ -83,6 +134,9 @@ impl Data {
                 Json::String(text) => Content::Text(text.as_bytes()),
                 json => Content::Other(json),
             },
+            Held::Packed(packed) => {
+                Content::Other(packed.tree.get_or_init(|| self.to_json().into()))
+            }
         }
     }
 }
@@ -165,6 +219,7 @@ impl Serialize for Data {
             Held::Fraction(number) => serializer.serialize_f64(*number),
             Held::Short(length, bytes) => serializer.serialize_str(text(*length, bytes)),
             Held::Other(json) => json.serialize(serializer),
+            Held::Packed(_) => self.to_json().serialize(serializer),
         }
     }
 }
@@ -211,6 +266,7 @@ mod tests {
             assert_eq!(read, data);
             for other in &values {
                 assert_eq!(Data::from(other.clone()) == data, other == value);
+                assert_eq!(Data::from(other.clone()).pack() == data, other == value);
             }
         }
     }

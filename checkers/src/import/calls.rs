@@ -1,4 +1,4 @@
-//! Reads histories of sets, counters, ids, queues and logs from EDN and plain JSON, as Jepsen and Maelstrom record them.
+//! Interprets operations as those of sets, counters, queues, ids or echoes, as Jepsen and Maelstrom record them.
 //!
 //! ```text
 //! {:process 0, :type :invoke, :f :add, :value 3}
@@ -7,560 +7,381 @@
 //! {:process 1, :type :ok, :f :read, :value #{3}}
 //! ```
 //!
-//! What the reads returned tells a set from a counter. With [`jepsen.independent`] a file has several, each with a key.
-//! Reads that were made after all had settled are marked with `:final?`, as Maelstrom does; without any mark it is the last
-//! one of each key.
-//!
-//! Elements are put into a queue with `enqueue`, and taken out with `dequeue`, or all together with `drain`. It is found
-//! empty by a `drain`, by an answer of `nil`, and by an error that says so. [`logs`] reads those of `kafka`.
+//! A file may have several sets, counters or queues, each with a key: in a field of its own, or beside each value as
+//! [`jepsen.independent`] writes it. [`kafka`] interprets operations on logs.
 //!
 //! [`jepsen.independent`]: https://jepsen-io.github.io/jepsen/jepsen.independent.html
 
-use std::{
-    collections::BTreeMap,
-    io::{BufRead, Cursor},
-};
-
-use memchr::memmem;
 use serde_json::Value as Json;
 
 use super::{
-    Fault, Format, ImportError, Imported, Note,
-    columns::{Column, Parts},
-    documents::Documents,
-    edn::{self, Read},
-    encoding::not_utf8,
-    event::Kind,
-    event_line::EventLine,
-    finals,
-    functions::{Function, TELLING, says_empty},
-    logs::{self, Consumers},
-    spelling::{Key, Spelling},
-    times::Times,
-    under_way::{Asked, UnderWay},
+    Fault, Note, Remark, Settings,
+    call_list::{Calls, exact, whole},
+    event::{Function, Refusal},
+    finals, kafka,
+    pairing::{self, Misfit, Operations},
 };
 use crate::{
-    calls::{Action, Call, History, Model, Operation, Tables},
-    format::AnyHistory,
-    history::{Clock, Data, Header, Name, OpId, Status, TimeNs},
-    interned::NameTable,
-    numbers::make_numbers_exact,
-    outside,
-    sorting::Order,
+    calls::{Call, History, Model, Tables},
+    history::{Clock, Data, Header, Status},
+    raw_json::Raw,
+    shown,
 };
 
-const REMEDY: &str = "an event names its process, its type, its function and its value";
-
-/// Whether a file that begins like this is a history of such an object.
-pub(super) fn is_known(format: Format, beginning: &[u8]) -> bool {
-    let may_be = |word: &&str| memmem::find(beginning, word.as_bytes()).is_some();
-    if !TELLING.iter().any(may_be) {
-        return false;
-    }
-    let mut first = None;
-    // The beginning may end within an event.
-    let _ = each(format, Cursor::new(beginning), |_, event| {
-        if let (None, Ok(parts)) = (first, event)
-            && let Some(name) = parts.get(Column::Function).and_then(Json::as_str)
-        {
-            first = match Function::named(name) {
-                // Others have these, too.
-                Some(Function::Call(Call::Read) | Function::Other) => None,
-                Some(Function::Requests(_)) => {
-                    let value = parts.get(Column::Value);
-                    Some(value.and_then(logs::requests).is_some())
-                }
-                function => Some(function.is_some()),
-            };
-        }
-        Ok(())
-    });
-    first == Some(true)
+/// The key of an operation, what it asks and what it was answered.
+#[derive(Clone, Copy)]
+struct Values<'o> {
+    key: Option<Raw<'o>>,
+    asked: Option<Raw<'o>>,
+    answered: Option<Raw<'o>>,
 }
 
-/// Gives the parts of all events to `take`, each with its line, or what is wrong with it.
-fn each(
-    format: Format,
-    reader: impl BufRead,
-    mut take: impl FnMut(u64, Result<Parts, String>) -> Result<(), ImportError>,
-) -> Result<Option<Fault>, ImportError> {
-    if format == Format::JepsenEdn {
-        let mut foreign = None;
-        let end = edn::each_map(reader, |line, map, at| {
-            foreign = foreign.or(at);
-            let parts = match map {
-                Read::Parts(parts) => Ok(parts),
-                Read::Form(Json::Object(map)) => Ok(Parts::of(map)),
-                Read::Form(_) => Err("expected a map".to_owned()),
-            };
-            take(line, parts)
-        })?;
-        return Ok(foreign.map(not_utf8).or(end.fault.map(Fault::from)));
-    }
-    let io = |line| move |source| ImportError::Io { line, source };
-    let mut documents = Documents::of(reader).map_err(io(1))?;
-    loop {
-        let before = documents.line();
-        let Some((line, text)) = documents.next().map_err(io(before))? else {
-            return Ok(None);
-        };
-        let parts = serde_json::from_slice::<Parts>(text);
-        take(line, parts.map_err(|error| outside::said(&error)))?;
-    }
-}
-
-/// A history that is built event by event.
-#[derive(Default)]
-struct Reading {
-    clients: NameTable,
-    /// The sets, counters or queues, if there are several.
-    keys: NameTable,
-    operations: Vec<Operation>,
-    /// The line of each invocation.
-    lines: Vec<u64>,
-    /// How many requests to logs an operation has, by the first one.
-    requests: BTreeMap<OpId, usize>,
-    /// How far clients have read logs.
-    consumers: Consumers,
-    /// The requests that took all that was left in a queue.
-    drains: Vec<OpId>,
-    under_way: UnderWay,
-    times: Times,
-    now: TimeNs,
-    skipped: u64,
-}
-
-impl Reading {
-    fn take(&mut self, line: u64, parts: Parts) -> Result<Option<Fault>, ImportError> {
-        let fault = |problem: String| Fault {
-            line,
-            problem,
-            remedy: REMEDY,
-        };
-        let event = match EventLine::of(parts, |name| Ok(Key::of(name))) {
-            Ok(event) => event,
-            Err(problem) => return Ok(Some(fault(problem))),
-        };
-        if event.is_nemesis() || event.client.spelling == Spelling::Keyword {
-            self.skipped += 1;
-            return Ok(None);
-        }
-        let named = event.f.as_ref().map(|name| {
-            Function::named(name.as_str()).ok_or_else(|| ImportError::OtherObject {
-                line,
-                function: name.as_str().to_owned(),
-            })
-        });
-        let function = named.transpose()?;
-        let client = &event.client.name;
-        match function {
-            Some(Function::Assign) if event.kind == Kind::Ok => {
-                let from_start = event.parts.get(Column::FromStart) == Some(&true.into());
-                let given = event.parts.get(Column::Value).unwrap_or(&Json::Null);
-                self.consumers.assign(client, given, from_start);
+impl<'o> Values<'o> {
+    /// `None` if values are to be pairs with one key, and these are not.
+    fn of(all: &'o Operations, recorded: &'o pairing::Operation, are_pairs: bool) -> Option<Self> {
+        let mut key = recorded.key.map(|key| all.label(key));
+        let mut value = |value: Option<Raw<'o>>| match value {
+            Some(pair) if are_pairs && !pair.is_null() => {
+                let [own, value] = pair.tuple()?;
+                (*key.get_or_insert(own) == own).then_some(Some(value))
             }
-            Some(Function::Assign | Function::Other) => self.consumers.forget(client, false),
-            Some(Function::Subscribe) => self.consumers.forget(client, true),
-            _ => return Ok(self.push(line, event, function).err()),
-        }
-        Ok(None)
-    }
-
-    fn invoke(
-        &mut self,
-        line: u64,
-        client: &Name,
-        function: Option<Function>,
-        value: Json,
-    ) -> Result<(), Fault> {
-        let fault = |problem: &str| Fault {
-            line,
-            problem: problem.to_owned(),
-            remedy: REMEDY,
+            value => Some(value),
         };
-        let function = function.ok_or_else(|| fault("expected a function, found none"))?;
-        let op = OpId::new(self.operations.len());
-        let asked = match function {
-            Function::Call(call) => vec![(call, value.into())],
-            Function::Requests(_) => {
-                let requests = logs::requests(&value);
-                let requests = requests.filter(|requests| !requests.is_empty());
-                let requests =
-                    requests.ok_or_else(|| fault("expected a list of sends and polls"))?;
-                self.requests.insert(op, requests.len());
-                requests
-            }
-            _ => {
-                self.drains.push(op);
-                vec![(Call::Dequeue, value.into())]
-            }
-        };
-        for (call, asked) in asked {
-            self.lines.push(line);
-            self.operations.push(Operation {
-                client: self.clients.number(client.as_str()),
-                node: 0,
-                key: 0,
-                invoked: self.now,
-                completed: None,
-                status: Status::Info,
-                action: Action {
-                    call,
-                    asked,
-                    answered: Data::default(),
-                    last: false,
-                },
-            });
-        }
-        let function = function.name();
-        let asked = Asked {
-            op,
-            line,
-            function,
-            key: None,
-        };
-        self.under_way.ask(client, asked);
-        Ok(())
-    }
-
-    fn push(
-        &mut self,
-        line: u64,
-        event: EventLine,
-        function: Option<Function>,
-    ) -> Result<(), Fault> {
-        let EventLine {
-            kind,
-            client,
-            time,
-            mut parts,
-            ..
-        } = event;
-        let client = client.name;
-        self.times.take(line, &client, time);
-        self.now += 1;
-        let mut value = parts.take(Column::Value).or(parts.take(Column::Output));
-        value.iter_mut().for_each(make_numbers_exact);
-        let value = value.unwrap_or_default();
-        if kind == Kind::Invoke {
-            return self.invoke(line, &client, function, value);
-        }
-        let name = function.map(Function::name);
-        let answered = self.under_way.complete(&client, name, None);
-        let op = answered.map_err(|astray| {
-            let requests = &self.requests;
-            let all = astray.operations.iter().flat_map(|op| {
-                let many = requests.get(op).copied().unwrap_or(1);
-                op.at()..op.at() + many
-            });
-            for at in all {
-                let operation = &mut self.operations[at];
-                (operation.status, operation.completed) = (Status::Info, None);
-                operation.action.answered = Data::default();
-            }
-            Fault {
-                line,
-                problem: astray.problem,
-                remedy: "record each invocation before its completion, with the process of both",
-            }
-        })?;
-        if let Some(many) = self.requests.get(&op).copied() {
-            self.end_requests(op..OpId::new(op.at() + many), kind, &client, &value);
-            return Ok(());
-        }
-        let operation = &mut self.operations[op.at()];
-        let Action {
-            call,
+        let (asked, answered) = (value(recorded.asked())?, value(recorded.answered())?);
+        Some(Self {
+            key,
+            asked,
             answered,
-            last,
-            ..
-        } = &mut operation.action;
-        match kind {
-            Kind::Invoke | Kind::Info => return Ok(()),
-            Kind::Fail if *call == Call::Dequeue && says_empty(parts.get(Column::Error)) => {
-                operation.status = Status::Ok;
-            }
-            Kind::Fail => operation.status = Status::Fail,
-            Kind::Ok => {
-                operation.status = Status::Ok;
-                *last = *call == Call::Read && parts.get(Column::Final) == Some(&true.into());
-                if matches!(call, Call::Read | Call::Generate | Call::Dequeue) {
-                    *answered = value.into();
-                }
-            }
-        }
-        operation.completed = Some(self.now);
-        Ok(())
-    }
-
-    /// Ends the requests to logs of one operation.
-    fn end_requests(
-        &mut self,
-        requests: std::ops::Range<OpId>,
-        kind: Kind,
-        client: &Name,
-        value: &Json,
-    ) {
-        if kind != Kind::Ok {
-            // It may have moved on.
-            self.consumers.forget(client, false);
-        }
-        let first = requests.start.at();
-        for at in first..requests.end.at() {
-            let operation = &mut self.operations[at];
-            let answered = value.get(at - first).unwrap_or(&Json::Null);
-            let action = &mut operation.action;
-            operation.status = match (kind, action.call) {
-                (Kind::Fail, _) => Status::Fail,
-                (Kind::Ok, Call::Send) => match logs::offset(answered) {
-                    Some(offset) => {
-                        self.consumers.sent(&action.asked, offset);
-                        action.answered = Data::from(Json::from(offset));
-                        Status::Ok
-                    }
-                    None => continue,
-                },
-                (Kind::Ok, _) => {
-                    let polled = self.consumers.polled(client, OpId::new(at), answered);
-                    [action.asked, action.answered] = polled;
-                    Status::Ok
-                }
-                _ => continue,
-            };
-            operation.completed = Some(self.now);
-        }
-    }
-
-    /// Gives each element that was taken from a queue an operation of its own. A drain takes several, and so do other
-    /// requests of some tests.
-    fn part_what_was_taken(&mut self) {
-        let actions = || self.operations.iter().map(|operation| &operation.action);
-        let is_list = |data: &Data| data.to_json().is_array();
-        let puts_lists = actions().any(|each| each.call == Call::Enqueue && is_list(&each.asked));
-        for at in 0..self.operations.len() {
-            let operation = &self.operations[at];
-            let drains = self.drains.binary_search(&OpId::new(at)).is_ok();
-            let is_answered =
-                operation.action.call == Call::Dequeue && operation.status == Status::Ok;
-            if !is_answered || !drains && puts_lists {
-                continue;
-            }
-            let Json::Array(mut taken) = operation.action.answered.to_json() else {
-                continue;
-            };
-            if drains || taken.is_empty() {
-                // In the end there was nothing left.
-                taken.push(Json::Null);
-            }
-            let of = |element: Json| {
-                let mut one = operation.clone();
-                one.action.answered = element.into();
-                one
-            };
-            let mut each: Vec<Operation> = taken.into_iter().map(of).collect();
-            if let Some(last) = each.pop() {
-                self.operations[at] = last;
-            }
-            self.operations.extend(each);
-        }
-    }
-
-    /// Takes the key out of all values if they are pairs of a key and a value. Returns whether they are.
-    fn take_keys(&mut self) -> Result<bool, Fault> {
-        let pair = |data: &Data| match data.to_json() {
-            Json::Array(pair) => <[Json; 2]>::try_from(pair).ok(),
-            _ => None,
-        };
-        // Nobody else asks for something when reading.
-        let is_keyed = self.operations.iter().any(|read| {
-            let takes = matches!(read.action.call, Call::Read | Call::Dequeue);
-            let asked = pair(&read.action.asked).filter(|_| takes);
-            asked.is_some_and(|[_, nothing]| nothing.is_null())
-        });
-        if !is_keyed {
-            for op in &self.drains {
-                self.operations[op.at()].action.asked = Data::NULL;
-            }
-            return Ok(false);
-        }
-        for (operation, line) in self.operations.iter_mut().zip(&self.lines) {
-            let Action {
-                asked, answered, ..
-            } = &mut operation.action;
-            let mut known = None;
-            let data = [asked, answered].into_iter().filter(|data| !data.is_null());
-            let mut has_pairs = true;
-            for data in data {
-                match pair(data) {
-                    Some([key, value]) if known.as_ref().is_none_or(|known| *known == key) => {
-                        known = Some(key);
-                        *data = value.into();
-                    }
-                    _ => has_pairs = false,
-                }
-            }
-            // What was refused changed nothing, whatever it was about.
-            if !has_pairs || known.is_none() && operation.status != Status::Fail {
-                return Err(Fault {
-                    line: *line,
-                    problem: "expected pairs of a key and a value in this operation, since a read asked for such a pair"
-                        .to_owned(),
-                    remedy: "write the key of the set, counter or queue into each value, or into none",
-                });
-            }
-            if let Some(key) = known {
-                operation.key = self.keys.number(&name_of(&key));
-            }
-        }
-        Ok(true)
-    }
-
-    /// The object, by what was asked for and returned.
-    fn model(&self) -> Model {
-        let actions = || self.operations.iter().map(|operation| &operation.action);
-        let adds = || actions().filter(|action| action.call == Call::Add);
-        let number = |data: &Data| data.to_json().as_f64();
-        let returned = |action: &Action| action.call == Call::Read && !action.answered.is_null();
-        match actions().find(|action| action.call != Call::Read) {
-            Some(action) if action.call == Call::Generate => Model::UniqueIds,
-            Some(action) if action.call == Call::Broadcast => Model::Broadcast,
-            Some(action) if Model::Queue.calls().contains(&action.call) => Model::Queue,
-            Some(action) if Model::Kafka.calls().contains(&action.call) => Model::Kafka,
-            _ => match actions().find(|action| returned(action)) {
-                Some(read) if number(&read.answered).is_none() => Model::GSet,
-                None if !adds().all(|add| number(&add.asked).is_some()) => Model::GSet,
-                _ if adds().any(|add| number(&add.asked) < Some(0.0)) => Model::PnCounter,
-                _ => Model::GCounter,
-            },
-        }
-    }
-
-    /// Finds a request that an object does not know.
-    fn strange(&self, model: Model) -> Option<ImportError> {
-        let mut operations = self.operations.iter().zip(&self.lines);
-        let strange =
-            |(operation, _): &(&Operation, &u64)| !model.calls().contains(&operation.action.call);
-        let (operation, line) = operations.find(strange)?;
-        Some(ImportError::OtherObject {
-            line: *line,
-            function: operation.action.call.name().to_owned(),
         })
     }
-
-    /// Gives each request an operation of its own, in the order of time, and marks those that show everything.
-    fn settle(&mut self, model: Model) -> Result<Note, Fault> {
-        let shows_rest = self.knows_what_was_taken();
-        match model {
-            Model::Queue => self.part_what_was_taken(),
-            Model::Kafka => {
-                for poll in self.consumers.complete() {
-                    self.operations[poll.at()].action.last = true;
-                }
-            }
-            _ => {}
-        }
-        let note = std::mem::take(&mut self.times).sort(&mut self.operations)?;
-        if model == Model::Queue {
-            self.operations.order_by_key(|each| each.invoked);
-        }
-        match model {
-            Model::Queue if shows_rest => finals::mark_empty(&mut self.operations),
-            Model::Queue => {}
-            _ => finals::mark_last_reads(&mut self.operations),
-        }
-        Ok(note)
-    }
-
-    fn history(self, origin: &str, model: Model) -> History {
-        History {
-            header: Header {
-                origin: origin.to_owned(),
-                ..Header::default()
-            },
-            clients: self.clients.names,
-            nodes: Vec::new(),
-            keys: if self.keys.names.len() > 1 {
-                self.keys.names
-            } else {
-                vec!["".into()]
-            },
-            operations: self.operations,
-            faults: Vec::new(),
-            tables: Tables {
-                model,
-                clock: Clock::Positions,
-            },
-        }
-    }
-
-    /// Whether it is known of all drains what they took.
-    fn knows_what_was_taken(&self) -> bool {
-        let mut drains = self.drains.iter();
-        drains.all(|op| self.operations[op.at()].status != Status::Info)
-    }
 }
 
-/// The name of a key. A text that looks like another kind of value keeps its quotes.
-fn name_of(key: &Json) -> String {
-    let text = key
-        .as_str()
-        .filter(|text| serde_json::from_str::<Json>(text).is_err());
-    text.map_or_else(|| key.to_string(), str::to_owned)
+/// Whether values are pairs of a key and a value: nobody else asks for something when reading.
+fn are_pairs(operations: &Operations, settings: &Settings<'_>) -> bool {
+    let asks_for_key = |read: &pairing::Operation| {
+        matches!(
+            read.function,
+            Function::Read | Function::Dequeue | Function::Drain
+        ) && read
+            .asked()
+            .and_then(Raw::tuple)
+            .is_some_and(|[_, nothing]| nothing.is_null())
+    };
+    settings
+        .are_pairs
+        .unwrap_or_else(|| operations.list.iter().any(asks_for_key))
 }
 
-pub(super) fn read(
-    reader: impl BufRead,
-    format: Format,
-    origin: &str,
-    object: Option<Model>,
-) -> Result<Imported, ImportError> {
-    let mut reading = Reading::default();
-    let mut fault = None;
-    let end = each(format, reader, |line, parts| {
-        if fault.is_some() {
-            // A single operation of another object makes every verdict wrong, wherever it is.
-            let parts = parts.ok();
-            let name = parts.as_ref().and_then(|parts| parts.get(Column::Function));
-            return match name.and_then(Json::as_str) {
-                Some(name) if Function::named(name).is_none() => Err(ImportError::OtherObject {
-                    line,
-                    function: name.trim_start_matches(':').to_owned(),
+/// Tells a set from a counter by what reads return, or else by what is added: the elements of a set differ.
+pub(super) fn set_or_counter(operations: &Operations, settings: &Settings<'_>) -> Model {
+    let are_pairs = are_pairs(operations, settings);
+    let of = |function| {
+        let all = operations
+            .list
+            .iter()
+            .filter(move |each| each.function == function);
+        all.filter_map(move |each| Values::of(operations, each, are_pairs))
+    };
+    let added = || of(Function::Add).map(|add| add.asked.and_then(whole));
+    let has = |function| of(function).next().is_some();
+    let is_set =
+        match of(Function::Read).find_map(|read| read.answered.filter(|found| !found.is_null())) {
+            Some(found) => found.is_array() || found.is_object(),
+            None if has(Function::Increment) || has(Function::Decrement) => false,
+            None => added()
+                .collect::<Option<Vec<i64>>>()
+                .is_none_or(|mut numbers| {
+                    numbers.sort_unstable();
+                    numbers.is_sorted_by(|one, next| one < next)
                 }),
-                _ => Ok(()),
-            };
+        };
+    let increments = of(Function::Increment).map(|add| add.asked.and_then(whole));
+    if is_set {
+        Model::GSet
+    } else if has(Function::Decrement)
+        || added().chain(increments).flatten().any(|number| number < 0)
+    {
+        Model::PnCounter
+    } else {
+        Model::GCounter
+    }
+}
+
+/// How the values of a history are read.
+#[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+struct Rules {
+    model: Model,
+    are_pairs: bool,
+    null_is_unknown: bool,
+    /// Whether lists, and the words for an empty queue, are put into queues. Otherwise they are no elements.
+    enqueues_lists: bool,
+    enqueues_empty: bool,
+}
+
+/// The history, and notes on what was assumed.
+///
+/// # Errors
+///
+/// When some operations name their set, counter or queue, and others do not.
+pub(super) fn interpret(
+    operations: &mut Operations,
+    model: Model,
+    settings: &Settings<'_>,
+    remarks: &mut Vec<Remark>,
+) -> Result<(History, Vec<Note>), Fault> {
+    let has_keys = !matches!(model, Model::Kafka | Model::Echo | Model::UniqueIds);
+    let are_pairs = has_keys && are_pairs(operations, settings);
+    if has_keys {
+        demand_keys(operations, are_pairs)?;
+    }
+    let enqueued = || {
+        let all = operations
+            .list
+            .iter()
+            .filter(|each| each.function == Function::Enqueue);
+        all.filter_map(|each| Values::of(operations, each, are_pairs)?.asked)
+    };
+    let rules = Rules {
+        model,
+        are_pairs,
+        null_is_unknown: settings.known.null_is_unknown,
+        enqueues_lists: enqueued().any(Raw::is_array),
+        enqueues_empty: enqueued().any(says_empty),
+    };
+    let new = <(Calls, kafka::Consumers)>::default;
+    let (calls, consumers) =
+        operations.interpret(new, |(calls, consumers), all, recorded| match model {
+            Model::Kafka => kafka::push((calls, consumers), all, recorded),
+            _ => calls.push(all, recorded, rules),
+        });
+    let (names, mut list) = (calls.names, calls.operations);
+    let any = |is: fn(&pairing::Operation) -> bool| operations.list.iter().any(is);
+    match model {
+        Model::Kafka => remarks.extend(consumers.mark_final_polls(&mut list)),
+        // Nobody knows what such a drain took.
+        Model::Queue
+            if any(|each| each.function == Function::Drain && each.status == Status::Info) => {}
+        Model::Queue => finals::mark_empty(&mut list),
+        _ if any(|each| each.marks.is_final) => {}
+        _ => finals::mark_last_reads(&mut list),
+    }
+    let has_nodes = any(|each| each.node.is_some());
+    let lacks_nodes = !has_nodes && !matches!(model, Model::UniqueIds | Model::Echo);
+    let notes = [
+        are_pairs.then_some(Note::Keyed),
+        lacks_nodes.then_some(Note::NoNodes),
+    ];
+    let history = History {
+        header: Header {
+            origin: settings.origin.to_owned(),
+            ..Header::default()
+        },
+        clients: names.clients.names,
+        nodes: if has_nodes {
+            names.nodes.names
+        } else {
+            Vec::new()
+        },
+        keys: if names.keys.names.len() > 1 {
+            names.keys.names
+        } else {
+            vec!["".into()]
+        },
+        operations: list,
+        faults: Vec::new(),
+        tables: Tables {
+            model,
+            clock: Clock::Positions,
+        },
+    };
+    Ok((history, notes.into_iter().flatten().collect()))
+}
+
+/// Checks that all operations have a key if any has. What was refused changed nothing, whatever it was about.
+fn demand_keys(all: &Operations, are_pairs: bool) -> Result<(), Fault> {
+    let lacks_key = |each: &&pairing::Operation| {
+        let is_request = !matches!(
+            each.function,
+            Function::Crash | Function::DebugTopicPartitions
+        );
+        is_request
+            && Values::of(all, each, are_pairs)
+                .is_none_or(|values| values.key.is_none() && !each.tells_nothing())
+    };
+    let is_keyed = are_pairs || all.list.iter().any(|each| each.key.is_some());
+    let Some(operation) = is_keyed.then(|| all.list.iter().find(lacks_key)).flatten() else {
+        return Ok(());
+    };
+    Err(Fault {
+        line: all.line(operation.invoked),
+        problem: if are_pairs {
+            "expected pairs of a key and a value in this operation, since a read asked for such a pair"
+        } else {
+            "expected a key in this operation, since others have one"
         }
-        fault = match parts {
-            Ok(parts) => reading.take(line, parts)?,
-            Err(problem) => Some(Fault {
-                line,
-                problem,
-                remedy: REMEDY,
-            }),
+        .to_owned(),
+        remedy: "give each operation the key of its set, counter or queue, or none",
+    })
+}
+
+/// Whether a value is a word for an empty queue, such as `:exhausted`.
+fn says_empty(value: Raw<'_>) -> bool {
+    value.is_string() && Refusal::of(value, true) == Some(Refusal::Empty)
+}
+
+impl Calls {
+    fn push(
+        &mut self,
+        all: &Operations,
+        recorded: &pairing::Operation,
+        rules: Rules,
+    ) -> Result<(), Misfit> {
+        let Some(values) = Values::of(all, recorded, rules.are_pairs) else {
+            return Ok(());
+        };
+        let Some((call, asked)) = request(recorded, values.asked, rules.model)? else {
+            return Ok(());
+        };
+        // A number and a text are two keys, so a text that looks like another kind of value keeps its quotes.
+        let key = values
+            .key
+            .filter(|_| !matches!(call, Call::Echo | Call::Generate))
+            .map(|key| {
+                let name = key.as_name();
+                let is_ambiguous =
+                    key.is_string() && serde_json::from_str::<serde::de::IgnoredAny>(&name).is_ok();
+                self.names
+                    .keys
+                    .number(if is_ambiguous { key.0 } else { &name })
+            });
+        let operation = self.add(all, recorded, call, asked);
+        operation.key = key.unwrap_or(0);
+        if call == Call::Dequeue
+            && recorded.status == Status::Fail
+            && recorded.marks.refusal == Some(Refusal::Empty)
+        {
+            operation.status = Status::Ok;
+        }
+        if recorded.status != Status::Ok || recorded.function.returns_nothing() {
+            return Ok(());
+        }
+        let wrong = |expected: &str, found: Option<Raw<'_>>| {
+            let found = found.map_or("no field \"value\"".to_owned(), |found| {
+                shown::value(&found.to_json())
+            });
+            let problem = format!(
+                "expected {expected} that the {} returned, found {found}",
+                recorded.function.name()
+            );
+            recorded.bad_response(problem, "record it as the value of the completion, or say --object if this is another object")
+        };
+        let answered = values.answered.ok_or_else(|| wrong("the value", None))?;
+        operation.action.answered = match (call, rules.model) {
+            (Call::Read, _) if answered.is_null() && rules.null_is_unknown => {
+                (operation.status, operation.completed, operation.action.last) =
+                    (Status::Info, None, false);
+                Data::NULL
+            }
+            // A counter that does not exist yet.
+            (Call::Read, Model::GCounter | Model::PnCounter) if answered.is_null() => 0_u64.into(),
+            (Call::Read, Model::GCounter | Model::PnCounter) => Json::from(
+                whole(answered).ok_or_else(|| wrong("the whole number", Some(answered)))?,
+            )
+            .into(),
+            (Call::Read, _) if !answered.is_array() && !answered.is_null() => {
+                return Err(wrong("the list", Some(answered)));
+            }
+            (Call::Echo, _) => echoed(answered, &operation.action.asked),
+            (Call::Dequeue, _) => {
+                self.take(answered, recorded.function == Function::Drain, rules);
+                return Ok(());
+            }
+            _ => exact(answered).into(),
         };
         Ok(())
-    })?;
-    let fault = fault.or(end);
-    if let (Some(fault), true) = (&fault, reading.operations.is_empty()) {
-        return Err(fault.clone().into());
     }
-    let keyed = reading.take_keys()?;
-    let model = object.unwrap_or_else(|| reading.model());
-    reading.strange(model).map_or(Ok(()), Err)?;
-    let mut notes = vec![reading.settle(model)?];
-    notes.extend(keyed.then_some(Note::Keyed));
-    let (asked_again, events) = (reading.under_way.asked_again, reading.skipped);
-    notes.extend((asked_again > 0).then_some(Note::AskedAgain {
-        operations: asked_again,
-    }));
-    notes.extend((events > 0).then_some(Note::Skipped { events }));
-    if model != Model::UniqueIds {
-        notes.push(Note::NoNodes);
+
+    /// Gives each element that the last operation took from a queue an operation of its own. A drain takes several and
+    /// then finds the queue empty, and so do dequeues of some tests.
+    fn take(&mut self, answered: Raw<'_>, drains: bool, rules: Rules) {
+        let mut taken: Vec<Raw<'_>> = if answered.is_array() && (drains || !rules.enqueues_lists) {
+            answered.items().collect()
+        } else {
+            let is_element = !answered.is_null() && (rules.enqueues_empty || !says_empty(answered));
+            Vec::from_iter(is_element.then_some(answered))
+        };
+        if drains || taken.is_empty() {
+            taken.push(Raw::NULL);
+        }
+        let request = self.operations.pop();
+        for (element, request) in taken.into_iter().zip(request.iter().cycle()) {
+            self.operations.push_mut(request.clone()).action.answered = exact(element).into();
+        }
     }
-    let history = reading.history(origin, model);
-    Ok(Imported {
-        format,
-        history: AnyHistory::Calls(history),
-        fault,
-        notes,
-    })
+}
+
+/// The request of an operation; `None` if it is none.
+fn request(
+    recorded: &pairing::Operation,
+    asked: Option<Raw<'_>>,
+    model: Model,
+) -> Result<Option<(Call, Data)>, Misfit> {
+    let wrong = |expected: &str| {
+        let found = asked.map_or("no field \"value\"".to_owned(), |found| {
+            shown::value(&found.to_json())
+        });
+        let problem = format!(
+            "expected {expected} as the value of this {}, found {found}",
+            recorded.function.name()
+        );
+        recorded.bad_request(
+            problem,
+            "record it in the invocation, or say --object if this is another object",
+        )
+    };
+    let element = || {
+        asked
+            .map(|value| exact(value).into())
+            .ok_or_else(|| wrong("an element"))
+    };
+    let amount = |sign: i64| {
+        let amount = match asked.filter(|asked| !asked.is_null()) {
+            None if recorded.function != Function::Add => Some(1),
+            amount => amount.and_then(whole),
+        };
+        let amount = amount.and_then(|amount| amount.checked_mul(sign));
+        amount
+            .map(|amount| Json::from(amount).into())
+            .ok_or_else(|| wrong("a whole number"))
+    };
+    Ok(Some(match recorded.function {
+        Function::Add if model == Model::GSet => (Call::Add, element()?),
+        Function::Add | Function::Increment => (Call::Add, amount(1)?),
+        Function::Decrement => (Call::Add, amount(-1)?),
+        Function::Broadcast => (Call::Broadcast, element()?),
+        Function::Echo => (Call::Echo, element()?),
+        Function::Enqueue => (Call::Enqueue, element()?),
+        Function::Read => (Call::Read, Data::NULL),
+        Function::Generate => (Call::Generate, Data::NULL),
+        Function::Dequeue | Function::Drain => (Call::Dequeue, Data::NULL),
+        _ => return Ok(None),
+    }))
+}
+
+/// The payload of the answer to an echo. Maelstrom records the whole body of the message.
+fn echoed(answered: Raw<'_>, asked: &Data) -> Data {
+    let mut fields = answered.fields();
+    let payload = fields.find(|(name, _)| name.trim_start_matches(':') == "echo");
+    let candidates = payload
+        .map(|(_, payload)| payload)
+        .into_iter()
+        .chain([answered]);
+    let mut candidates = candidates.map(|value| Data::from(exact(value))).peekable();
+    let first = candidates.peek().cloned().unwrap_or_default();
+    if candidates.any(|value| value == *asked) {
+        asked.clone()
+    } else {
+        first
+    }
 }

@@ -1,21 +1,18 @@
 //! The names under which people record the parts of an operation or an event: one table for the fields of JSON, the
 //! keys of EDN and the columns of a spreadsheet.
 
-use std::{fmt, sync::LazyLock};
+use std::{borrow::Cow, convert::Infallible, fmt, ops::BitOrAssign, sync::LazyLock};
 
+use compact_str::CompactString;
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 use serde::{
     Deserialize, Deserializer,
-    de::{DeserializeOwned, Error, IgnoredAny, MapAccess, Visitor},
+    de::{DeserializeOwned, Error, MapAccess, Visitor},
 };
-use serde_json::{Map, Value as Json};
+use serde_json::value::RawValue;
 
-use super::event::Function;
-use crate::{
-    numbers::{make_numbers_exact, may_be_rounded},
-    outside,
-};
+use crate::{history::Name, outside, raw_json::Raw};
 
 /// A part of an operation or of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,11 +49,13 @@ pub(super) enum Column {
     Final,
     /// Whether a client begins with its logs anew.
     FromStart,
+    /// What Jepsen records besides, and no verdict depends on.
+    Irrelevant,
 }
 
 /// The spellings of each column, in small letters and without anything but letters and digits. If an object uses
 /// several spellings of one column, the first one here counts.
-const SPELLINGS: [(Column, &str); 24] = [
+const SPELLINGS: [(Column, &str); 25] = [
     (Column::Type, "type event eventtype"),
     (
         Column::Client,
@@ -104,6 +103,7 @@ const SPELLINGS: [(Column, &str); 24] = [
     (Column::Tombstone, "tombstone"),
     (Column::Final, "final"),
     (Column::FromStart, "seektobeginning"),
+    (Column::Irrelevant, "index exception pollms"),
 ];
 
 /// Units and other words that may follow the name of a time.
@@ -135,16 +135,25 @@ static BY_SPELLING: LazyLock<HashMap<&str, Spelled, FxBuildHasher>> = LazyLock::
 });
 
 impl Column {
+    /// The fields that only siblings have.
+    pub(super) const OF_VERSIONS: [Self; 6] = [
+        Self::Tag,
+        Self::Context,
+        Self::Clock,
+        Self::Dot,
+        Self::Past,
+        Self::Siblings,
+    ];
+
     /// The column with a name, whatever its letter case and separators.
     pub(super) fn named(name: &str) -> Option<Spelled> {
-        let exactly = |name: &str| BY_SPELLING.get(name).copied();
-        let name = name.trim_start_matches(':');
-        if name.bytes().all(|byte| byte.is_ascii_lowercase()) {
-            return exactly(name).or_else(|| Self::time(name));
-        }
-        let name: String = name.chars().filter(|char| char.is_alphanumeric()).collect();
-        let name = name.to_lowercase();
-        exactly(&name).or_else(|| Self::time(&name))
+        let name = name.strip_prefix(':').unwrap_or(name);
+        BY_SPELLING.get(name).copied().or_else(|| {
+            let letters = name.chars().filter(|char| char.is_alphanumeric());
+            let name: CompactString = letters.map(|char| char.to_ascii_lowercase()).collect();
+            let known = BY_SPELLING.get(name.as_str()).copied();
+            known.or_else(|| Self::time(&name))
+        })
     }
 
     /// The time with a name that ends in units and the like.
@@ -159,198 +168,212 @@ impl Column {
     }
 
     /// The first of its names.
-    fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         let of_column = SPELLINGS.iter().find(|(column, _)| *column == self);
         let mut names = of_column.map_or("", |(_, names)| names).split(' ');
         names.next().unwrap_or_default()
     }
 }
 
-/// The known parts of an operation or an event, as they were recorded.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Parts(Vec<(Spelled, Json)>);
+/// A set of columns.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Columns(u32);
 
-impl Parts {
-    /// The parts of an object, whose other fields are ignored.
-    pub(super) fn of(object: Map<String, Json>) -> Self {
-        let mut parts = Self::default();
-        for (name, value) in object {
-            if let Some(column) = Column::named(&name) {
-                parts.add(column, value);
-            }
+impl Columns {
+    pub(super) const fn has(self, column: Column) -> bool {
+        self.0 >> column as u32 & 1 == 1
+    }
+
+    pub(super) fn iter(self) -> impl Iterator<Item = Column> {
+        let all = SPELLINGS.iter().map(|(column, _)| *column);
+        all.filter(move |column| self.has(*column))
+    }
+}
+
+impl BitOrAssign for Columns {
+    fn bitor_assign(&mut self, other: Self) {
+        self.0 |= other.0;
+    }
+}
+
+/// The fields of one event or record as JSON text. It is reused from one to the next.
+#[derive(Debug, Default)]
+pub(super) struct Fields {
+    text: String,
+    columns: Columns,
+    /// For each column that is present, the place of its spelling, and the start and the end of its value in the text.
+    values: [(usize, usize, usize); SPELLINGS.len()],
+    /// The names of the fields that are not kept.
+    unknown: Vec<Name>,
+}
+
+impl Fields {
+    pub(super) fn clear(&mut self) {
+        self.text.clear();
+        self.unknown.clear();
+        self.columns = Columns::default();
+    }
+
+    /// The fields of a JSON object; none for another value.
+    pub(super) fn of(object: Raw<'_>) -> Self {
+        let mut fields = Self::default();
+        for (name, value) in object.fields() {
+            fields.add(&name, value);
         }
-        parts.settled()
+        fields
     }
 
-    /// The same parts. Some records of whole operations call their function a type.
-    pub(super) fn settled(mut self) -> Self {
-        let function = self.get(Column::Type).and_then(Json::as_str);
-        if self.get(Column::Start).is_some()
-            && self.get(Column::Function).is_none()
-            && function.and_then(Function::named).is_some()
-        {
-            let function = self.take(Column::Type);
-            self.0
-                .extend(function.map(|function| ((Column::Function, 0), function)));
-        }
-        self
+    /// Replaces the fields by those of a text that should be a JSON object.
+    pub(super) fn read_json(&mut self, text: &str) -> serde_json::Result<()> {
+        self.clear();
+        let mut deserializer = serde_json::Deserializer::from_str(text);
+        deserializer.deserialize_map(self)?;
+        deserializer.end()
     }
 
-    /// Adds a part. Returns false, and keeps the one that is there, if the same spelling of its column was used before.
-    pub(super) fn add(&mut self, spelled: Spelled, value: Json) -> bool {
-        // Many logs number their events under a name that others use for the function.
-        if spelled.0 == Column::Function && !value.is_string() {
-            return true;
-        }
-        let mut parts = self.0.iter_mut();
-        let Some(there) = parts.find(|((column, _), _)| *column == spelled.0) else {
-            self.0.push((spelled, value));
-            return true;
-        };
-        if spelled.1 < there.0.1 {
-            *there = (spelled, value);
-            return true;
-        }
-        spelled.1 > there.0.1
+    /// Adds a field. Returns false, and keeps the one that is there, if the same spelling was used before.
+    pub(super) fn add(&mut self, name: &str, value: Raw<'_>) -> bool {
+        self.add_as(name, Column::named(name), value)
     }
 
-    /// Parts with room for those of most events.
-    pub(super) fn with_room() -> Self {
-        Self(Vec::with_capacity(8))
+    /// The same if the column is known already.
+    pub(super) fn add_as(&mut self, name: &str, spelled: Option<Spelled>, value: Raw<'_>) -> bool {
+        let Ok(is_new) = self.add_with(name, spelled, |text| {
+            text.push_str(value.0);
+            Ok::<(), Infallible>(())
+        });
+        is_new
     }
 
-    /// Gives back the room for more parts.
-    pub(super) fn shrink(&mut self) {
-        self.0.shrink_to_fit();
-    }
-
-    pub(super) fn get(&self, column: Column) -> Option<&Json> {
-        let mut parts = self.0.iter();
-        parts.find_map(|((of, _), value)| (*of == column).then_some(value))
-    }
-
-    pub(super) fn take(&mut self, column: Column) -> Option<Json> {
-        let at = self.0.iter().position(|((of, _), _)| *of == column)?;
-        Some(self.0.swap_remove(at).1)
-    }
-
-    /// A part that must have a certain form, unless it is null or missing.
-    pub(super) fn typed<T: DeserializeOwned>(
+    /// The same for a value that `write` appends to a text.
+    #[inline]
+    pub(super) fn add_with<E>(
         &mut self,
-        column: Column,
-    ) -> Result<Option<T>, String> {
-        let Some(value) = self.take(column).filter(|value| !value.is_null()) else {
-            return Ok(None);
+        name: &str,
+        spelled: Option<Spelled>,
+        write: impl FnOnce(&mut String) -> Result<(), E>,
+    ) -> Result<bool, E> {
+        let start = self.text.len();
+        write(&mut self.text)?;
+        // Many logs number their events under a name that others use for the function.
+        let fits = |(column, _): &Spelled| {
+            *column != Column::Function || self.text[start..].starts_with('"')
         };
+        let Some((column, place)) = spelled.filter(fits) else {
+            self.unknown.push(name.trim_start_matches(':').into());
+            return Ok(true);
+        };
+        let there = self
+            .columns
+            .has(column)
+            .then(|| self.values[column as usize].0);
+        if there.is_none_or(|there| place < there) {
+            self.values[column as usize] = (place, start, self.text.len());
+            self.columns.0 |= 1 << column as u32;
+        }
+        if let Some(there) = there.filter(|_| column != Column::Irrelevant) {
+            let unused = SPELLINGS[column as usize]
+                .1
+                .split(' ')
+                .nth(there.max(place));
+            self.unknown.extend(unused.map(Name::from));
+            return Ok(there != place);
+        }
+        Ok(true)
+    }
+
+    pub(super) const fn columns(&self) -> Columns {
+        self.columns
+    }
+
+    pub(super) fn unknown(&self) -> &[Name] {
+        &self.unknown
+    }
+
+    #[inline]
+    pub(super) fn get(&self, column: Column) -> Option<Raw<'_>> {
+        let (_, start, end) = self.values[column as usize];
+        self.columns
+            .has(column)
+            .then(|| Raw(&self.text[start..end]))
+    }
+
+    /// A field, unless it is null.
+    #[inline]
+    pub(super) fn given(&self, column: Column) -> Option<Raw<'_>> {
+        self.get(column).filter(|value| !value.is_null())
+    }
+
+    /// A field that must have a certain form, unless it is null or missing.
+    #[inline]
+    pub(super) fn typed<T: DeserializeOwned>(&self, column: Column) -> Result<Option<T>, String> {
         let wrong = |error| format!("{:?}: {}", column.name(), outside::said(&error));
-        serde_json::from_value(value).map(Some).map_err(wrong)
+        let typed = self
+            .given(column)
+            .map(|value| serde_json::from_str(value.0));
+        typed.transpose().map_err(wrong)
     }
 
-    /// Takes the parts of an operation out of an object for its input, and the value out of one for its output, as
-    /// Porcupine has them. Returns whether the input was one.
-    pub(super) fn unpack(&mut self) -> bool {
-        if let Some(Json::Object(output)) = self.get(Column::Output) {
-            let mut inner = Self::of(output.clone());
-            let answer = inner
-                .take(Column::Value)
-                .or_else(|| inner.take(Column::Output));
-            if answer.is_some() || output.is_empty() {
-                self.take(Column::Output);
-                self.0
-                    .extend(answer.map(|answer| ((Column::Output, 0), answer)));
+    /// The values in which every digit counts.
+    pub(super) fn values(&self) -> impl Iterator<Item = Raw<'_>> {
+        let mut rest =
+            self.columns.0 & !(1 << Column::Time as u32 | 1 << Column::Irrelevant as u32);
+        std::iter::from_fn(move || {
+            let (_, start, end) = *self.values.get(rest.trailing_zeros() as usize)?;
+            rest &= rest - 1;
+            Some(Raw(&self.text[start..end]))
+        })
+    }
+
+    /// A JSON object with those of some columns that are given, if any are.
+    pub(super) fn object_of(&self, columns: &[Column]) -> Option<Box<str>> {
+        let mut object = String::new();
+        for column in columns {
+            if let Some(value) = self.given(*column) {
+                let before = if object.is_empty() { "{\"" } else { ",\"" };
+                object.extend([before, column.name(), "\":", value.0]);
             }
         }
-        // Otherwise an object is a value like others.
-        let names_function = self.get(Column::Function).is_some();
-        let Some(Json::Object(input)) = self.get(Column::Value).filter(|_| !names_function) else {
-            return false;
-        };
-        let input = Self::of(input.clone());
-        self.take(Column::Value);
-        for (column, value) in input.0 {
-            self.add(column, value);
-        }
-        true
+        (!object.is_empty()).then(|| (object + "}").into())
     }
 
-    /// What an operation asks for: the value that it writes, or what a compare-and-set expects and writes.
-    pub(super) fn asked(&mut self, function: Option<Function>) -> Option<Json> {
-        let [value, new, expected] =
-            [Column::Value, Column::New, Column::Expected].map(|column| self.take(column));
-        match (function, expected) {
-            (Some(Function::CompareAndSet), Some(expected)) => {
-                new.or(value).map(|new| Json::Array(vec![expected, new]))
-            }
-            _ => value.or(new),
-        }
-    }
-
-    pub(super) fn make_numbers_exact(&mut self) {
-        let values = self.0.iter_mut();
-        values.for_each(|(_, value)| make_numbers_exact(value));
-    }
-
-    /// True when a part other than a time contains a number so large that it may be a rounded integer.
-    pub(super) fn may_be_rounded(&self) -> bool {
-        let mut values = self
-            .0
-            .iter()
-            .filter(|((column, _), _)| *column != Column::Time);
-        values.any(|(_, value)| may_be_rounded(value))
+    /// Removes a field.
+    pub(super) fn take(&mut self, column: Column) -> Option<CompactString> {
+        let value = self.get(column)?.0.into();
+        self.columns.0 &= !(1 << column as u32);
+        Some(value)
     }
 }
 
-impl<'de> Deserialize<'de> for Parts {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Fields;
-        impl<'de> Visitor<'de> for Fields {
-            type Value = Parts;
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("an object")
-            }
-            fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Parts, A::Error> {
-                let mut parts = Parts::with_room();
-                while let Some(Named(column)) = fields.next_key()? {
-                    let Some(column) = column else {
-                        fields.next_value::<IgnoredAny>()?;
-                        continue;
-                    };
-                    let value: Json = fields.next_value()?;
-                    // Only here is it known on which line of the object it is.
-                    if column.0 == Column::Client && (value.is_array() || value.is_object()) {
-                        let problem = "expected a client's name or number, found";
-                        return Err(A::Error::custom(format!("{problem} {value}")));
-                    }
-                    if !parts.add(column, value) {
-                        let name = column.0.name();
-                        return Err(A::Error::custom(format!(
-                            "expected one {name:?}, found two"
-                        )));
-                    }
-                }
-                Ok(parts.settled())
-            }
-        }
-        deserializer.deserialize_map(Fields)
+/// The name of a field, which is borrowed unless it has escapes.
+#[derive(Deserialize)]
+struct FieldName<'t>(#[serde(borrow)] Cow<'t, str>);
+
+impl<'de> Visitor<'de> for &mut Fields {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
     }
-}
 
-/// The name of a field, which is known or not.
-struct Named(Option<Spelled>);
-
-impl<'de> Deserialize<'de> for Named {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Name;
-        impl Visitor<'_> for Name {
-            type Value = Named;
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a name")
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
+        while let Some(FieldName(name)) = map.next_key()? {
+            let value = Raw(map.next_value::<&RawValue>()?.get());
+            let spelled = Column::named(&name);
+            // Only here is it known on which line of the object it is.
+            if matches!(spelled, Some((Column::Client, _)))
+                && (value.is_array() || value.is_object())
+            {
+                let problem = "expected a client's name or number, found";
+                return Err(A::Error::custom(format!("{problem} {}", value.to_json())));
             }
-            fn visit_str<E>(self, name: &str) -> Result<Named, E> {
-                Ok(Named(Column::named(name)))
+            if !self.add_as(&name, spelled, value) {
+                return Err(A::Error::custom(format!(
+                    "expected one {name:?}, found two"
+                )));
             }
         }
-        deserializer.deserialize_str(Name)
+        Ok(())
     }
 }
 
@@ -384,12 +407,19 @@ mod tests {
 
     #[test]
     fn the_usual_name_counts_among_several() {
-        let parts = |text: &str| serde_json::from_str::<Parts>(text);
-        let text = r#"{"thread":7,"client":"a","op":12,"user":"b"}"#;
-        let both = parts(text).unwrap();
-        assert_eq!(both.get(Column::Client), Some(&"a".into()));
-        assert!(both.get(Column::Function).is_none());
-        let twice = parts(r#"{"client":1,"client":2}"#).unwrap_err();
+        assert!(
+            (0..)
+                .zip(SPELLINGS)
+                .all(|(at, (column, _))| column as usize == at)
+        );
+        let mut fields = Fields::default();
+        fields
+            .read_json(r#"{"thread":7,"client":"a","op":12,"user":"b"}"#)
+            .unwrap();
+        assert_eq!(fields.get(Column::Client), Some(Raw("\"a\"")));
+        assert!(fields.get(Column::Function).is_none());
+        assert_eq!(fields.unknown(), ["thread", "op", "user"].map(Name::from));
+        let twice = fields.read_json(r#"{"client":1,"client":2}"#).unwrap_err();
         assert!(twice.to_string().contains("one \"client\""), "{twice}");
     }
 }

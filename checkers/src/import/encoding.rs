@@ -9,7 +9,7 @@ use serde::de::IgnoredAny;
 use serde_json::Deserializer;
 
 use super::{
-    Fault, ImportError,
+    ImportError,
     wrapped::{self, OWN},
 };
 use crate::bounded;
@@ -151,15 +151,6 @@ fn on_lines(text: &[u8]) -> Vec<u8> {
 pub(super) fn foreign_line(text: &[u8]) -> Option<u64> {
     let valid = std::str::from_utf8(text).err()?.valid_up_to();
     Some(1 + memchr::memchr_iter(b'\n', &text[..valid]).count() as u64)
-}
-
-/// The fault of a line that is not UTF-8. In an older encoding, all letters beyond ASCII would look the same.
-pub(super) fn not_utf8(line: u64) -> Fault {
-    Fault {
-        line,
-        problem: "expected UTF-8, found a character of another encoding".to_owned(),
-        remedy: "convert the file, for example with iconv -f WINDOWS-1252 -t UTF-8",
-    }
 }
 
 #[cfg(test)]

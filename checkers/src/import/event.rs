@@ -1,9 +1,17 @@
-//! One event of a foreign history of registers: an invocation or a completion, as it was recorded.
+//! One event of a foreign history, an invocation or a completion, in the same form for every format and object.
 
-use serde_json::Value as Json;
+use compact_str::{CompactString, format_compact};
 
-use super::{moment::Moment, spelling::Key};
-use crate::history::Name;
+use super::{
+    Fault, ImportError,
+    columns::{Column, Fields},
+    moment::Moment,
+    spelling::Key,
+};
+use crate::{history::Name, raw_json::Raw};
+
+/// A value as JSON text.
+pub(super) type Text = CompactString;
 
 /// The type of an event: an invocation, or how the operation completed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,25 +25,10 @@ pub(super) enum Kind {
 impl Kind {
     /// The type of an event, or how an operation ended, in the words and signs that people use. An error may leave the
     /// outcome open.
-    pub(super) fn of(said: &Json) -> Option<Self> {
-        match said {
-            Json::String(said) => {
-                let said = said.trim_start_matches(':');
-                Self::named(said).or_else(|| Self::named(&said.to_lowercase()))
-            }
-            other => Self::named(&other.to_string()),
-        }
-    }
-
-    /// How a request ended that was answered with this code of HTTP.
-    const fn answered(code: u64) -> Option<Self> {
-        match code {
-            200..=299 => Some(Self::Ok),
-            // Too late, or the server failed: it may have happened.
-            408 | 500..=599 => Some(Self::Info),
-            400..=499 => Some(Self::Fail),
-            _ => None,
-        }
+    pub(super) fn of(said: Raw<'_>) -> Option<Self> {
+        let said = said.as_name();
+        let said = said.trim_start_matches(':');
+        Self::named(said).or_else(|| Self::named(&said.to_lowercase()))
     }
 
     fn named(said: &str) -> Option<Self> {
@@ -44,86 +37,257 @@ impl Kind {
             "ok" | "true" | "success" | "succeeded" | "done" => Self::Ok,
             "fail" | "failed" | "refused" | "rejected" => Self::Fail,
             "info" | "unknown" | "error" | "timeout" | "timed out" | "false" | "null" => Self::Info,
-            code => return Self::answered(code.parse().ok()?),
+            // A status code of HTTP.
+            code => match code.parse().ok()? {
+                200..=299 => Self::Ok,
+                // Too late, or the server failed: it may have happened.
+                408 | 500..=599 => Self::Info,
+                400..=499_u64 => Self::Fail,
+                _ => return None,
+            },
         })
     }
 }
 
 /// The function of an operation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub(super) enum Function {
     Read,
     Write,
     Delete,
     CompareAndSet,
     Append,
+    Add,
+    Increment,
+    Decrement,
+    Broadcast,
+    Generate,
+    Echo,
+    Enqueue,
+    Dequeue,
+    /// Takes all that is left in a queue.
+    Drain,
+    Send,
+    Poll,
+    /// Several sends and polls.
+    Txn,
+    /// Gives a consumer these logs.
+    Assign,
+    /// Lets the store choose the logs of a consumer.
+    Subscribe,
+    /// Restarts a consumer.
+    Crash,
+    /// Inspects the store, and changes nothing.
+    DebugTopicPartitions,
 }
 
-/// The names of functions.
-const NAMES: [(&str, Function); 14] = [
-    ("read", Function::Read),
-    ("write", Function::Write),
-    ("cas", Function::CompareAndSet),
-    ("get", Function::Read),
-    ("put", Function::Write),
-    ("append", Function::Append),
-    ("delete", Function::Delete),
-    ("set", Function::Write),
-    ("del", Function::Delete),
-    ("remove", Function::Delete),
-    ("compare-and-set", Function::CompareAndSet),
-    ("compare-and-swap", Function::CompareAndSet),
-    ("compare_and_set", Function::CompareAndSet),
-    ("compare_and_swap", Function::CompareAndSet),
-];
-
 impl Function {
-    /// The function with a name, in any letter case, or written as a keyword.
-    pub(super) fn named(name: &str) -> Option<Self> {
-        let name = name.trim().trim_start_matches(':');
-        let is = |(known, _): &&(&str, Self)| known.eq_ignore_ascii_case(name);
-        NAMES.iter().find(is).map(|(_, function)| *function)
+    /// The function with a name, in any letter case, or written as a keyword, and what else that name says.
+    pub(super) fn named(name: &str) -> Option<(Self, Marks)> {
+        let mut name = Text::from(name.trim().trim_start_matches(':'));
+        name.make_ascii_lowercase();
+        let function = match name.as_str() {
+            "read" | "get" | "final-read" | "final_read" | "strong-read" | "strong_read" => {
+                Self::Read
+            }
+            "write" | "put" | "set" => Self::Write,
+            "delete" | "del" | "remove" => Self::Delete,
+            "cas" | "compare-and-set" | "compare-and-swap" | "compare_and_set"
+            | "compare_and_swap" => Self::CompareAndSet,
+            "append" => Self::Append,
+            "add" => Self::Add,
+            "increment" | "incr" | "inc" => Self::Increment,
+            "decrement" | "decr" | "dec" => Self::Decrement,
+            "broadcast" => Self::Broadcast,
+            "generate" => Self::Generate,
+            "echo" => Self::Echo,
+            "enqueue" => Self::Enqueue,
+            "dequeue" => Self::Dequeue,
+            "drain" => Self::Drain,
+            "send" => Self::Send,
+            "poll" => Self::Poll,
+            "txn" => Self::Txn,
+            "assign" => Self::Assign,
+            "subscribe" => Self::Subscribe,
+            "crash" => Self::Crash,
+            "debug-topic-partitions" => Self::DebugTopicPartitions,
+            _ => return None,
+        };
+        let marks = Marks {
+            is_final: function == Self::Read && name.len() > "read".len(),
+            of_map: matches!(name.as_str(), "get" | "put" | "append"),
+            ..Marks::default()
+        };
+        Some((function, marks))
     }
 
     /// The name used in sentences.
-    pub(super) const fn name(self) -> &'static str {
-        match self {
-            Self::Read => "read",
-            Self::Write => "write",
-            Self::Delete => "delete",
-            Self::CompareAndSet => "compare-and-set",
-            Self::Append => "append",
-        }
+    pub(super) fn name(self) -> &'static str {
+        self.into()
+    }
+
+    /// Whether the value of its completion tells nothing that the invocation did not.
+    pub(super) const fn returns_nothing(self) -> bool {
+        use Function::{Add, Append, Broadcast, Decrement, Delete, Enqueue, Increment, Write};
+        matches!(
+            self,
+            Write | Delete | Append | Add | Increment | Decrement | Broadcast | Enqueue
+        )
     }
 }
 
-/// An invocation or a completion.
-#[derive(Debug)]
-pub(super) struct Event {
-    pub(super) line: u64,
-    /// The time, if it may be needed to sort the events.
-    pub(super) time: Option<Moment>,
-    pub(super) kind: Kind,
-    pub(super) client: Name,
-    /// Set for an invocation; a completion may repeat it.
-    pub(super) function: Option<Function>,
-    pub(super) key: Option<Key>,
-    /// The written or returned value. For a compare-and-set: the pair of the expected and the new
-    /// value; if it was refused, the value that it found.
-    pub(super) value: Option<Json>,
-    /// For an answered compare-and-set: false if it was refused.
-    pub(super) swapped: bool,
-    /// For a failed operation: the reason, if that reveals what the register held.
+/// What an event says about its operation besides values.
+#[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub(super) struct Marks {
+    /// A read that was made after the store had settled.
+    pub(super) is_final: bool,
+    /// An assignment that rewinds all logs.
+    pub(super) from_start: bool,
+    /// An answered compare-and-set that did not take effect.
+    pub(super) not_swapped: bool,
+    /// The function has the name that it has in a map of strings.
+    pub(super) of_map: bool,
+    /// Why the operation failed, if that reveals something.
     pub(super) refusal: Option<Refusal>,
 }
 
-/// A reason for a failure that reveals something about the register.
+/// An invocation or a completion.
+#[derive(Clone, Debug)]
+pub(super) struct Event {
+    pub(super) line: u64,
+    pub(super) time: Option<Moment>,
+    pub(super) kind: Kind,
+    pub(super) client: Name,
+    /// Required of an invocation; a completion may repeat it.
+    pub(super) function: Option<Function>,
+    pub(super) key: Option<Text>,
+    pub(super) node: Option<Text>,
+    /// What is asked or returned. For a compare-and-set: the pair of the expected and the new value; if it was refused,
+    /// the value that it found.
+    pub(super) value: Option<Text>,
+    pub(super) marks: Marks,
+    /// An object with the fields that only siblings have, if there are any.
+    pub(super) versions: Option<Box<str>>,
+}
+
+/// The fault of an event that does not have the form of one.
+pub(super) fn malformed(line: u64, problem: impl Into<String>) -> Fault {
+    Fault {
+        line,
+        problem: problem.into(),
+        remedy: "an event has a type, a client (or process), a function f and a value: see docs/history-format.md",
+    }
+}
+
+/// The fault of a line that is not UTF-8. In an older encoding, all letters beyond ASCII would look the same.
+pub(super) fn not_utf8(line: u64) -> Fault {
+    Fault {
+        line,
+        problem: "expected UTF-8, found a character of another encoding".to_owned(),
+        remedy: "convert the file, for example with iconv -f WINDOWS-1252 -t UTF-8",
+    }
+}
+
+/// Whether the fields are those of the nemesis, which injects faults, or of another process that is no client.
+pub(super) fn is_nemesis(fields: &Fields, is_edn: bool) -> bool {
+    let client = fields.get(Column::Client).map_or("", |client| client.0);
+    matches!(client, "\"nemesis\"" | "\":nemesis\"") || is_edn && client.starts_with("\":")
+}
+
+impl Event {
+    /// The event with these fields.
+    ///
+    /// # Errors
+    ///
+    /// A [`Fault`] when a field is missing or has the wrong form, and another error when no object has its function.
+    pub(super) fn of(line: u64, fields: &Fields, is_edn: bool) -> Result<Self, ImportError> {
+        let wrong = |problem: &str| malformed(line, problem);
+        let kind = fields.get(Column::Type).and_then(Kind::of);
+        let kind = kind.ok_or_else(|| wrong("expected a \"type\" of invoke, ok, fail or info"))?;
+        let client = fields.get(Column::Client);
+        let client = client.ok_or_else(|| wrong("expected a \"client\""))?;
+        for name in [Some(client), fields.given(Column::Key)] {
+            let checked = name.filter(|_| !is_edn).map_or(Ok(()), Key::check);
+            checked.map_err(|problem| wrong(&problem))?;
+        }
+        let mut event = Self::common(line, kind, Key::of(client, is_edn).name, fields)?;
+        event.time = fields.get(Column::Time).and_then(Moment::of);
+        let flag = |column| fields.typed::<bool>(column).map_err(|why| wrong(&why));
+        event.marks.not_swapped = flag(Column::Swapped)? == Some(false);
+        event.marks.from_start = flag(Column::FromStart)? == Some(true);
+        if kind == Kind::Invoke {
+            event.value = asked(fields, event.function);
+            return Ok(event);
+        }
+        // Why something was refused is not what the register held.
+        let output = fields
+            .get(Column::Output)
+            .filter(|_| !event.marks.not_swapped);
+        let value = fields.get(Column::Value).or(output);
+        event.value = value.map(|value| value.0.into());
+        if kind == Kind::Fail {
+            let error = fields.given(Column::Error).or(value);
+            event.marks.refusal = error.and_then(|error| Refusal::of(error, is_edn));
+        }
+        Ok(event)
+    }
+
+    /// An event with what events and records of whole operations have in common.
+    pub(super) fn common(
+        line: u64,
+        kind: Kind,
+        client: Name,
+        fields: &Fields,
+    ) -> Result<Self, ImportError> {
+        let name = fields.get(Column::Function).and_then(Raw::as_str);
+        let named = name.filter(|name| !name.is_empty()).map(|name| {
+            Function::named(&name).ok_or_else(|| ImportError::OtherObject {
+                line,
+                function: name.trim_start_matches(':').to_owned(),
+            })
+        });
+        let (function, marks) = named.transpose()?.unzip();
+        let mut marks = marks.unwrap_or_default();
+        let is_final = fields.typed(Column::Final);
+        marks.is_final |= is_final.map_err(|why| malformed(line, why))? == Some(true);
+        let text = |column| fields.given(column).map(|value| value.0.into());
+        Ok(Self {
+            line,
+            time: None,
+            kind,
+            client,
+            function,
+            key: text(Column::Key),
+            node: text(Column::Node),
+            value: None,
+            marks,
+            versions: fields.object_of(&Column::OF_VERSIONS),
+        })
+    }
+}
+
+/// What an operation asks for: its value, or what a compare-and-set expects and writes.
+pub(super) fn asked(fields: &Fields, function: Option<Function>) -> Option<Text> {
+    let [value, new] = [Column::Value, Column::New].map(|column| fields.get(column));
+    match (function, fields.get(Column::Expected)) {
+        (Some(Function::CompareAndSet), Some(Raw(expected))) => new
+            .or(value)
+            .map(|Raw(new)| format_compact!("[{expected},{new}]")),
+        _ => value.or(new).map(|value| value.0.into()),
+    }
+}
+
+/// A reason for a failure that reveals something about the object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Refusal {
     /// The register held another value than the expected one: Maelstrom's error 22.
     PreconditionFailed,
     /// The key did not exist: Maelstrom's error 20.
     KeyDoesNotExist,
+    /// The queue was empty.
+    Empty,
 }
 
 /// How stores say which value they found in place of the expected one.
@@ -141,32 +305,27 @@ const OF_OTHERS: [&str; 7] = [
 ];
 
 impl Refusal {
-    /// Parses an `:error`: a keyword, or a vector of a keyword and a text, as Maelstrom records it.
-    pub(super) fn named(error: &Json) -> Option<Self> {
-        let name = error.as_str().or_else(|| error.get(0)?.as_str())?;
-        match name.trim_start_matches(':') {
-            "precondition-failed" => Some(Self::PreconditionFailed),
-            "key-does-not-exist" => Some(Self::KeyDoesNotExist),
-            _ => None,
-        }
-    }
-
-    /// The same for Jepsen's formats. Stores that compare versions refuse with the same keyword although the
-    /// register holds the expected value, so a failed precondition needs a text that speaks of the value.
-    pub(super) fn explained(error: &Json) -> Option<Self> {
-        let text = error.get(1).and_then(Json::as_str).map(str::to_lowercase);
-        let of_values = text.is_some_and(|text| {
+    /// Parses an error: a keyword, or a vector of a keyword and a text, as Maelstrom records it.
+    ///
+    /// Stores that compare versions refuse with the same keyword although the register holds the expected value. So in
+    /// Jepsen's formats a failed precondition needs a text that speaks of the value.
+    pub(super) fn of(error: Raw<'_>, needs_text: bool) -> Option<Self> {
+        let mut items = error.items();
+        let name = items.next().unwrap_or(error).as_str()?;
+        let speaks_of_values = |text: &str| {
             let speaks_of = |words: &[&str]| words.iter().any(|word| text.contains(word));
             speaks_of(&OF_VALUES) && !speaks_of(&OF_OTHERS)
-        });
-        Self::named(error).filter(|named| *named != Self::PreconditionFailed || of_values)
-    }
-
-    /// Whether this proves that the register did not hold `expected`.
-    pub(super) fn contradicts(self, expected: &Json) -> bool {
-        match self {
-            Self::PreconditionFailed => true,
-            Self::KeyDoesNotExist => !expected.is_null(),
+        };
+        match name.trim_start_matches(':') {
+            "precondition-failed" => {
+                // In `history.txt` the text has no quotes, so each word is an item.
+                let text = items.map(Raw::as_name).collect::<Vec<_>>().join(" ");
+                (!needs_text || speaks_of_values(&text.to_lowercase()))
+                    .then_some(Self::PreconditionFailed)
+            }
+            "key-does-not-exist" => Some(Self::KeyDoesNotExist),
+            "empty" | "exhausted" => Some(Self::Empty),
+            _ => None,
         }
     }
 }

@@ -5,16 +5,17 @@ use crate::{
     history::{Status, TimeNs},
 };
 
-/// When the last request had ended that puts something into each object, by key.
-fn settled(operations: &[Operation]) -> Vec<TimeNs> {
+/// When the last request had ended that puts something into each object, by key. One without a response counts from its
+/// invocation.
+pub(super) fn settled(operations: &[Operation]) -> Vec<TimeNs> {
     let keys = operations.iter().map(|each| each.key as usize + 1);
-    let mut settled = vec![0; keys.max().unwrap_or(0)];
+    let mut settled = vec![0; keys.max().unwrap_or(1)];
     let puts = operations
         .iter()
         .filter(|each| each.action.call.is_write() && each.action.call != Call::Dequeue);
     for each in puts {
         let settled = &mut settled[each.key as usize];
-        *settled = each.completed.unwrap_or(0).max(*settled);
+        *settled = each.completed.unwrap_or(each.invoked).max(*settled);
     }
     settled
 }
@@ -29,18 +30,18 @@ pub(super) fn mark_empty(operations: &mut [Operation]) {
     }
 }
 
-/// Marks the last read of each key as final if the recorder marked none. Only a read after all adds shows the whole sum.
+/// Marks the last round of reads of each key as final: the read that was invoked last, and those that were in progress
+/// with it, as far as they began after all writes. If none of them was answered, no earlier read takes their place.
 pub(super) fn mark_last_reads(operations: &mut [Operation]) {
-    if operations.iter().any(|each| each.action.last) {
-        return;
-    }
-    let mut settled: Vec<_> = settled(operations).into_iter().map(Some).collect();
-    for each in operations.iter_mut().rev() {
-        if each.action.call == Call::Read
-            && each.status == Status::Ok
-            && let Some(settled) = settled[each.key as usize].take()
-        {
-            each.action.last = each.invoked > settled;
-        }
+    let settled = settled(operations);
+    // When the round began, by key.
+    let mut rounds = vec![None; settled.len()];
+    let reads = operations
+        .iter_mut()
+        .rev()
+        .filter(|each| each.action.call == Call::Read);
+    for read in reads.filter(|read| read.invoked > settled[read.key as usize]) {
+        let began = *rounds[read.key as usize].get_or_insert(read.invoked);
+        read.action.last = read.status == Status::Ok && read.completed >= Some(began);
     }
 }

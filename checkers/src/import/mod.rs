@@ -1,12 +1,15 @@
 //! Imports histories that other tools recorded: Jepsen's, and plain lines of invocations and
 //! completions.
 //!
-//! An importer turns a sequence of invocations and completions, in the order in which they were
-//! recorded, into a history of registers or of siblings. The format is detected from the beginning
-//! of the file. If any operation is not one of a register or of siblings, the file is the history
-//! of another object, which is not judged. Reading stops at the first fault, and what came before
-//! it is kept and can be judged. Leaving out later events cannot make a correct store look wrong,
-//! since the operations in progress at that point get an unknown outcome.
+//! Every format and object takes the same four steps:
+//!
+//! 1. `scan` turns EDN, JSON, log lines or the rows of a table into events, whose values stay JSON text.
+//! 2. `pairing` pairs invocations with completions, and orders them by time.
+//! 3. `object` decides from all operations what the history is about.
+//! 4. `registers`, `siblings` or `calls` interprets the values.
+//!
+//! Reading stops at the first fault, and what came before it is kept and can be judged. Leaving out later events cannot
+//! make a correct store look wrong, since the operations in progress at that point get an unknown outcome.
 //!
 //! [`Note`]s list what a format cannot express, so that a verdict does not claim more than was
 //! tested.
@@ -20,31 +23,33 @@
     )
 )]
 
+mod batch;
+mod call_list;
 mod calls;
 mod columns;
 mod described;
-mod documents;
 mod edn;
 mod encoding;
 mod event;
-mod event_line;
-mod events;
 mod finals;
-mod functions;
-mod held;
-mod jepsen;
+mod initial;
+mod json;
+mod kafka;
 mod keys;
-mod logs;
+mod log_lines;
 mod moment;
 mod notes;
+mod object;
+mod pairing;
+mod pipeline;
 mod plain;
 mod provenance;
 mod records;
+mod registers;
+mod scan;
 mod siblings;
 mod spelling;
 mod table;
-mod times;
-mod under_way;
 mod wrapped;
 
 use std::{
@@ -57,15 +62,16 @@ use serde_json::Value as Json;
 pub use crate::numbers::make_numbers_exact;
 pub use described::Described;
 pub use encoding::open;
-pub use notes::Note;
+pub use notes::{Note, Remark};
 pub use plain::write_registers;
 
-use columns::{Column, Parts};
+use columns::{Column, Fields};
+use pipeline::Settings;
 
 use crate::{
     format::AnyHistory,
     history::{History, Tombstones},
-    registers,
+    raw_json::Raw,
 };
 
 /// A format that can be read.
@@ -106,7 +112,7 @@ impl Format {
         let then = |bytes: &[u8]| bytes.trim_ascii_start().first().copied();
         let is_log = || {
             let mut lines = text.split(|byte| *byte == b'\n');
-            let log = lines.any(jepsen::is_event).then_some(Self::JepsenLog);
+            let log = lines.any(log_lines::is_event).then_some(Self::JepsenLog);
             log.or_else(|| table::Table::find(text).map(|_| Self::Records))
         };
         match text.first()? {
@@ -139,12 +145,12 @@ impl Format {
     /// The format of a text that begins with an object which may be JSON.
     fn of_object(text: &[u8]) -> Self {
         let line = text.split(|byte| *byte == b'\n').next().unwrap_or(text);
-        let first = documents::first_object(text);
+        let first = json::first_object(text).map(Raw);
         let holds = |word: &[u8]| line.windows(word.len()).any(|part| part == word);
         // Only the name of a field counts, not the same word as a value.
         let names = |word: &str| {
-            if let Some(object) = &first {
-                return object.contains_key(word);
+            if let Some(object) = first {
+                return object.fields().any(|(name, _)| name == word);
             }
             let word = format!("\"{word}\"");
             let mut places = line.windows(word.len()).enumerate();
@@ -153,15 +159,15 @@ impl Format {
                 part == word.as_bytes() && after.starts_with(b":")
             })
         };
-        let parts = first.clone().map(Parts::of);
-        let is_record = |parts: &Parts| records::is_record(parts) && !records::is_event(parts);
+        let mut fields = first.map(Fields::of);
+        fields.iter_mut().for_each(records::settle_function);
         if names("sibcheck_history") {
             Self::Sibcheck
         } else if names("sibcheck_events") {
             Self::Plain
-        } else if parts.as_ref().is_some_and(is_record) {
+        } else if fields.as_ref().is_some_and(records::is_record) {
             Self::Records
-        } else if parts.map_or(names("type"), |parts| parts.get(Column::Type).is_some()) {
+        } else if fields.map_or(names("type"), |fields| fields.columns().has(Column::Type)) {
             Self::Plain
         } else if first.is_none() && holds(b":type") {
             Self::JepsenEdn
@@ -181,7 +187,7 @@ impl fmt::Display for Format {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Content {
     /// A history of registers.
-    Registers(registers::History),
+    Registers(crate::registers::History),
     /// A history of siblings.
     Siblings(History),
 }
@@ -261,9 +267,9 @@ pub enum ImportError {
     /// The first operation already has a fault.
     #[error(transparent)]
     Fault(#[from] Fault),
-    /// An operation that neither registers nor siblings have. A verdict on the rest would be wrong.
+    /// An operation that no known object has, or not the one that the others are about. A verdict on the rest would be wrong.
     #[error(
-        "line {line}: {function:?} is no operation of a register or of siblings, so this is the history of another object and nothing was judged; expected read, write, cas, append or delete (of siblings read, write or delete)"
+        "line {line}: {function:?} is no operation of a register, siblings, a set, a counter, a queue, a log, ids or echoes, or does not fit the other operations; so this is the history of another object and nothing was judged. docs/history-format.md lists the functions of each"
     )]
     OtherObject {
         /// The line, from 1.
@@ -325,7 +331,7 @@ pub fn import_as(
     import_knowing(reader, origin, &known)
 }
 
-/// Imports a file about any object: also sets, counters, ids, queues and logs of Jepsen and Maelstrom, in EDN or plain JSON.
+/// Imports a file about any object: also sets, counters, ids, echoes, queues and logs.
 ///
 /// # Errors
 ///
@@ -335,45 +341,28 @@ pub fn import_any(
     origin: &str,
     known: &Known,
 ) -> Result<Imported, ImportError> {
-    let mut reader = open(reader)?;
-    let io = |source| ImportError::Io { line: 1, source };
-    let beginning = reader.fill_buf().map_err(io)?;
-    if let Some(format @ (Format::JepsenEdn | Format::Plain)) = Format::detect(beginning) {
-        let object = match known.object {
-            Some(Described::Calls(model)) => Some(model),
-            _ => None,
-        };
-        let is_open = known.object.is_none();
-        if object.is_some() || is_open && calls::is_known(format, beginning) {
-            return calls::read(reader, format, origin, object);
-        }
-    }
-    if let (Some(Described::Calls(model)), Some(Format::Records | Format::JepsenLog)) =
-        (known.object, Format::detect(reader.fill_buf().map_err(io)?))
-    {
-        return Err(ImportError::Fault(Fault {
-            line: 1,
-            problem: format!(
-                "expected events of a {model} in EDN or plain JSON, found another form"
-            ),
-            remedy: "docs/history-format.md shows them; of registers, leave the name of the object out",
-        }));
-    }
-    let Import {
-        format,
-        content,
-        fault,
-        notes,
-    } = import_opened(reader, origin, known)?;
-    Ok(Imported {
-        format,
-        history: match content {
-            Content::Registers(history) => AnyHistory::Registers(history),
-            Content::Siblings(history) => AnyHistory::Siblings(history),
-        },
-        fault,
-        notes,
-    })
+    import_with_remarks(reader, origin, known).map(|(imported, _)| imported)
+}
+
+/// Does the same as [`import_any`], and also returns the remarks that [`Note`] has no variant for.
+///
+/// # Errors
+///
+/// As [`import`].
+pub fn import_with_remarks(
+    reader: impl BufRead,
+    origin: &str,
+    known: &Known,
+) -> Result<(Imported, Vec<Remark>), ImportError> {
+    pipeline::read(open(reader)?, origin, known, true)
+}
+
+/// The first form of an EDN text, such as Jepsen's `results.edn`, as JSON; `None` if there is none. Keywords become
+/// strings with their colon.
+pub fn edn_to_json(text: &str) -> Option<Json> {
+    let mut json = String::new();
+    let has_form = edn::Reader::new(text).next_form(&mut json).ok()?;
+    has_form.then(|| Raw(&json).to_json())
 }
 
 /// Imports a file about registers or siblings with everything that the user knows about it.
@@ -386,33 +375,19 @@ pub fn import_knowing(
     origin: &str,
     known: &Known,
 ) -> Result<Import, ImportError> {
-    import_opened(open(reader)?, origin, known)
-}
-
-/// Does the same with text that [`open`] has decoded.
-fn import_opened(
-    mut reader: impl BufRead,
-    origin: &str,
-    known: &Known,
-) -> Result<Import, ImportError> {
-    let io = |source| ImportError::Io { line: 1, source };
-    let beginning = reader.fill_buf().map_err(io)?;
-    match Format::detect(beginning) {
-        None | Some(Format::Sibcheck) => {
-            let line = beginning.split(|byte| *byte == b'\n').next();
-            let text = String::from_utf8_lossy(line.unwrap_or_default());
-            let text: String = text.chars().take(60).collect();
-            let found = if text.is_empty() {
-                "an empty line".to_owned()
-            } else {
-                format!("{text:?}")
-            };
-            Err(ImportError::Unrecognised { found })
+    let (imported, _) = pipeline::read(open(reader)?, origin, known, false)?;
+    let content = match imported.history {
+        AnyHistory::Registers(history) => Content::Registers(history),
+        AnyHistory::Siblings(history) => Content::Siblings(history),
+        AnyHistory::Calls(history) => {
+            let function = history.tables.model.calls()[0].name().to_owned();
+            return Err(ImportError::OtherObject { line: 1, function });
         }
-        Some(Format::Plain) => plain::read(reader, origin, known),
-        Some(Format::Records) => records::read(reader, origin, known),
-        Some(format @ (Format::JepsenEdn | Format::JepsenLog)) => {
-            jepsen::read(reader, format, origin, known)
-        }
-    }
+    };
+    Ok(Import {
+        format: imported.format,
+        content,
+        fault: imported.fault,
+        notes: imported.notes,
+    })
 }

@@ -2,7 +2,7 @@
 
 use std::time::UNIX_EPOCH;
 
-use serde_json::Value as Json;
+use crate::raw_json::Raw;
 
 /// A recorded time. Only the order counts, so the unit need not be known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -10,21 +10,12 @@ pub(super) struct Moment(i128);
 
 /// The smallest part of a unit that is told apart.
 const PARTS: f64 = 1e9;
+const SECOND: i128 = 1_000_000_000;
 
 impl Moment {
     /// `None` if the value is no time.
-    pub(super) fn of(value: &Json) -> Option<Self> {
-        match value {
-            Json::Number(number) => {
-                let whole = number.as_i64().map(i128::from);
-                let whole = whole.or_else(|| number.as_u64().map(i128::from));
-                whole
-                    .map(|whole| Self(whole * 1_000_000_000))
-                    .or_else(|| Self::of_float(number.as_f64()?))
-            }
-            Json::String(text) => Self::of_text(text.trim()),
-            _ => None,
-        }
+    pub(super) fn of(value: Raw<'_>) -> Option<Self> {
+        Self::of_text(value.as_str().as_deref().map_or(value.0, str::trim))
     }
 
     fn of_float(seconds: f64) -> Option<Self> {
@@ -33,20 +24,42 @@ impl Moment {
             reason = "the product is small enough"
         )]
         let parts = (seconds * PARTS).round() as i128;
-        seconds.is_finite().then_some(Self(parts))
+        (seconds.abs() < 1e28).then_some(Self(parts))
     }
 
-    fn of_text(text: &str) -> Option<Self> {
+    /// A number, or a date as in RFC 3339. Without an offset it is in UTC.
+    pub(super) fn of_text(text: &str) -> Option<Self> {
+        if let Ok(number) = text.parse::<u64>() {
+            return Some(Self(i128::from(number) * SECOND));
+        }
         if let Ok(number) = text.parse::<i64>() {
-            return Some(Self(i128::from(number) * 1_000_000_000));
+            return Some(Self(i128::from(number) * SECOND));
         }
         if let Ok(number) = text.parse() {
             return Self::of_float(number);
         }
-        let date = humantime::parse_rfc3339_weak(text).ok()?;
-        let since = date.duration_since(UNIX_EPOCH).ok()?;
-        i128::try_from(since.as_nanos()).ok().map(Self)
+        let sign = text
+            .rfind(['+', '-'])
+            .filter(|sign| *sign > "2000-01-01".len());
+        let (date, offset) = text.split_at(sign.unwrap_or(text.len()));
+        let date = humantime::parse_rfc3339_weak(date.trim_end()).ok()?;
+        let since = i128::try_from(date.duration_since(UNIX_EPOCH).ok()?.as_nanos()).ok()?;
+        Some(Self(since - offset_minutes(offset)? * 60 * SECOND))
     }
+}
+
+/// How far a time zone is ahead of UTC: `+02:00`, `-0500` or `+02`; 0 for an empty text.
+fn offset_minutes(offset: &str) -> Option<i128> {
+    let Some((sign, digits)) = offset.split_at_checked(1) else {
+        return Some(0);
+    };
+    let (hours, minutes) = digits.split_at_checked(2)?;
+    let minutes: u8 = match minutes.trim_start_matches(':') {
+        "" => 0,
+        minutes => minutes.parse().ok()?,
+    };
+    let ahead = i128::from(hours.parse::<u8>().ok()?) * 60 + i128::from(minutes);
+    Some(if sign == "-" { -ahead } else { ahead })
 }
 
 #[cfg(test)]
@@ -66,14 +79,20 @@ mod tests {
                 json!("2024-05-01T12:00:01Z"),
                 json!("2025-01-01T00:00:00Z"),
             ],
+            [
+                json!("2024-05-01T14:00:00+02:00"),
+                json!("2024-05-01T12:00:00.5+0000"),
+                json!("2024-05-01 06:30:01 -0530"),
+                json!("2024-05-01T13:00:02+01"),
+            ],
         ] {
             let times: Vec<_> = ordered
                 .iter()
-                .map(|time| Moment::of(time).unwrap())
+                .map(|time| Moment::of(Raw(&time.to_string())).unwrap())
                 .collect();
             assert!(times.is_sorted_by(|a, b| a < b), "{ordered:?}");
         }
-        assert_eq!(Moment::of(&json!("soon")), None);
-        assert_eq!(Moment::of(&json!(null)), None);
+        assert_eq!(Moment::of(Raw("\"soon\"")), None);
+        assert_eq!(Moment::of(Raw::NULL), None);
     }
 }

@@ -4,6 +4,47 @@ use std::fmt;
 
 use crate::{history::Name, shown};
 
+/// Something that a report says about a file besides its verdict. It succeeds [`Note`], which cannot grow.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Remark {
+    /// A stable name for programs.
+    pub kind: &'static str,
+    /// What the text begins with in reports, such as `assumed`.
+    pub label: &'static str,
+    /// The text.
+    pub text: String,
+}
+
+impl Remark {
+    /// The label of remarks that limit what was checked.
+    pub const NOT_CHECKED: &str = "not checked";
+
+    /// The kind of the remark that a file lacks the results of polls.
+    pub const UNRECORDED_POLLS: &str = "unrecorded_polls";
+
+    /// A remark with these parts.
+    pub const fn new(kind: &'static str, label: &'static str, text: String) -> Self {
+        Self { kind, label, text }
+    }
+
+    /// True when something could not be checked for this reason.
+    pub fn limits(&self) -> bool {
+        self.label == Self::NOT_CHECKED
+    }
+}
+
+impl From<&Note> for Remark {
+    fn from(note: &Note) -> Self {
+        let label = if note.limits() {
+            Self::NOT_CHECKED
+        } else {
+            "assumed"
+        };
+        Self::new(note.kind(), label, note.to_string())
+    }
+}
+
 /// Something that was assumed about a file, or could not be checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Note {
@@ -152,7 +193,7 @@ impl fmt::Display for Note {
                 f,
                 "{reads} reads returned null after a write, and are taken to have found no value; if null means that nothing is known, say --null unknown"
             ),
-            Self::Initial { value } => write!(f, "registers are taken to hold {value} at first"),
+            Self::Initial { value } => write!(f, "registers are taken to hold {value} at first; --initial sets another value"),
             Self::Keyed => f.write_str("values are pairs of a key and a value"),
             Self::Found { operations } => write!(
                 f,

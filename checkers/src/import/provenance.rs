@@ -6,25 +6,102 @@
 //! In a correct store, all answers with the same context revealed the same writes, so it does not
 //! matter which one is chosen.
 
-use std::collections::BTreeMap;
+use std::{
+    collections::{BTreeMap, VecDeque},
+    hash::{Hash, Hasher},
+};
 
-use serde_json::Value as Json;
+use hashbrown::HashMap;
+use rustc_hash::FxBuildHasher;
 
-use crate::history::{Action, Name, OpId, Operation, ReportedClock, Status};
+use crate::{
+    history::{Action, Name, OpId, Operation, ReportedClock, Status},
+    numbers::make_numbers_exact,
+    raw_json::Raw,
+};
 
 /// The number of latest answers of a key among which a joined context is searched.
 const MOST_JOINED: usize = 256;
 
-/// The context and tag that an operation sent, and the context of its answer.
+/// What a client passes back to the store.
+#[derive(PartialEq, Eq)]
+pub(super) enum Context {
+    Clock(ReportedClock),
+    /// Anything else, as JSON that is the same for equal values.
+    Opaque(Box<str>),
+}
+
+impl Context {
+    pub(super) const fn clock(&self) -> Option<&ReportedClock> {
+        match self {
+            Self::Clock(clock) => Some(clock),
+            Self::Opaque(_) => None,
+        }
+    }
+
+    /// True when it covers nothing.
+    fn is_blind(&self) -> bool {
+        match self {
+            Self::Clock(clock) => clock.entries().is_empty(),
+            Self::Opaque(text) => &**text == "\"\"",
+        }
+    }
+}
+
+impl Hash for Context {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        match self {
+            Self::Clock(clock) => (clock.entries().names(), clock.entries().counters()).hash(state),
+            Self::Opaque(text) => text.hash(state),
+        }
+    }
+}
+
+/// Makes clocks over the same names share their list of names.
+#[derive(Default)]
+pub(super) struct Clocks(HashMap<Vec<Name>, ReportedClock, FxBuildHasher>);
+
+impl Clocks {
+    pub(super) fn share(&mut self, clock: ReportedClock) -> ReportedClock {
+        let entries = clock.entries();
+        let like = self
+            .0
+            .entry_ref(entries.names())
+            .or_insert_with(|| clock.clone());
+        like.with_counters(entries.counters()).unwrap_or(clock)
+    }
+
+    /// `None` if a value is no clock.
+    pub(super) fn parse(&mut self, value: Raw<'_>) -> Option<ReportedClock> {
+        let counter = |counter: Raw<'_>| counter.as_u64().or_else(|| exact(counter).as_u64());
+        let entries = value
+            .fields()
+            .map(|(name, number)| Some((Name::from(&*name), counter(number)?)));
+        let entries: Vec<_> = entries
+            .collect::<Option<_>>()
+            .filter(|_| value.is_object())?;
+        Some(self.share(ReportedClock::from_entries(entries)))
+    }
+
+    pub(super) fn context(&mut self, value: Raw<'_>) -> Context {
+        let opaque = || Context::Opaque(exact(value).to_string().into());
+        self.parse(value).map_or_else(opaque, Context::Clock)
+    }
+}
+
+fn exact(value: Raw<'_>) -> serde_json::Value {
+    let mut value = value.to_json();
+    make_numbers_exact(&mut value);
+    value
+}
+
+/// The context that an operation sent, and the context of its answer.
 pub(super) struct Carried {
     /// The line of its invocation.
     pub(super) line: u64,
-    /// The context of a write; null for none.
-    pub(super) sent: Json,
-    /// The tag that was sent with a write.
-    pub(super) tag: Option<u64>,
+    pub(super) sent: Option<Context>,
     /// The context of the answer, or the one that results from the answer's clocks.
-    pub(super) answered: Option<Json>,
+    pub(super) answered: Option<Context>,
 }
 
 /// The result of matching contexts to answers.
@@ -40,12 +117,11 @@ pub(super) struct Matched {
 
 /// The answers of one key up to now.
 #[derive(Default)]
-struct Answers {
-    /// The latest answer with each context, of any client and of each client.
-    latest: BTreeMap<String, OpId>,
-    own: BTreeMap<(String, u32), OpId>,
-    /// The answers whose contexts are clocks, in the order of completion.
-    clocks: Vec<(u32, ReportedClock, OpId)>,
+struct Answers<'c> {
+    /// The latest answer with each context, of each client and of any client.
+    latest: HashMap<(&'c Context, Option<u32>), OpId, FxBuildHasher>,
+    /// The latest answers whose contexts are clocks, of each client and of any client. The latest is the first.
+    clocks: BTreeMap<Option<u32>, VecDeque<(&'c ReportedClock, OpId)>>,
 }
 
 /// Sets the sources of every write.
@@ -59,7 +135,7 @@ pub(super) fn resolve(operations: &mut [Operation], carried: &[Carried]) -> Matc
         events.extend(completed.map(|completed| (completed, true, op)));
     }
     events.sort_unstable();
-    let mut answers: BTreeMap<u32, Answers> = BTreeMap::new();
+    let mut answers: BTreeMap<u32, Answers<'_>> = BTreeMap::new();
     let mut matched = Matched::default();
     for (_, completes, op) in events {
         let operation = &mut operations[op.at()];
@@ -68,7 +144,6 @@ pub(super) fn resolve(operations: &mut [Operation], carried: &[Carried]) -> Matc
             line,
             sent,
             answered,
-            tag: _,
         } = &carried[op.at()];
         if completes {
             if let Some(context) = answered {
@@ -80,10 +155,10 @@ pub(super) fn resolve(operations: &mut [Operation], carried: &[Carried]) -> Matc
         let Action::Write(write) = &mut operation.action else {
             continue;
         };
-        write.context = clock(sent);
-        if is_blind(sent) {
+        write.context = sent.as_ref().and_then(Context::clock).cloned();
+        let Some(sent) = sent.as_ref().filter(|sent| !sent.is_blind()) else {
             continue;
-        }
+        };
         if let Some(source) = of_key.carrying(client, sent) {
             matched.carried += 1;
             write.sources = [source].as_slice().into();
@@ -97,56 +172,39 @@ pub(super) fn resolve(operations: &mut [Operation], carried: &[Carried]) -> Matc
     matched
 }
 
-/// True when a context covers nothing.
-fn is_blind(context: &Json) -> bool {
-    match context {
-        Json::Null => true,
-        Json::String(text) => text.is_empty(),
-        other => clock(other).is_some_and(|clock| clock.entries().is_empty()),
-    }
-}
-
-/// A text that is the same for equal contexts. Entries of zero are ignored.
-fn canonical(context: &Json) -> String {
-    clock(context).map_or_else(
-        || context.to_string(),
-        |clock| format!("{:?}", clock.entries()),
-    )
-}
-
-impl Answers {
-    fn add(&mut self, client: u32, context: &Json, op: OpId) {
-        let text = canonical(context);
-        self.latest.insert(text.clone(), op);
-        self.own.insert((text, client), op);
-        self.clocks
-            .extend(clock(context).map(|clock| (client, clock, op)));
+impl<'c> Answers<'c> {
+    fn add(&mut self, client: u32, context: &'c Context, op: OpId) {
+        for by in [Some(client), None] {
+            self.latest.insert((context, by), op);
+            if let Some(clock) = context.clock() {
+                let clocks = self.clocks.entry(by).or_default();
+                clocks.truncate(MOST_JOINED - 1);
+                clocks.push_front((clock, op));
+            }
+        }
     }
 
     /// The answer that carried a context.
-    fn carrying(&self, client: u32, context: &Json) -> Option<OpId> {
-        let text = canonical(context);
-        let latest = self.latest.get(&text).copied();
-        self.own.get(&(text, client)).copied().or(latest)
+    fn carrying(&self, client: u32, context: &'c Context) -> Option<OpId> {
+        let of = |by| self.latest.get(&(context, by)).copied();
+        of(Some(client)).or_else(|| of(None))
     }
 
     /// The answers whose join is this context.
-    fn joining(&self, client: u32, context: &Json) -> Option<Vec<OpId>> {
-        let wanted = clock(context)?;
-        let own = self.clocks.iter().rev().filter(|(by, ..)| *by == client);
-        let all = self.clocks.iter().rev();
-        join_to(&wanted, own).or_else(|| join_to(&wanted, all))
+    fn joining(&self, client: u32, context: &Context) -> Option<Vec<OpId>> {
+        let of = |by| join_to(context.clock()?, self.clocks.get(&by)?);
+        of(Some(client)).or_else(|| of(None))
     }
 }
 
 /// Those of the answers, which come latest first, whose join is `wanted`.
-fn join_to<'a>(
+fn join_to(
     wanted: &ReportedClock,
-    answers: impl Iterator<Item = &'a (u32, ReportedClock, OpId)>,
+    answers: &VecDeque<(&ReportedClock, OpId)>,
 ) -> Option<Vec<OpId>> {
     let mut joined = ReportedClock::default();
     let mut sources = Vec::new();
-    for (_, clock, op) in answers.take(MOST_JOINED) {
+    for (clock, op) in answers {
         if &join(clock, wanted) != wanted {
             continue;
         }
@@ -167,13 +225,4 @@ fn join_to<'a>(
 pub(super) fn join(one: &ReportedClock, other: &ReportedClock) -> ReportedClock {
     let entries = one.entries().iter().chain(other.entries());
     ReportedClock::from_entries(entries.map(|(name, counter)| (name.clone(), *counter)))
-}
-
-/// Parses a context as a clock; `None` if it is none.
-pub(super) fn clock(context: &Json) -> Option<ReportedClock> {
-    let entries = context.as_object()?.iter();
-    let entries: Option<Vec<_>> = entries
-        .map(|(name, counter)| Some((Name::from(name.as_str()), counter.as_u64()?)))
-        .collect();
-    entries.map(ReportedClock::from_entries)
 }

@@ -5,10 +5,8 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value as Json;
-
 use super::Note;
-use crate::{history::Name, outside::Outside};
+use crate::{history::Name, outside::Outside, raw_json::Raw};
 
 /// The form in which a key is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,31 +26,27 @@ pub(super) struct Key {
 }
 
 impl Key {
-    /// Converts a name or number to a key. A keyword loses its colon.
-    pub(super) fn of(value: &Json) -> Self {
-        let (name, spelling) = match value {
-            Json::String(name) => match name.strip_prefix(':') {
-                Some(name) => (name.trim_start_matches(':').into(), Spelling::Keyword),
-                None => (name.as_str().into(), Spelling::Text),
-            },
-            other => (other.to_string().into(), Spelling::Other),
+    /// Converts a name or number to a key. If there are `keywords`, they lose their colon.
+    pub(super) fn of(value: Raw<'_>, keywords: bool) -> Self {
+        let name = value.as_name();
+        let (name, spelling) = match name.trim_start_matches(':') {
+            _ if !value.is_string() => (&*name, Spelling::Other),
+            bare if keywords && bare.len() < name.len() => (bare, Spelling::Keyword),
+            _ => (&*name, Spelling::Text),
         };
+        let name = name.into();
         Self { name, spelling }
     }
 
-    /// The same where there are no keywords, so that a colon is a letter like others.
-    pub(super) fn named(value: &Json) -> Result<Self, String> {
-        match value {
-            Json::String(name) => Ok(Self {
-                name: name.as_str().into(),
-                spelling: Spelling::Text,
-            }),
-            Json::Number(number) if !number.is_f64() => Ok(Self::of(value)),
-            other => Err(format!(
-                "expected a name or a number, found {}",
-                Outside(other)
-            )),
+    /// Checks that a value is a string or an integer.
+    pub(super) fn check(value: Raw<'_>) -> Result<(), String> {
+        if value.is_string() || value.as_u64().is_some() || value.as_i64().is_some() {
+            return Ok(());
         }
+        Err(format!(
+            "expected a name or a number, found {}",
+            Outside(value.to_json())
+        ))
     }
 }
 

@@ -11,10 +11,13 @@ use serde_json::{Number, Value as Json};
 
 use super::{
     ImportError,
-    columns::{Column, Parts},
-    encoding::{foreign_line, not_utf8},
+    batch::Batch,
+    columns::{Column, Fields},
+    encoding::foreign_line,
+    event::not_utf8,
+    records,
 };
-use crate::sorting::Order;
+use crate::{raw_json::Raw, sorting::Order};
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
 
@@ -33,9 +36,6 @@ pub(super) struct Table {
     line: u64,
 }
 
-/// The known parts of a row, and its line.
-pub(super) type Row = (u64, Parts);
-
 impl Table {
     /// Looks for the names of columns in the first rows.
     pub(super) fn find(beginning: &[u8]) -> Option<Self> {
@@ -49,6 +49,7 @@ impl Table {
                 let mut known: Vec<_> = cells
                     .iter()
                     .filter_map(|cell| Some(Column::named(cell)?.0))
+                    .filter(|column| *column != Column::Irrelevant)
                     .collect();
                 known.order();
                 known.dedup();
@@ -67,14 +68,19 @@ impl Table {
         None
     }
 
-    /// The rows, each with its line. A cell that looks like a number or a truth value is one, and an empty
-    /// cell is left out.
+    /// Gives the events of all rows to `take`, batch by batch. A cell that looks like a number, a truth value or a list
+    /// is one, and an empty cell is left out. The first row tells whether rows are events or whole operations.
     ///
     /// # Errors
     ///
-    /// When the text is not UTF-8.
+    /// When the text is not UTF-8, or `take` fails.
     #[cfg(feature = "foreign-formats")]
-    pub(super) fn rows(self, text: &[u8]) -> Result<Vec<Row>, ImportError> {
+    pub(super) fn scan(
+        self,
+        text: &[u8],
+        mut take: impl FnMut(Batch) -> Result<(), ImportError>,
+    ) -> Result<(), ImportError> {
+        const BATCH: usize = 10_000;
         if let Some(line) = foreign_line(text) {
             return Err(not_utf8(line).into());
         }
@@ -87,28 +93,38 @@ impl Table {
             .flexible(true)
             .trim(Trim::All)
             .from_reader(&text[self.start..]);
-        let names = reader.headers().map_err(io)?.iter();
-        let columns: Vec<_> = names.map(Column::named).collect();
-        let mut rows = Vec::new();
+        let names = reader.headers().map_err(io)?.clone();
+        let columns: Vec<_> = names
+            .iter()
+            .map(|name| (name, Column::named(name)))
+            .collect();
+        let (mut batch, mut row, mut of_records) = (Batch::default(), Fields::default(), None);
         for record in reader.records() {
             let record = record.map_err(io)?;
             if record.iter().all(str::is_empty) {
                 continue;
             }
             let line = record.position().map_or(0, csv::Position::line) + self.line - 1;
-            let mut row = Parts::default();
-            for (column, cell) in columns.iter().zip(&record) {
-                if let Some(column) = column.filter(|_| !cell.is_empty()) {
-                    row.add(column, self.value(cell));
-                }
+            row.clear();
+            let cells = columns.iter().zip(&record);
+            for ((name, column), cell) in cells.filter(|(_, cell)| !cell.is_empty()) {
+                row.add_as(name, *column, Raw(&self.value(cell).to_string()));
             }
-            rows.push((line, row.settled()));
+            batch.of_records = *of_records.get_or_insert_with(|| !records::is_event(&row));
+            batch.push(line, &mut row);
+            if batch.events.len() >= BATCH {
+                take(std::mem::take(&mut batch))?;
+            }
         }
-        Ok(rows)
+        take(batch)
     }
 
     #[cfg(not(feature = "foreign-formats"))]
-    pub(super) fn rows(self, _text: &[u8]) -> Result<Vec<Row>, ImportError> {
+    pub(super) fn scan(
+        self,
+        _: &[u8],
+        _: impl FnMut(Batch) -> Result<(), ImportError>,
+    ) -> Result<(), ImportError> {
         Err(super::Fault {
             line: self.line,
             problem: "this build reads no tables".to_owned(),
@@ -136,6 +152,9 @@ impl Table {
             "null" | "nil" | "none" => Json::Null,
             "true" => true.into(),
             "false" => false.into(),
+            list if list.starts_with('[') => {
+                serde_json::from_str(cell).unwrap_or_else(|_| cell.into())
+            }
             _ => plain(cell).or_else(decimal).unwrap_or_else(|| cell.into()),
         }
     }

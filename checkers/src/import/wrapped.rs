@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::{
     Format, ImportError,
-    documents::{end, first_object},
+    json::{end, first_object},
 };
 use crate::outside::Outside;
 

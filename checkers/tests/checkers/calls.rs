@@ -32,10 +32,12 @@ fn history(model: Model, text: &str) -> History {
             found.is_some()
         };
         let (last, failed, unknown) = (flag("final"), flag("failed"), flag("unknown"));
+        // The client of the line before.
+        let again = flag("again");
         let (call, argument) = rest.split_once(' ').unwrap_or((rest, "null"));
         let data = |text: &str| Data::from(serde_json::from_str::<Json>(text).unwrap());
         operations.push(Operation {
-            client: u32::try_from(operations.len()).unwrap(),
+            client: u32::try_from(operations.len() - usize::from(again)).unwrap(),
             node: node[1..].parse::<u32>().unwrap() - 1,
             key: 0,
             invoked: begin.parse().unwrap(),
@@ -88,7 +90,7 @@ pub(super) fn violated(history: &History, promise: Promise) -> BTreeSet<Invarian
 }
 
 /// Smallest histories that break an invariant, and for each a near miss that does not.
-const CONTROLS: [(Model, Invariant, &str, &str); 30] = [
+const CONTROLS: [(Model, Invariant, &str, &str); 31] = [
     (
         Model::Echo,
         Invariant::NoThinAir,
@@ -169,9 +171,15 @@ const CONTROLS: [(Model, Invariant, &str, &str); 30] = [
     ),
     (
         Model::PnCounter,
-        Invariant::ReplicaMonotonicity,
+        Invariant::NoThinAir,
         "1-9 n1 add 5\n2-3 n1 read = 6\n10-11 n1 final read = 5",
         "1-9 n1 add 5\n1-9 n1 add -5\n2-3 n1 read = 5\n4-5 n1 read = -5\n10-11 n1 final read = 0",
+    ),
+    (
+        Model::Kafka,
+        Invariant::MonotonicWrites,
+        "1-2 n1 send {\"key\":\"k\",\"msg\":1} = 1\n3-4 n1 again send {\"key\":\"k\",\"msg\":2} = 0\n5-6 n1 final poll {\"k\":0} = {\"k\":[[0,2],[1,1]]}",
+        "1-2 n1 send {\"key\":\"k\",\"msg\":1} = 0\n3-4 n1 again send {\"key\":\"k\",\"msg\":2} = 1\n5-6 n1 final poll {\"k\":0} = {\"k\":[[0,1],[1,2]]}",
     ),
     (
         Model::Kafka,
@@ -518,6 +526,7 @@ fn counter_by_definition(history: &History) -> BTreeSet<Invariant> {
             };
             (part(-1)..=part(1)).contains(&value)
         };
+        demand(Invariant::NoThinAir, read.action.last || bounds(&|_| false));
         demand(Invariant::RegularReads, bounds(&|add| precedes(add, read)));
         let shrank = history.tables.model == Model::GCounter
             && reads(history).any(|other| {
@@ -529,6 +538,9 @@ fn counter_by_definition(history: &History) -> BTreeSet<Invariant> {
             Invariant::ReplicaMonotonicity,
             bounds(&|_| false) && !shrank,
         );
+    }
+    if broken.contains(&Invariant::ExactSum) {
+        broken.remove(&Invariant::NoThinAir);
     }
     broken
 }

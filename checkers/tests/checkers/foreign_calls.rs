@@ -362,7 +362,7 @@ fn logs_are_followed_through_the_polls_of_each_client() {
     }
     // The store may take logs away and give them back.
     let subscribed = polls(&["{3 [[0 7] [1 8]]}", "{3 [[1 8]]}"]).replace("assign", "subscribe");
-    assert_eq!(found(&subscribed, Claim::Eventual).1, Outcome::Unknown);
+    assert_eq!(found(&subscribed, Claim::Eventual).1, valid);
     let json = r#"{"process":0,"type":"invoke","f":"send","value":[["send","3",7]]}
 {"process":0,"type":"ok","f":"send","value":[["send","3",[5,7]]]}
 {"process":0,"type":"invoke","f":"poll","value":[["poll"]]}
@@ -395,5 +395,111 @@ fn the_object_can_be_named() {
     assert_eq!(model("pn-counter"), Ok(Model::PnCounter));
     for other in ["register", "queue"] {
         assert!(model(other).unwrap_err().contains("add"), "{other}");
+    }
+}
+
+/// The same events as lines of `history.txt`.
+fn txt(events: &[&str]) -> String {
+    let lines = events
+        .iter()
+        .map(|event| event.replacen(' ', "\t:", 2) + "\n");
+    lines.collect()
+}
+
+#[test]
+fn every_object_is_read_from_edn_and_from_lines() {
+    use {
+        Invariant as I, Model as M,
+        Outcome::{Unknown, Valid, Violated},
+    };
+    let sends = "0 invoke send [[:send 4 7]]|0 ok send [[:send 4 [0 7]]]|0 invoke send [[:send 4 8]]|0 ok send [[:send 4 [1 8]]]|1 invoke assign [4]|1 ok assign [4]";
+    let poll = |answer: &str| format!("|1 invoke poll [[:poll]]|1 ok poll [[:poll {{{answer}}}]]");
+    let first = poll("4 [[0 7]]");
+    let cases: [(String, _, _, &[Invariant]); 16] = [
+        ("0 invoke echo 1|0 ok echo {:type 5, :echo 1}".into(), M::Echo, Valid, &[]),
+        ("0 invoke echo 1|0 ok echo {:echo 2}".into(), M::Echo, Violated, &[I::NoThinAir]),
+        (":nemesis info start 1.2.3|0 invoke broadcast 1|0 ok broadcast 1|0 invoke read nil|0 ok read []".into(), M::Broadcast, Violated, &[I::NoLostUpdate]),
+        ("0 invoke add 1|0 ok add 1|0 invoke read nil|0 ok read nil".into(), M::GSet, Violated, &[I::NoLostUpdate]),
+        ("0 invoke increment nil|0 ok increment nil|0 invoke add \"2\"|0 ok add \"2\"|0 invoke final-read nil|0 ok final-read \"3\"".into(), M::GCounter, Valid, &[]),
+        ("0 invoke add 1|0 ok add 1|0 invoke read nil|0 ok read 9|0 invoke read nil|0 ok read 1".into(), M::GCounter, Violated, &[I::NoThinAir]),
+        // The last read timed out, and the one before does not take its place.
+        ("0 invoke add 1|0 ok add 1|0 invoke read nil|0 ok read 0|0 invoke read nil|0 info read nil".into(), M::GCounter, Unknown, &[]),
+        // Both reads belong to the last round.
+        ("0 invoke add 1|0 ok add 1|0 invoke read nil|1 invoke read nil|0 ok read 0|1 ok read 1".into(), M::GCounter, Violated, &[I::ExactSum]),
+        ("0 invoke enqueue 1|0 ok enqueue 1|0 invoke drain nil|0 invoke dequeue nil|0 ok dequeue 1|0 ok drain :exhausted".into(), M::Queue, Valid, &[]),
+        (format!("{sends}{first}{}", poll("4 [[1 8]]")), M::Kafka, Valid, &[]),
+        (format!("{sends}{first}{}", poll("")), M::Kafka, Unknown, &[]),
+        (format!("{sends}{first}{}{}", poll(""), poll("4 []")), M::Kafka, Violated, &[I::NoLostUpdate]),
+        (format!("{sends}{first}|1 invoke send [[:send 4 9]]|1 fail send [[:send 4 9]]{first}"), M::Kafka, Violated, &[I::CompletePolls]),
+        (format!("{sends}{first}|1 invoke poll [[:poll]]|1 fail poll [[:poll]]{}", poll("4 [[0 7] [1 8]]")), M::Kafka, Valid, &[]),
+        (format!("{sends}|1 invoke poll [[:poll]]|1 fail poll [[:poll]]{first}{}", poll("4 [[0 7] [1 8]]")).replace("assign", "subscribe"), M::Kafka, Valid, &[]),
+        (sends.replace("[0 7]", "[2 7]"), M::Kafka, Violated, &[I::MonotonicWrites]),
+    ];
+    for (events, model, outcome, broken) in cases {
+        let events: Vec<&str> = events.split('|').collect();
+        for text in [edn(&events), txt(&events)] {
+            assert_eq!(
+                found(&text, Claim::Eventual),
+                (model, outcome, broken.to_vec()),
+                "{text}"
+            );
+        }
+    }
+}
+
+#[test]
+fn fields_are_used_or_named() {
+    let keyed = r#"{"type":"invoke","client":"a","f":"add","key":"left","value":5}
+{"type":"ok","client":"a"}
+{"type":"invoke","client":"a","f":"read","key":"right"}
+{"type":"ok","client":"a","value":[],"shard":2,"clock":7}
+{"type":"invoke","client":"a","f":"read","key":"left"}
+{"type":"ok","client":"a","value":[5]}
+"#;
+    assert_eq!(found(keyed, Claim::Quorum).1, Outcome::Valid);
+    let table = "client,op,key,value,start,end\na,add,x,5,1,2\na,read,y,[],3,4\nb,read,x,[],3,4\n";
+    assert_eq!(found(table, Claim::Eventual).2, [Invariant::NoLostUpdate]);
+    let read = |text: &str| {
+        sibcheck_checkers::import::import_with_remarks(text.as_bytes(), "", &Known::default())
+            .unwrap()
+    };
+    assert_eq!(
+        read(keyed).1[0].text,
+        "these fields were not used: clock, shard"
+    );
+    let fault = read(&keyed.replace(r#""value":[5]"#, r#""list":[5]"#))
+        .0
+        .fault
+        .unwrap();
+    assert!(
+        fault.line == 6 && fault.problem.contains("no field"),
+        "{fault}"
+    );
+}
+
+#[test]
+fn events_may_span_the_pieces_of_a_long_file() {
+    let adds = (0..30_000).flat_map(|n| [format!("0 invoke add {n}"), format!("0 ok add {n}")]);
+    let events: Vec<String> = adds.chain(["0 stop add 1".to_owned()]).collect();
+    let events: Vec<&str> = events.iter().map(String::as_str).collect();
+    let array = format!(
+        "[{}]",
+        json(&events)
+            .trim()
+            .replace('\n', ",\n")
+            .replace(", ", ",\n")
+    );
+    for (text, lines_each) in [
+        (edn(&events).replace(", ", "\n"), 4),
+        (array, 2),
+        (txt(&events), 0),
+    ] {
+        let import = import_any(text.as_bytes(), "long", &Known::default()).unwrap();
+        let AnyHistory::Calls(history) = import.history else {
+            panic!("a history of another object");
+        };
+        assert_eq!(history.operations.len(), 30_000);
+        let line = import.fault.map_or(1, |fault| fault.line);
+        assert_eq!(line, 60_000 * lines_each + 1);
     }
 }

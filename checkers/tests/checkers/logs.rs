@@ -95,7 +95,7 @@ fn random(seed: u64) -> History {
             _ => Json::Null,
         };
         operations.push(Operation {
-            client,
+            client: client % 2,
             node: numbers.below(2) as u32,
             key: 0,
             invoked,
@@ -111,6 +111,18 @@ fn random(seed: u64) -> History {
     }
     operations.sort_by_key(|operation| operation.invoked);
     of(Model::Kafka, operations)
+}
+
+/// The last acknowledged send before this one, of the same client at the same node.
+fn previous_send<'a>(all: &'a [Plain<'a>], later: &Plain<'_>) -> Option<&'a Plain<'a>> {
+    let sender = |send: &Plain<'_>| (send.operation.client, send.operation.node);
+    let before = all
+        .iter()
+        .take_while(|send| !std::ptr::eq(send.operation, later.operation));
+    let sends = before.filter(|send| send.operation.action.call == Call::Send);
+    sends
+        .filter(|send| send.operation.status == Status::Ok && sender(send) == sender(later))
+        .last()
 }
 
 fn by_definition(history: &History) -> BTreeSet<Invariant> {
@@ -208,6 +220,9 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
         let mut before = of(Call::Send).filter(|send| precedes(send, later));
         let in_order = before.all(|earlier| earlier.offset <= later.offset);
         demand(Invariant::RegularReads, in_order);
+        let previous = previous_send(&all, later);
+        let went_back = |send: &Plain<'_>| precedes(send, later) && send.offset > later.offset;
+        demand(Invariant::MonotonicWrites, !previous.is_some_and(went_back));
     }
     broken
 }

@@ -124,7 +124,7 @@ fn records_that_cannot_be_judged_are_refused_with_the_reason() {
         ),
         (
             "client,op,value,start,end\na,write,1,noon,2\n",
-            "expected a time as a number or a date in UTC",
+            "expected a time as a number or a date such as",
         ),
     ] {
         let error = import(text.as_bytes(), "test").unwrap_err().to_string();

@@ -125,11 +125,18 @@ impl Others {
         if self == Self::Names {
             return write_names(out, others, width);
         }
-        for violation in others {
+        for violation in others.iter().take(MOST_OTHERS) {
             let line = format!("also {}", headline(violation));
             writeln!(out, "{}", wrapped(&line, "  ", "    ", width))?;
         }
-        Ok(())
+        match others.len().saturating_sub(MOST_OTHERS) {
+            0 => Ok(()),
+            more => writeln!(
+                out,
+                "  and {} more; --format json lists them",
+                thousands(more as u64)
+            ),
+        }
     }
 }
 
@@ -165,6 +172,9 @@ pub(super) fn write_unknown(out: &mut String, judged: &dyn AnyJudged, width: usi
         more => writeln!(out, "  and {more} more; --format json lists them"),
     }
 }
+
+/// The most violations after the first that get a sentence.
+const MOST_OTHERS: usize = 20;
 
 /// The most reasons for which something was not tested that are listed.
 const MOST_UNKNOWN: usize = 5;

@@ -1,0 +1,123 @@
+//! The events in a piece of a file, as the scanner of each syntax collects them.
+
+use std::collections::BTreeSet;
+
+use super::{
+    Fault, ImportError,
+    columns::{Column, Columns, Fields},
+    event::{Event, is_nemesis},
+    records,
+};
+use crate::history::Name;
+
+/// The most names of unknown fields that are kept.
+const MOST_UNKNOWN: usize = 20;
+
+/// How events are written.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Syntax {
+    Edn,
+    /// Lines of `jepsen.log` or `history.txt`.
+    Log,
+    #[default]
+    JsonLines,
+    /// JSON objects that are in an array or span lines.
+    Json,
+}
+
+/// What a file has besides the events of clients.
+#[derive(Debug, Default)]
+pub(super) struct Extras {
+    /// The number of lines and events that do not come from clients.
+    pub(super) skipped: u64,
+    /// Whether a tag marked a value as a key and a value.
+    pub(super) tuples: bool,
+    /// The known fields that events of clients have.
+    pub(super) columns: Columns,
+    /// The names of their other fields.
+    pub(super) unknown: BTreeSet<Name>,
+}
+
+impl Extras {
+    pub(super) fn add(&mut self, other: &Self) {
+        self.skipped += other.skipped;
+        self.tuples |= other.tuples;
+        self.columns |= other.columns;
+        other.unknown.iter().for_each(|name| self.add_unknown(name));
+    }
+
+    fn add_unknown(&mut self, name: &Name) {
+        if self.unknown.len() < MOST_UNKNOWN && !self.unknown.contains(name) {
+            self.unknown.insert(name.clone());
+        }
+    }
+}
+
+/// The events in a piece of text.
+#[derive(Debug, Default)]
+pub(super) struct Batch {
+    pub(super) syntax: Syntax,
+    /// Whether each object or row is a whole operation.
+    pub(super) of_records: bool,
+    /// Events and what is wrong in their place. A [`Fault`] leaves the events before it valid.
+    pub(super) events: Vec<Result<Event, ImportError>>,
+    pub(super) extras: Extras,
+    /// How many bytes were scanned, and the line on which the rest begins.
+    pub(super) consumed: usize,
+    pub(super) line: u64,
+    /// Whether an error of syntax makes the rest of the file unreadable.
+    pub(super) is_broken: bool,
+}
+
+impl Batch {
+    pub(super) const fn is_edn(&self) -> bool {
+        matches!(self.syntax, Syntax::Edn | Syntax::Log)
+    }
+
+    /// Adds the event or the record with these fields, unless it is none of a client.
+    pub(super) fn push(&mut self, line: u64, fields: &mut Fields) {
+        if is_nemesis(fields, self.is_edn()) {
+            self.extras.skipped += 1;
+            return;
+        }
+        if self.of_records {
+            match records::events(line, fields) {
+                Ok(events) => self.events.extend(events.map(Ok)),
+                Err(error) => self.events.push(Err(error)),
+            }
+        } else {
+            let event = Event::of(line, fields, self.is_edn());
+            let has_no_time = event.as_ref().is_ok_and(|event| event.time.is_none());
+            if has_no_time && fields.given(Column::Time).is_some() {
+                self.extras.add_unknown(&Column::Time.name().into());
+            }
+            self.events.push(event);
+        }
+        self.extras.columns |= fields.columns();
+        for name in fields.unknown() {
+            self.extras.add_unknown(name);
+        }
+    }
+
+    pub(super) fn fault(&mut self, fault: Fault) {
+        self.events.push(Err(fault.into()));
+    }
+
+    /// Marks the text up to `end` as scanned.
+    pub(super) fn advance(&mut self, text: &[u8], end: usize) {
+        self.line += memchr::memchr_iter(b'\n', &text[self.consumed..end]).count() as u64;
+        self.consumed = end;
+    }
+
+    /// Gives each line to `scan`, with its line feed.
+    pub(super) fn each_line(&mut self, text: &[u8], scan: fn(&mut Self, &[u8], &mut Fields)) {
+        let mut fields = Fields::default();
+        while self.consumed < text.len() {
+            let rest = &text[self.consumed..];
+            let length = memchr::memchr(b'\n', rest).map_or(rest.len(), |end| end + 1);
+            scan(self, &rest[..length], &mut fields);
+            self.consumed += length;
+            self.line += 1;
+        }
+    }
+}

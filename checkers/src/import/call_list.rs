@@ -1,0 +1,62 @@
+//! The operations of a history of sets, counters, queues, ids, echoes or logs while it is built.
+
+use serde_json::Value as Json;
+
+use super::pairing::{self, Operations};
+use crate::{
+    calls::{Action, Call, Operation},
+    history::{Data, NAMELESS, Status},
+    interned::Interned,
+    numbers::make_numbers_exact,
+    raw_json::Raw,
+};
+
+/// Operations and the names that they refer to.
+#[derive(Default)]
+pub(super) struct Calls {
+    pub(super) names: Interned,
+    pub(super) operations: Vec<Operation>,
+}
+
+impl Calls {
+    /// Adds an operation with the client, node, times and status of a recorded one.
+    pub(super) fn add(
+        &mut self,
+        all: &Operations,
+        recorded: &pairing::Operation,
+        call: Call,
+        asked: Data,
+    ) -> &mut Operation {
+        let action = Action {
+            call,
+            asked,
+            answered: Data::NULL,
+            last: call == Call::Read && recorded.marks.is_final && recorded.status == Status::Ok,
+        };
+        let mut operation = all.timed(
+            recorded,
+            self.names.clients.number(all.client(recorded)),
+            action,
+        );
+        let node = recorded.node.map(|node| all.label(node).as_name());
+        operation.node = self
+            .names
+            .nodes
+            .number(node.as_deref().unwrap_or(NAMELESS.as_str()));
+        self.operations.push_mut(operation)
+    }
+}
+
+/// A whole number, which may be written as a text.
+pub(super) fn whole(value: Raw<'_>) -> Option<i64> {
+    value
+        .as_i64()
+        .or_else(|| exact(Raw(value.as_name().trim())).as_i64())
+}
+
+/// A value in which `1.0` is `1`.
+pub(super) fn exact(value: Raw<'_>) -> Json {
+    let mut json = value.to_json();
+    make_numbers_exact(&mut json);
+    json
+}

@@ -1,0 +1,188 @@
+//! Decides what a history is about, from the functions and values of all its operations.
+
+use super::{
+    Described, ImportError, Settings, calls,
+    columns::{Column, Columns},
+    event::{Event, Function, Kind},
+    pairing::Operations,
+    plain,
+};
+use crate::{calls::Model, raw_json::Raw};
+
+/// What a history is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Object {
+    Registers,
+    Siblings,
+    Calls(Model),
+}
+
+impl Object {
+    /// The object that the user or the header names.
+    pub(super) const fn named(
+        by_user: Option<Described>,
+        by_header: Option<plain::Object>,
+    ) -> Option<Self> {
+        Some(match (by_user, by_header) {
+            (Some(Described::Calls(model)), _) => Self::Calls(model),
+            (_, Some(plain::Object::Siblings)) => Self::Siblings,
+            (Some(Described::Registers), _) | (_, Some(plain::Object::Register)) => Self::Registers,
+            (None, None) => return None,
+        })
+    }
+
+    /// Whether it has a function.
+    const fn has(self, function: Function) -> bool {
+        use {Function as F, Model as M};
+        matches!(
+            (self, function),
+            (
+                Self::Registers | Self::Siblings,
+                F::Read | F::Write | F::Delete
+            ) | (Self::Registers, F::CompareAndSet | F::Append)
+                | (Self::Calls(M::GSet), F::Add | F::Read)
+                | (
+                    Self::Calls(M::GCounter | M::PnCounter),
+                    F::Add | F::Increment | F::Decrement | F::Read
+                )
+                | (Self::Calls(M::Broadcast), F::Broadcast | F::Read)
+                | (Self::Calls(M::UniqueIds), F::Generate)
+                | (Self::Calls(M::Echo), F::Echo)
+                | (Self::Calls(M::Queue), F::Enqueue | F::Dequeue | F::Drain)
+                | (
+                    Self::Calls(M::Kafka),
+                    F::Send | F::Poll | F::Txn | F::Assign | F::Subscribe
+                )
+                | (Self::Calls(_), F::Crash | F::DebugTopicPartitions)
+        )
+    }
+
+    /// Whether a field of events is used, or cannot change its verdict.
+    pub(super) fn uses(self, column: Column) -> bool {
+        let has_one_object = matches!(
+            self,
+            Self::Calls(Model::Kafka | Model::Echo | Model::UniqueIds)
+        );
+        match column {
+            Column::Key => !has_one_object,
+            Column::Expected | Column::Swapped => self == Self::Registers,
+            Column::Final => self.has(Function::Read),
+            Column::FromStart => self == Self::Calls(Model::Kafka),
+            Column::Tombstone => false,
+            other => self == Self::Siblings || !Column::OF_VERSIONS.contains(&other),
+        }
+    }
+}
+
+/// The functions of a file in the order in which they first occur, each with that line.
+#[derive(Default)]
+pub(super) struct Functions(Vec<(Function, u64)>);
+
+impl Functions {
+    /// Notes the function of an event.
+    ///
+    /// # Errors
+    ///
+    /// When it is a transaction of reads, writes and appends, such as `[[:r 9 nil] [:append 9 1]]`.
+    pub(super) fn add(&mut self, event: &Event) -> Result<(), ImportError> {
+        let Some(function) = event.function else {
+            return Ok(());
+        };
+        let value = event
+            .value
+            .as_deref()
+            .filter(|_| event.kind == Kind::Invoke);
+        let may_be_steps = function == Function::Txn || Object::Registers.has(function);
+        if let Some(step) = value
+            .filter(|_| may_be_steps)
+            .and_then(|value| micro_operation(Raw(value)))
+        {
+            return Err(ImportError::OtherObject {
+                line: event.line,
+                function: if function == Function::Txn {
+                    function.name().to_owned()
+                } else {
+                    step
+                },
+            });
+        }
+        if self.0.iter().all(|(known, _)| *known != function) {
+            self.0.push((function, event.line));
+        }
+        Ok(())
+    }
+
+    /// The object of the first function that tells one. The values tell a set from a counter, and siblings from registers.
+    pub(super) fn object(
+        &self,
+        operations: &Operations,
+        columns: Columns,
+        settings: &Settings<'_>,
+    ) -> Object {
+        let told = self.0.iter().find_map(|(function, _)| {
+            Some(match function {
+                Function::Read | Function::Crash | Function::DebugTopicPartitions => return None,
+                Function::Write | Function::Delete | Function::CompareAndSet | Function::Append => {
+                    None
+                }
+                Function::Add | Function::Increment | Function::Decrement => {
+                    Some(calls::set_or_counter(operations, settings))
+                }
+                Function::Broadcast => Some(Model::Broadcast),
+                Function::Generate => Some(Model::UniqueIds),
+                Function::Echo => Some(Model::Echo),
+                Function::Enqueue | Function::Dequeue | Function::Drain => Some(Model::Queue),
+                Function::Send
+                | Function::Poll
+                | Function::Txn
+                | Function::Assign
+                | Function::Subscribe => Some(Model::Kafka),
+            })
+        });
+        if let Some(model) = told.flatten() {
+            return Object::Calls(model);
+        }
+        let mut reads = operations
+            .list
+            .iter()
+            .filter(|each| each.function == Function::Read);
+        let of_registers =
+            self.demand(Object::Siblings).is_err() || reads.any(|read| read.answered().is_some());
+        let hints = [Column::Context, Column::Clock, Column::Dot, Column::Final];
+        let may_be_siblings = !settings.is_edn
+            && !operations.are_records
+            && hints.iter().any(|hint| columns.has(*hint));
+        if columns.has(Column::Siblings) || may_be_siblings && !of_registers {
+            Object::Siblings
+        } else {
+            Object::Registers
+        }
+    }
+
+    /// Checks that an object has all functions.
+    pub(super) fn demand(&self, object: Object) -> Result<(), ImportError> {
+        let Some((function, line)) = self.0.iter().find(|(function, _)| !object.has(*function))
+        else {
+            return Ok(());
+        };
+        let name = if *function == Function::CompareAndSet {
+            "cas"
+        } else {
+            function.name()
+        };
+        Err(ImportError::OtherObject {
+            line: *line,
+            function: name.to_owned(),
+        })
+    }
+}
+
+/// The name of the first micro-operation of a transaction.
+fn micro_operation(value: Raw<'_>) -> Option<String> {
+    let names = value.items().map(|step| step.tuple::<3>()?[0].as_str());
+    let names: Vec<_> = names.collect::<Option<_>>()?;
+    let mut names = names.iter().map(|name| name.trim_start_matches(':'));
+    names
+        .find(|name| ["r", "w", "append"].contains(name))
+        .map(str::to_owned)
+}

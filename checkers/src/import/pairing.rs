@@ -1,0 +1,447 @@
+//! Pairs invocations with completions, for every format and object, and puts the operations in the order of time.
+//!
+//! A completion belongs to the last operation that its client invoked. So a response that comes late or twice looks like
+//! the response to whatever the client invoked since. This is detected when the completion names another function or key,
+//! or when a client gets more responses than it has invoked operations. Earlier responses to this client may then have
+//! been matched wrongly too, so none of them is used.
+//!
+//! If all events have a time and are not listed in its order, they are sorted by it: the logs of several clients may have
+//! been joined.
+
+use super::{
+    Fault, Note,
+    event::{Event, Function, Kind, Marks, Text, malformed},
+    moment::Moment,
+    spelling::Key,
+};
+use crate::{
+    history::{self, Status, TimeNs},
+    index::number,
+    interned::NameTable,
+    raw_json::Raw,
+    sorting::Order,
+};
+
+/// The number of an event of a client in its file, from 0.
+pub(super) type Position = u32;
+
+/// An invocation with its completion. The values are still as they were recorded.
+#[derive(Debug)]
+pub(super) struct Operation {
+    pub(super) client: u32,
+    /// Indexes into [`Operations::labels`].
+    pub(super) key: Option<u32>,
+    pub(super) node: Option<u32>,
+    pub(super) function: Function,
+    pub(super) status: Status,
+    pub(super) marks: Marks,
+    pub(super) invoked: Position,
+    /// The position of the completion; meaningless if the status is `Info`.
+    pub(super) completed: Position,
+    asked: Option<Text>,
+    answered: Option<Text>,
+    /// [`Event::versions`] of the invocation and of the completion.
+    pub(super) versions: Option<Box<[Option<Box<str>>; 2]>>,
+}
+
+impl Operation {
+    /// The value of the invocation.
+    pub(super) fn asked(&self) -> Option<Raw<'_>> {
+        self.asked.as_deref().map(Raw)
+    }
+
+    /// The value of the completion, if that is `ok` and the function returns something.
+    pub(super) fn answered(&self) -> Option<Raw<'_>> {
+        self.answered.as_deref().map(Raw)
+    }
+
+    /// True for an operation that had no effect and observed nothing.
+    pub(super) fn tells_nothing(&self) -> bool {
+        self.status == Status::Fail || self.function == Function::Read && self.status != Status::Ok
+    }
+
+    /// An invocation that the object cannot interpret.
+    pub(super) fn bad_request(&self, problem: impl Into<String>, remedy: &'static str) -> Misfit {
+        Misfit {
+            position: self.invoked,
+            problem: problem.into(),
+            remedy,
+            is_astray: false,
+        }
+    }
+
+    /// The same for a completion.
+    pub(super) fn bad_response(&self, problem: impl Into<String>, remedy: &'static str) -> Misfit {
+        Misfit {
+            position: self.completed,
+            ..self.bad_request(problem, remedy)
+        }
+    }
+
+    fn forget_completion(&mut self) {
+        (self.status, self.answered) = (Status::Info, None);
+    }
+}
+
+/// An event that the object cannot interpret.
+pub(super) struct Misfit {
+    position: Position,
+    problem: String,
+    remedy: &'static str,
+    /// Whether it is the response to another operation of its client.
+    is_astray: bool,
+}
+
+/// The state of a client while events are paired.
+#[derive(Clone, Copy, Default)]
+struct Client {
+    /// The index of the operation that it waits for.
+    waits_for: Option<usize>,
+    /// A drain that is still open while the client records its dequeues.
+    draining: Option<usize>,
+    last_event: Option<Position>,
+}
+
+/// The operations of a file.
+#[derive(Default)]
+pub(super) struct Operations {
+    pub(super) list: Vec<Operation>,
+    pub(super) clients: NameTable,
+    /// The keys and nodes, as JSON.
+    pub(super) labels: NameTable,
+    /// The first fault. Later events are left out.
+    pub(super) fault: Option<Fault>,
+    /// The number of operations that had no response when their client invoked the next one.
+    pub(super) asked_again: u64,
+    /// Whether the file has a record for each operation, so that its order says nothing.
+    pub(super) are_records: bool,
+    /// Whether a string that begins with a colon is a keyword.
+    pub(super) has_keywords: bool,
+    states: Vec<Client>,
+    /// The line of each event.
+    lines: Vec<u64>,
+    /// The time of each event, as long as all have one.
+    times: Vec<Moment>,
+    /// The first event that is earlier than the previous one of its client.
+    backwards: Option<Fault>,
+    /// The rank of each event's time, from 1; empty if the order of the file counts.
+    ranks: Vec<u32>,
+}
+
+impl Operations {
+    /// Adds the next event, unless there was a fault.
+    pub(super) fn push(&mut self, event: Event) {
+        if self.fault.is_some() {
+            return;
+        }
+        let client = self.clients.number(event.client.as_str());
+        self.states
+            .resize(self.clients.names.len(), Client::default());
+        let position = number(self.lines.len());
+        self.lines.push(event.line);
+        self.take_time(&event, client, position);
+        // Jepsen also reports these without an invocation.
+        let stands_alone = self.states[client as usize].waits_for.is_none()
+            && matches!(
+                event.function,
+                Some(
+                    Function::Crash
+                        | Function::DebugTopicPartitions
+                        | Function::Assign
+                        | Function::Subscribe
+                )
+            );
+        if event.kind == Kind::Invoke {
+            return self.invoke(event, client, position);
+        }
+        if stands_alone {
+            self.invoke(event.clone(), client, position);
+        }
+        self.complete(event, client, position);
+    }
+
+    fn take_time(&mut self, event: &Event, client: u32, position: Position) {
+        let last = self.states[client as usize].last_event.replace(position);
+        let Some(time) = event.time.filter(|_| self.times.len() == position as usize) else {
+            (self.times, self.backwards) = (Vec::new(), None);
+            return;
+        };
+        self.times.push(time);
+        if let Some(last) = last.filter(|last| self.times[*last as usize] > time)
+            && !self.are_records
+        {
+            let (client, before) = (&event.client, self.lines[last as usize]);
+            self.backwards.get_or_insert_with(|| Fault {
+                line: event.line,
+                problem: format!(
+                    "expected times that do not run backwards within a client, but this event of {client} is earlier than that in line {before}"
+                ),
+                remedy: "list the events of each client as they happened, or leave the times out if their order is right",
+            });
+        }
+    }
+
+    fn invoke(&mut self, event: Event, client: u32, position: Position) {
+        let Some(function) = event.function else {
+            self.fault = Some(malformed(event.line, "expected an operation, found none"));
+            return;
+        };
+        let state = &mut self.states[client as usize];
+        match state.waits_for.replace(self.list.len()) {
+            Some(open)
+                if (self.list[open].function, function) == (Function::Drain, Function::Dequeue) =>
+            {
+                state.draining = Some(open);
+            }
+            open => self.asked_again += u64::from(open.is_some()),
+        }
+        self.list.push(Operation {
+            client,
+            key: event.key.map(|key| self.labels.number(&key)),
+            node: event.node.map(|node| self.labels.number(&node)),
+            function,
+            status: Status::Info,
+            marks: event.marks,
+            invoked: position,
+            completed: position,
+            asked: event.value,
+            answered: None,
+            versions: event.versions.map(|asked| Box::new([Some(asked), None])),
+        });
+    }
+
+    fn complete(&mut self, event: Event, client: u32, position: Position) {
+        let state = &mut self.states[client as usize];
+        let Some(index) = state.waits_for.take().or_else(|| state.draining.take()) else {
+            let name = &event.client;
+            let problem =
+                format!("expected an invocation by {name} before this completion, found none");
+            return self.stop(astray(position, problem), client);
+        };
+        let key = event.key.map(|key| self.labels.number(&key));
+        let operation = &self.list[index];
+        let other = match (event.function, key.zip(operation.key)) {
+            (Some(other), _) if other != operation.function => {
+                Some(self.astray(operation, position, &format!("to a {}", other.name())))
+            }
+            (_, Some((other, asked))) if other != asked => {
+                let [other, asked] = [other, asked].map(|key| self.label(key));
+                self.same_key(operation, position, [other, asked]).err()
+            }
+            _ => None,
+        };
+        if let Some(misfit) = other {
+            return self.stop(misfit, client);
+        }
+        let operation = &mut self.list[index];
+        operation.key = operation.key.or(key);
+        let node = || event.node.map(|node| self.labels.number(&node));
+        operation.node = operation.node.or_else(node);
+        operation.completed = position;
+        let marks = &mut operation.marks;
+        marks.is_final |= event.marks.is_final;
+        marks.from_start |= event.marks.from_start;
+        (marks.not_swapped, marks.refusal) = (event.marks.not_swapped, event.marks.refusal);
+        operation.status = match event.kind {
+            Kind::Ok => Status::Ok,
+            Kind::Fail => Status::Fail,
+            Kind::Info | Kind::Invoke => Status::Info,
+        };
+        if event.kind == Kind::Ok {
+            operation.answered = event
+                .value
+                .filter(|_| !operation.function.returns_nothing());
+            if event.versions.is_some() {
+                operation.versions.get_or_insert_default()[1] = event.versions;
+            }
+        }
+    }
+
+    /// Checks that the key of the response at `position` is the one that an operation asked for.
+    pub(super) fn same_key(
+        &self,
+        operation: &Operation,
+        position: Position,
+        keys: [Raw<'_>; 2],
+    ) -> Result<(), Misfit> {
+        if keys[0] == keys[1] {
+            return Ok(());
+        }
+        match keys.map(|key| Key::of(key, true).name) {
+            [other, asked] if other != asked => {
+                let found = format!("about the key {other} and not {asked}");
+                Err(self.astray(operation, position, &found))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn astray(&self, operation: &Operation, position: Position, found: &str) -> Misfit {
+        let (function, line) = (operation.function.name(), self.line(operation.invoked));
+        let name = self.clients.name(operation.client);
+        let problem = format!(
+            "expected the answer to the {function} that {name} asked for in line {line}, found one {found}"
+        );
+        astray(position, problem)
+    }
+
+    /// Leaves out an event of a client and all later events.
+    fn stop(&mut self, misfit: Misfit, client: u32) {
+        let end = misfit.position;
+        self.list.retain(|operation| operation.invoked < end);
+        for operation in &mut self.list {
+            if operation.completed >= end || misfit.is_astray && operation.client == client {
+                operation.forget_completion();
+            }
+        }
+        let mut problem = misfit.problem;
+        if misfit.is_astray {
+            let name = self.clients.name(client);
+            problem = format!(
+                "{problem}: it came late, or twice, and others may have too, so no answer to {name} is judged"
+            );
+        }
+        self.fault = Some(Fault {
+            line: self.line(end),
+            problem,
+            remedy: misfit.remedy,
+        });
+    }
+
+    /// Sorts the operations by time if the file is in another order, and returns a note on which order counts.
+    /// `is_live` tells that lines were written as things happened: times that run backwards are then those of a clock
+    /// that was set back.
+    ///
+    /// # Errors
+    ///
+    /// When the times of a client run backwards.
+    pub(super) fn sort(&mut self, is_live: bool) -> Result<Note, Fault> {
+        let times = std::mem::take(&mut self.times);
+        match self.backwards.take() {
+            Some(_) if is_live => return Ok(Note::OrderOnly),
+            Some(fault) => return Err(fault),
+            None if times.is_sorted() && !self.are_records => return Ok(Note::OrderOnly),
+            None => {}
+        }
+        let mut by_time: Vec<usize> = (0..times.len()).collect();
+        by_time.sort_by_key(|event| times[*event]);
+        self.ranks = vec![0; times.len()];
+        let groups = by_time.chunk_by(|one, other| times[*one] == times[*other]);
+        for (rank, events) in (1..).zip(groups) {
+            for event in events {
+                self.ranks[*event] = rank;
+            }
+        }
+        drop((times, by_time));
+        let ranks = &self.ranks;
+        self.list
+            .order_by_key(|operation| (ranks[operation.invoked as usize], operation.invoked));
+        if !self.are_records {
+            return Ok(Note::Sorted);
+        }
+        self.separate_overlapping();
+        Ok(Note::OrderOnly)
+    }
+
+    /// Gives records that overlap different clients: a client that is named twice at one time is several.
+    fn separate_overlapping(&mut self) {
+        use std::{cmp::Reverse, collections::BinaryHeap};
+        /// How many clients a name stands for, which of them are free, and when the others will be.
+        type Lanes = (
+            u32,
+            BinaryHeap<Reverse<u32>>,
+            BinaryHeap<Reverse<(u32, u32)>>,
+        );
+        let named = std::mem::take(&mut self.clients);
+        let mut lanes = vec![Lanes::default(); named.names.len()];
+        for operation in &mut self.list {
+            let (count, free, busy) = &mut lanes[operation.client as usize];
+            while let Some(Reverse((until, lane))) = busy.peek().copied()
+                && until <= self.ranks[operation.invoked as usize]
+            {
+                busy.pop();
+                free.push(Reverse(lane));
+            }
+            *count += u32::from(free.is_empty());
+            let Reverse(lane) = free.pop().unwrap_or(Reverse(*count));
+            if operation.status != Status::Info {
+                busy.push(Reverse((self.ranks[operation.completed as usize], lane)));
+            }
+            operation.client = match (named.name(operation.client).as_str(), lane) {
+                ("", _) => self.clients.number(&format!("client~{lane}")),
+                (name, 1) => self.clients.number(name),
+                (name, _) => self.clients.number(&format!("{name}~{lane}")),
+            };
+        }
+    }
+
+    /// Gives all operations to an interpreter, in the order of time. If it rejects events, the first of them in the file
+    /// becomes the fault, and a new interpreter gets what came before.
+    pub(super) fn interpret<I>(
+        &mut self,
+        new: impl Fn() -> I,
+        push: impl Fn(&mut I, &Self, &Operation) -> Result<(), Misfit>,
+    ) -> I {
+        loop {
+            let mut interpreter = new();
+            let misfits = self.list.iter().filter_map(|operation| {
+                Some((
+                    push(&mut interpreter, self, operation).err()?,
+                    operation.client,
+                ))
+            });
+            match misfits.min_by_key(|(misfit, _)| misfit.position) {
+                Some((misfit, client)) => self.stop(misfit, client),
+                None => return interpreter,
+            }
+        }
+    }
+
+    /// An operation of a history, with the times and status of a recorded one.
+    pub(super) fn timed<A>(
+        &self,
+        operation: &Operation,
+        client: u32,
+        action: A,
+    ) -> history::Operation<A> {
+        let has_ended = operation.status != Status::Info;
+        history::Operation {
+            client,
+            node: 0,
+            key: 0,
+            invoked: self.time(operation.invoked),
+            completed: has_ended.then(|| self.time(operation.completed)),
+            status: operation.status,
+            action,
+        }
+    }
+
+    /// The time of an event in the history, from 1. Sorted events of equal times share one.
+    pub(super) fn time(&self, event: Position) -> TimeNs {
+        let rank = self.ranks.get(event as usize);
+        rank.map_or(TimeNs::from(event) + 1, |rank| TimeNs::from(*rank))
+    }
+
+    pub(super) fn line(&self, event: Position) -> u64 {
+        self.lines[event as usize]
+    }
+
+    /// The name of an operation's client.
+    pub(super) fn client(&self, operation: &Operation) -> &str {
+        self.clients.name(operation.client).as_str()
+    }
+
+    /// A key or a node.
+    pub(super) fn label(&self, label: u32) -> Raw<'_> {
+        Raw(self.labels.name(label).as_str())
+    }
+}
+
+fn astray(position: Position, problem: String) -> Misfit {
+    Misfit {
+        position,
+        problem,
+        remedy: "record each invocation before its completion, with the client of both",
+        is_astray: true,
+    }
+}

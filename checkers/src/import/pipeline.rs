@@ -1,0 +1,288 @@
+//! Takes a file through the steps of an import.
+
+use std::io::BufRead;
+
+use serde_json::Value as Json;
+
+use super::{
+    Fault, Format, ImportError, Imported, Known, Note, Remark,
+    batch::{Batch, Extras, Syntax},
+    calls,
+    columns::Column,
+    event::malformed,
+    json,
+    object::{Functions, Object},
+    pairing::Operations,
+    plain::{self, HeaderLine, Numbers},
+    records, registers,
+    scan::scan,
+    siblings,
+    table::Table,
+};
+use crate::{bounded, format::AnyHistory, history::Tombstones, numbers::make_numbers_exact};
+
+/// What the user, the header and the format say about how values are to be read.
+pub(super) struct Settings<'s> {
+    pub(super) origin: &'s str,
+    pub(super) known: &'s Known,
+    pub(super) is_edn: bool,
+    /// Whether `1.0` is `1`.
+    pub(super) exact: bool,
+    /// Whether values are pairs of a key and a value, unless that has to be inferred.
+    pub(super) are_pairs: Option<bool>,
+    pub(super) initial: Option<Json>,
+    pub(super) tombstones: Option<Tombstones>,
+}
+
+impl<'s> Settings<'s> {
+    fn of(
+        (origin, known): (&'s str, &'s Known),
+        header: Option<&'s HeaderLine>,
+        format: Format,
+        paired: &Paired,
+    ) -> Self {
+        let is_edn = matches!(format, Format::JepsenEdn | Format::JepsenLog);
+        let exact = !is_edn && header.is_none_or(|header| header.numbers != Some(Numbers::Typed));
+        let mut initial = header.map(|header| header.initial.clone());
+        initial
+            .iter_mut()
+            .filter(|_| exact)
+            .for_each(make_numbers_exact);
+        let Operations {
+            are_records, list, ..
+        } = &paired.operations;
+        let has_key_field = *are_records || list.iter().any(|each| each.key.is_some());
+        let are_pairs = known.options.keyed.or(paired.extras.tuples.then_some(true));
+        Self {
+            origin: header
+                .and_then(|header| header.origin.as_deref())
+                .unwrap_or(origin),
+            known,
+            is_edn,
+            exact,
+            are_pairs: if has_key_field {
+                Some(false)
+            } else {
+                are_pairs
+            },
+            initial: known.initial.clone().or(initial),
+            tombstones: known
+                .options
+                .tombstones
+                .or(header.and_then(|header| header.tombstones)),
+        }
+    }
+}
+
+/// A file after the first two steps.
+#[derive(Default)]
+struct Paired {
+    header: Option<HeaderLine>,
+    operations: Operations,
+    functions: Functions,
+    extras: Extras,
+}
+
+impl Paired {
+    fn read(mut reader: impl BufRead, format: Format) -> Result<Self, ImportError> {
+        let io = |source| ImportError::Io { line: 1, source };
+        let (mut paired, mut lines) = (Self::default(), 0);
+        let beginning = reader.fill_buf().map_err(io)?;
+        let is_json = matches!(beginning.trim_ascii_start().first(), Some(b'{' | b'['));
+        let syntax = match format {
+            Format::JepsenEdn => Syntax::Edn,
+            Format::JepsenLog => Syntax::Log,
+            _ => json::syntax(beginning),
+        };
+        if format == Format::Records
+            && !is_json
+            && let Some(table) = Table::find(beginning)
+        {
+            let mut text = Vec::new();
+            bounded::read_whole(&mut reader, &mut text).map_err(io)?;
+            table.scan(&text, |batch| paired.take(batch))?;
+            return Ok(paired);
+        }
+        let start = json::between(beginning);
+        if let Some(object) =
+            json::first_object(&beginning[start..]).filter(|_| format == Format::Plain)
+            && let Some(header) = plain::header(object)
+        {
+            let end = start + object.len();
+            lines = memchr::memchr_iter(b'\n', &beginning[..end]).count() as u64;
+            paired.header = Some(header.map_err(|problem| malformed(lines + 1, problem))?);
+            reader.consume(end);
+        }
+        scan(
+            (reader, lines),
+            (syntax, format == Format::Records),
+            |batch| paired.take(batch),
+        )?;
+        Ok(paired)
+    }
+
+    fn take(&mut self, batch: Batch) -> Result<(), ImportError> {
+        self.operations.are_records |= batch.of_records;
+        self.operations.has_keywords |= batch.of_records || batch.is_edn();
+        self.extras.add(&batch.extras);
+        for event in batch.events {
+            match event {
+                // A single operation of another object makes every verdict wrong, also after a fault.
+                Ok(event) => {
+                    self.functions.add(&event)?;
+                    self.operations.push(event);
+                }
+                Err(ImportError::Fault(fault)) => {
+                    self.operations.fault.get_or_insert(fault);
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// A remark on the fields of events that an object does not use.
+    fn unused_fields(&self, object: Object) -> Option<Remark> {
+        let is_used = |column: &Column| match column {
+            Column::Start | Column::End | Column::Status => self.operations.are_records,
+            Column::Type | Column::Time => !self.operations.are_records,
+            other => object.uses(*other),
+        };
+        let unused = self.extras.columns.iter().filter(|column| !is_used(column));
+        let mut names: Vec<String> = unused.map(|column| column.name().to_owned()).collect();
+        names.extend(self.extras.unknown.iter().map(ToString::to_string));
+        let text = format!("these fields were not used: {}", names.join(", "));
+        (!names.is_empty()).then(|| Remark::new("unused_fields", "ignored", text))
+    }
+}
+
+/// Imports a text that [`super::open`] has decoded. Without `any_object` it has to be about registers or siblings.
+pub(super) fn read(
+    mut reader: impl BufRead,
+    origin: &str,
+    known: &Known,
+    any_object: bool,
+) -> Result<(Imported, Vec<Remark>), ImportError> {
+    let beginning = reader
+        .fill_buf()
+        .map_err(|source| ImportError::Io { line: 1, source })?;
+    let format = Format::detect(beginning).filter(|format| *format != Format::Sibcheck);
+    let mut format = format.ok_or_else(|| unrecognised(beginning))?;
+    let mut paired = Paired::read(reader, format)?;
+    let header = paired.header.take();
+    let named = Object::named(
+        known.object.filter(|_| any_object),
+        header.as_ref().and_then(|header| header.object),
+    );
+    if paired.operations.list.is_empty() {
+        if !any_object {
+            paired.functions.demand(Object::Registers)?;
+        }
+        return Err(nothing(&mut paired.operations).into());
+    }
+    if paired.operations.are_records {
+        demand_ends(&paired)?;
+    } else if format == Format::Records {
+        format = Format::Plain;
+    }
+    let settings = Settings::of((origin, known), header.as_ref(), format, &paired);
+    let operations = &mut paired.operations;
+    let object = named.unwrap_or_else(|| {
+        paired
+            .functions
+            .object(operations, paired.extras.columns, &settings)
+    });
+    let object = match object {
+        Object::Calls(_) if !any_object => Object::Registers,
+        object => object,
+    };
+    paired.functions.demand(object)?;
+    let mut notes = vec![operations.sort(format == Format::JepsenLog)?];
+    let asked_again = operations.asked_again;
+    notes.extend((asked_again > 0).then_some(Note::AskedAgain {
+        operations: asked_again,
+    }));
+    let mut remarks = Vec::new();
+    let (history, is_empty) = match object {
+        Object::Registers => {
+            let (history, more) = registers::interpret(operations, &settings)?;
+            notes.extend(more);
+            let is_empty = history.operations.is_empty();
+            (AnyHistory::Registers(history), is_empty)
+        }
+        Object::Siblings => {
+            let (history, more) = siblings::interpret(operations, &settings);
+            notes.extend(more);
+            let is_empty = history.keys.is_empty();
+            (AnyHistory::Siblings(history), is_empty)
+        }
+        Object::Calls(model) => {
+            let (history, more) = calls::interpret(operations, model, &settings, &mut remarks)?;
+            notes.extend(more);
+            (AnyHistory::Calls(history), operations.list.is_empty())
+        }
+    };
+    if is_empty {
+        return Err(nothing(operations).into());
+    }
+    notes.extend(
+        (settings.exact && !matches!(object, Object::Calls(_))).then_some(Note::EqualNumbers),
+    );
+    let events = paired.extras.skipped;
+    notes.extend((events > 0).then_some(Note::Skipped { events }));
+    remarks.extend(paired.unused_fields(object));
+    let fault = paired.operations.fault;
+    Ok((
+        Imported {
+            format,
+            history,
+            fault,
+            notes,
+        },
+        remarks,
+    ))
+}
+
+/// Why a file has no operations.
+fn nothing(operations: &mut Operations) -> Fault {
+    let none = || malformed(1, "expected operations of clients, found none");
+    operations.fault.take().unwrap_or_else(none)
+}
+
+/// Refuses records of which none has an end: its name was not understood.
+fn demand_ends(paired: &Paired) -> Result<(), Fault> {
+    if paired
+        .operations
+        .list
+        .iter()
+        .any(|each| each.completed != each.invoked)
+    {
+        return Ok(());
+    }
+    Err(Fault {
+        line: paired.operations.line(0),
+        problem: "expected the times at which operations ended, found none in the whole file"
+            .to_owned(),
+        remedy: records::REMEDY,
+    })
+}
+
+fn unrecognised(beginning: &[u8]) -> ImportError {
+    if memchr::memmem::find(beginning, b"] jepsen.").is_some() {
+        return ImportError::NoHistory {
+            found: "a log of Jepsen without an operation in its first megabyte".to_owned(),
+            remedy: "give the history.edn beside it, if the test made any operations".to_owned(),
+        };
+    }
+    let line = beginning.split(|byte| *byte == b'\n').next();
+    let text: String = String::from_utf8_lossy(line.unwrap_or_default())
+        .chars()
+        .take(60)
+        .collect();
+    let found = if text.is_empty() {
+        "an empty line".to_owned()
+    } else {
+        format!("{text:?}")
+    };
+    ImportError::Unrecognised { found }
+}
