@@ -332,3 +332,51 @@ fn generated_registers_are_judged_in_every_form() {
         }
     }
 }
+
+#[test]
+fn a_result_folder_is_judged_and_compared_with_its_results() {
+    let folder = crate::support::empty_folder("verify-result-folder");
+    let write = |name: &str, text: &str| std::fs::write(folder.join(name), text).unwrap();
+    let verify = |path: &str| {
+        crate::support::Said::by(&mut crate::support::sibcheck(&folder, &["verify", path]))
+    };
+    // The register holds 0 at first, and 0 is written later, too.
+    write(
+        "history.txt",
+        "1 :invoke :cas [1 0]\n1 :fail :cas [1 0]\n1 :invoke :read nil\n1 :ok :read 0\n2 :invoke :write 0\n2 :ok :write 0\n",
+    );
+    write(
+        "results.edn",
+        "{:valid? true, :model #knossos.model.Register{:value 0}}",
+    );
+    verify(".").expect(
+        0,
+        &[
+            "file: history.txt",
+            "results.edn says valid, too",
+            "--initial",
+        ],
+    );
+    write("results.edn", "{:workload {:valid? false}, :valid? true}");
+    verify(".").expect(0, &["results.edn says invalid", "--initial nil"]);
+
+    let events = [
+        ("invoke", "send", "[[:send 1 7]]"),
+        ("ok", "send", "[[:send 1 [0 7]]]"),
+        ("invoke", "poll", "[[:poll]]"),
+        ("ok", "poll", "[[:poll {1 [[0 7]]}]]"),
+    ];
+    let edn = events.map(|(kind, f, value)| {
+        format!("{{:process 0, :type :{kind}, :f :{f}, :value {value}}}\n")
+    });
+    write("history.edn", &edn.concat().replace(" {1 [[0 7]]}", ""));
+    write("history.txt", "");
+    verify("history.edn").expect(3, &["does not record what 1 successful polls returned"]);
+    write(
+        "history.txt",
+        &events
+            .map(|(kind, f, value)| format!("0 :{kind} :{f} {value}\n"))
+            .concat(),
+    );
+    verify("history.edn").expect(0, &["history.txt beside it was judged"]);
+}

@@ -7,9 +7,9 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
 
-use sibcheck_checkers::outside;
+use sibcheck_checkers::{import::Remark, outside};
 
-use crate::reports::{FORMATS, Format, Page, ReportContent, Writer};
+use crate::reports::{FORMATS, Format, Page, ReportContent, Verified, Writer};
 
 use super::{Failure, output};
 
@@ -115,6 +115,16 @@ impl Reporter<'_> {
     /// Adds content to the report, and prints the part that the format writes immediately.
     pub(super) fn tell(&mut self, content: ReportContent<'_>) -> Result<(), Failure> {
         let text = self.writer.tell(content);
+        self.write(&text)
+    }
+
+    /// Adds the result of a file, with further remarks on it.
+    pub(super) fn tell_verified(
+        &mut self,
+        verified: &Verified,
+        remarks: &[Remark],
+    ) -> Result<(), Failure> {
+        let text = self.writer.tell_verified(verified, remarks);
         self.write(&text)
     }
 

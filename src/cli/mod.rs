@@ -27,6 +27,7 @@ mod prompt;
 mod replay;
 mod results;
 mod ring;
+mod run_folder;
 mod runs;
 mod shrinking;
 mod sighting;

@@ -12,10 +12,10 @@ use std::{
 use clap::{Args, ValueEnum};
 use serde_json::Value as Json;
 use sibcheck_checkers::{
-    Claim, History, Judged, Promise, calls,
+    Claim, History, Judged, Outcome, Promise, calls,
     format::{AnyHistory, FormatError, read_recorded},
     history::Tombstones,
-    import::{self, ImportError, import_any},
+    import::{self, ImportError, Remark, import_with_remarks},
     judge, outside,
     registers::{self, Budget},
     strongest,
@@ -23,13 +23,18 @@ use sibcheck_checkers::{
 
 use crate::{
     corpus::claim_of,
-    reports::{Found, Judgement, ReportContent, Source, Verified},
+    reports::{Found, Judgement, Source, Verified},
 };
 
-use super::{Exit, Failure, format::GivenFormat, lists, output};
+use super::{
+    Exit, Failure,
+    format::GivenFormat,
+    lists, output,
+    run_folder::{RunFolder, text_beside},
+};
 
 /// Judge recorded histories
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
   sibcheck verify corpora/histories/lost-update-after-stale-handoff.jsonl
@@ -37,13 +42,14 @@ Examples:
   sibcheck verify --claim session --replica-monotonic history.jsonl
   sibcheck verify --strongest history.jsonl               which claims hold, and which fail
   sibcheck verify - < history.jsonl
+  sibcheck verify store/latest/                           a result folder of Jepsen or Maelstrom
   sibcheck verify jepsen/store/*/history.edn
   sibcheck verify measurements.csv                        a row for each operation, with its start and end
   sibcheck verify --object g-set history.edn              where nothing tells what it is about
   sibcheck verify --keyed yes history.txt                 values are pairs of a key and a value")]
 pub(super) struct Arguments {
     /// The histories, - for standard input: of this project, of Jepsen in EDN or as a log, plain
-    /// JSON lines, or a table or JSON with a record for each operation. The format is found out;
+    /// JSON lines, or a table or JSON with a record for each operation; or result folders of Jepsen. The format is found out;
     /// docs/history-format.md has them all
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
@@ -162,12 +168,13 @@ pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
     let mut exit = Exit::Holds;
     let mut reporter = arguments.format.begin(false);
     for file in &arguments.files {
+        let mut remarks = Vec::new();
         let verified = Verified {
             file: file.clone(),
             alone: arguments.files.len() == 1,
-            judgement: verify_file(arguments, file),
+            judgement: verify_path(arguments, file, &mut remarks),
         };
-        reporter.tell(ReportContent::Verify(&verified))?;
+        reporter.tell_verified(&verified, &remarks)?;
         match verified.judgement {
             Ok(judgement) => {
                 exit = exit.and(judgement.found.outcome().into());
@@ -189,18 +196,13 @@ pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-/// Opens a file, or standard input for `-`. A missing file or a folder is a usage error, any other problem is
+/// Opens a file, or standard input for `-`. A missing file is a usage error, any other problem is
 /// one of the machine.
 fn open(file: &Path) -> Result<Box<dyn Read>, Failure> {
     if file.as_os_str() == "-" {
         return Ok(Box::new(io::stdin()));
     }
     let name = outside::path(file);
-    if file.is_dir() {
-        return Err(Failure::usage(format!(
-            "{name} is a folder; give the files in it, or replay a folder of saved cases"
-        )));
-    }
     match File::open(file) {
         Ok(file) => Ok(Box::new(file)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -210,7 +212,58 @@ fn open(file: &Path) -> Result<Box<dyn Read>, Failure> {
     }
 }
 
-fn verify_file(arguments: &Arguments, file: &Path) -> Result<Judgement, Failure> {
+/// Judges a file, or the history in a result folder by the workload and claim of its run.
+fn verify_path(
+    arguments: &Arguments,
+    path: &Path,
+    remarks: &mut Vec<Remark>,
+) -> Result<Judgement, Failure> {
+    if !path.is_dir() {
+        return verify_complete(arguments, path, remarks);
+    }
+    let folder = RunFolder::open(path)?;
+    let arguments = Arguments {
+        object: arguments.object.or(folder.object),
+        claim: arguments.claim.or(folder.claim()),
+        // Maelstrom's registers start empty.
+        initial: arguments
+            .initial
+            .clone()
+            .or((folder.object == Some(import::Described::Registers)).then(|| "nil".to_owned())),
+        ..arguments.clone()
+    };
+    let judgement = verify_complete(&arguments, &folder.history, remarks)?;
+    remarks.extend(folder.remarks(&judgement));
+    Ok(judgement)
+}
+
+/// Judges a file. Some versions of Maelstrom leave the results of the final polls out of `history.edn`; if that leaves
+/// the verdict open, `history.txt` is judged.
+fn verify_complete(
+    arguments: &Arguments,
+    file: &Path,
+    remarks: &mut Vec<Remark>,
+) -> Result<Judgement, Failure> {
+    let judgement = verify_file(arguments, file, remarks)?;
+    let gap = remarks
+        .iter()
+        .find(|remark| remark.kind == Remark::UNRECORDED_POLLS);
+    let Some((gap, text)) = gap
+        .zip(text_beside(file))
+        .filter(|_| judgement.found.outcome() == Outcome::Unknown)
+    else {
+        return Ok(judgement);
+    };
+    let why = format!("{}, so the history.txt beside it was judged", gap.text);
+    *remarks = vec![Remark::new("other_file", "instead", why)];
+    verify_file(arguments, &text, remarks)
+}
+
+fn verify_file(
+    arguments: &Arguments,
+    file: &Path,
+    remarks: &mut Vec<Remark>,
+) -> Result<Judgement, Failure> {
     let name = outside::path(file);
     let unreadable =
         |error: io::Error| Failure::reading(&error, format!("failed to read {name}: {error}"));
@@ -219,7 +272,7 @@ fn verify_file(arguments: &Arguments, file: &Path) -> Result<Judgement, Failure>
     let beginning = input.fill_buf().map_err(unreadable)?;
     if !beginning.is_empty() && import::Format::detect(beginning) != Some(import::Format::Sibcheck)
     {
-        return verify_foreign(input, &name.to_string(), arguments);
+        return verify_foreign(input, &name.to_string(), arguments, remarks);
     }
     for (given, what, flag) in [
         (
@@ -264,9 +317,11 @@ fn verify_foreign(
     input: impl BufRead,
     name: &str,
     arguments: &Arguments,
+    remarks: &mut Vec<Remark>,
 ) -> Result<Judgement, Failure> {
-    let import =
-        import_any(input, name, &arguments.known()).map_err(|error| not_imported(name, &error))?;
+    let (import, more) = import_with_remarks(input, name, &arguments.known())
+        .map_err(|error| not_imported(name, &error))?;
+    remarks.extend(more);
     Ok(Judgement {
         found: found(arguments, import.history, name)?,
         source: Some(Source {

@@ -181,7 +181,7 @@ fn report(history: &History) {
 
 /// Checks that the reports in all formats are harmless, and that the JSON report loses nothing.
 fn reported(judgement: Judgement) {
-    let told = json_report::judgement(&judgement);
+    let told = json_report::judgement(&judgement, &[]);
     let text = json_report::line(&told);
     let again = serde_json::from_str::<Json>(&text).ok();
     assert!(again.as_ref() == Some(&told), "{text} is not {told}");

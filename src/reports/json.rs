@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers::{Outcome, import::Note, outside};
+use sibcheck_checkers::{Outcome, import::Remark, outside};
 
 use crate::{
     campaign::{Answers, Efficiency, FaultCount, PERCENTILES, Shard, Tally},
@@ -36,12 +36,14 @@ impl Writer for JsonReport {
             ReportContent::Conform(report) => conform(report),
             ReportContent::Replay(replayed) => replay(replayed),
             ReportContent::Failure(failed) => failure(failed),
-            ReportContent::Verify(verified) => {
-                self.alone = verified.alone;
-                self.files.push(verify(verified));
-                return String::new();
-            }
+            ReportContent::Verify(verified) => return self.tell_verified(verified, &[]),
         })
+    }
+
+    fn tell_verified(&mut self, verified: &Verified, remarks: &[Remark]) -> String {
+        self.alone = verified.alone;
+        self.files.push(verify(verified, remarks));
+        String::new()
     }
 
     fn end(&mut self) -> String {
@@ -92,9 +94,9 @@ pub(super) fn check_of(report: &Report, exit: Exit, stores: &[Json]) -> Json {
     })
 }
 
-fn verify(verified: &Verified) -> Json {
+fn verify(verified: &Verified, remarks: &[Remark]) -> Json {
     let mut object = match &verified.judgement {
-        Ok(judgement) => self::judgement(judgement),
+        Ok(judgement) => self::judgement(judgement, remarks),
         Err(failed) => failure(failed),
     };
     object["file"] = verified.file.to_string_lossy().into();
@@ -102,7 +104,7 @@ fn verify(verified: &Verified) -> Json {
 }
 
 /// The verdict on a history.
-pub(crate) fn judgement(judgement: &Judgement) -> Json {
+pub(crate) fn judgement(judgement: &Judgement, remarks: &[Remark]) -> Json {
     let (operations, what, verdict) = match &judgement.found {
         Found::Judged(judged) => (judged.operations(), "verdict", judged.to_json()),
         Found::Strongest { history, strongest } => (
@@ -126,8 +128,9 @@ pub(crate) fn judgement(judgement: &Judgement) -> Json {
         object[what] = verdict;
         return object;
     };
-    let notes = source.notes.iter();
-    let note = |note: &Note| json!({"kind": note.kind(), "limits": note.limits(), "text": note.to_string()});
+    let notes = source.remarks(remarks).into_iter();
+    let note =
+        |note: Remark| json!({"kind": note.kind, "limits": note.limits(), "text": note.text});
     let fault = source.fault.as_ref();
     object["format"] = source.format.name().into();
     object["notes"] = notes.map(note).collect();

@@ -4,6 +4,7 @@
 //! case or a demand. What was not exercised never passes: an invariant that had nothing to test is skipped,
 //! and if this makes the outcome inconclusive, there is an error.
 
+use sibcheck_checkers::import::Remark;
 use std::sync::Arc;
 
 use quick_junit::{
@@ -52,13 +53,18 @@ impl Writer for JunitReport {
             }
             ReportContent::Conform(report) => self.suites.push(conform(report)),
             ReportContent::Replay(replayed) => self.suites.push(replay(replayed)),
-            ReportContent::Verify(verified) => self.suites.push(verify(verified)),
+            ReportContent::Verify(verified) => return self.tell_verified(verified, &[]),
             ReportContent::Failure(failure) => {
                 let mut suite = TestSuite::new("sibcheck");
                 suite.add_test_case(failed("command", failure));
                 self.suites.push(suite);
             }
         }
+        String::new()
+    }
+
+    fn tell_verified(&mut self, verified: &Verified, remarks: &[Remark]) -> String {
+        self.suites.push(verify(verified, remarks));
         String::new()
     }
 
@@ -247,10 +253,10 @@ fn shortcomings(checked: &Checked) -> Vec<TestCase> {
     cases
 }
 
-fn verify(verified: &Verified) -> TestSuite {
+fn verify(verified: &Verified, remarks: &[Remark]) -> TestSuite {
     let mut suite = TestSuite::new(path(&verified.file).to_string());
     match &verified.judgement {
-        Ok(judgement) => judged(&mut suite, judgement),
+        Ok(judgement) => judged(&mut suite, judgement, remarks),
         Err(failure) => {
             suite.add_test_case(failed("readable", failure));
         }
@@ -258,7 +264,7 @@ fn verify(verified: &Verified) -> TestSuite {
     suite
 }
 
-fn judged(suite: &mut TestSuite, judgement: &Judgement) {
+fn judged(suite: &mut TestSuite, judgement: &Judgement, remarks: &[Remark]) {
     suite.add_property(property("outcome", &judgement.found.outcome().name()));
     match &judgement.found {
         Found::Judged(judged) => {
@@ -284,13 +290,8 @@ fn judged(suite: &mut TestSuite, judgement: &Judgement) {
         return;
     };
     suite.add_property(property("format", &source.format));
-    for note in &source.notes {
-        let kind = if note.limits() {
-            "not checked"
-        } else {
-            "assumed"
-        };
-        suite.add_property(property(kind, &note));
+    for remark in source.remarks(remarks) {
+        suite.add_property(property(remark.label, &remark.text));
     }
     if let Some(fault) = &source.fault {
         suite.add_test_case(open("whole file", &fault.to_string()));

@@ -6,7 +6,7 @@ use sibcheck_checkers::{
     AnyJudged, History, Outcome,
     by_claim::ByClaim,
     calls,
-    import::{self, Fault, Note},
+    import::{self, Fault, Note, Remark},
     registers,
     strongest::Strongest,
 };
@@ -70,6 +70,14 @@ pub struct Source {
     pub notes: Vec<Note>,
     /// Where reading stopped before the end, and why.
     pub fault: Option<Fault>,
+}
+
+impl Source {
+    /// The notes, and then further remarks.
+    pub(super) fn remarks(&self, further: &[Remark]) -> Vec<Remark> {
+        let notes = self.notes.iter().map(Remark::from);
+        notes.chain(further.iter().cloned()).collect()
+    }
 }
 
 impl Found {

@@ -1,5 +1,7 @@
 //! The interface between commands and the formats of reports.
 
+use sibcheck_checkers::import::Remark;
+
 use crate::exit::Failure;
 
 use super::{Replayed, Report, Verified, conform};
@@ -27,6 +29,11 @@ pub trait Writer {
     /// Adds content to the report, and returns the part of the text that is to be printed
     /// immediately.
     fn tell(&mut self, content: ReportContent<'_>) -> String;
+
+    /// Does the same for the result of a file, with further remarks on it. Formats without notes leave them out.
+    fn tell_verified(&mut self, verified: &Verified, _remarks: &[Remark]) -> String {
+        self.tell(ReportContent::Verify(verified))
+    }
 
     /// Returns the rest of the text, after all content was added.
     fn end(&mut self) -> String;

@@ -1,7 +1,11 @@
 //! The results of commands as text.
 
 use super::{check, conform, replay, verify};
-use crate::reports::writer::{Canvas, Page, ReportContent, Writer};
+use crate::reports::{
+    Verified,
+    writer::{Canvas, Page, ReportContent, Writer},
+};
+use sibcheck_checkers::import::Remark;
 
 /// The writer of reports as text.
 pub(crate) struct Human {
@@ -29,12 +33,17 @@ impl Writer for Human {
             ReportContent::Replay(replayed) => {
                 replay::write_replay(&mut text, &replayed.judged, (canvas, width))
             }
-            ReportContent::Verify(verified) => {
-                verify::write_verified(&mut text, verified, canvas, width)
-            }
+            ReportContent::Verify(verified) => return self.tell_verified(verified, &[]),
             // This is written to standard error instead.
             ReportContent::Failure(_) => Ok(()),
         };
+        text
+    }
+
+    fn tell_verified(&mut self, verified: &Verified, remarks: &[Remark]) -> String {
+        let mut text = String::new();
+        let _ =
+            verify::write_verified(&mut text, (verified, remarks), self.canvas, self.page.width);
         text
     }
 

@@ -3,10 +3,10 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_checkers::outside;
+use sibcheck_checkers::{import::Remark, outside};
 
 use crate::reports::{
-    verified::{Found, Judgement, Source, Verified},
+    verified::{Found, Judgement, Verified},
     writer::Canvas,
 };
 
@@ -19,7 +19,7 @@ use super::{
 
 pub(super) fn write_verified(
     out: &mut String,
-    verified: &Verified,
+    (verified, remarks): (&Verified, &[Remark]),
     canvas: Option<Canvas>,
     width: usize,
 ) -> fmt::Result {
@@ -30,7 +30,19 @@ pub(super) fn write_verified(
     if !verified.alone {
         write!(out, "{}: ", outside::path(&verified.file))?;
     }
-    write_judgement(out, judgement, canvas, width)
+    write_judgement(out, judgement, canvas, width)?;
+    let Some(source) = &judgement.source else {
+        return Ok(());
+    };
+    writeln!(out, "  read as {}", source.format)?;
+    for Remark { label, text, .. } in source.remarks(remarks) {
+        writeln!(
+            out,
+            "{}",
+            wrapped(&format!("{label}: {text}"), "    ", "      ", width)
+        )?;
+    }
+    Ok(())
 }
 
 fn write_judgement(
@@ -50,23 +62,6 @@ fn write_judgement(
         }
         Found::ByClaim { history, verdicts } => write_claims(out, history, verdicts, width)?,
         Found::CallsByClaim { history, verdicts } => write_claims(out, history, verdicts, width)?,
-    }
-    match &judgement.source {
-        Some(source) => write_source(out, source, width),
-        None => Ok(()),
-    }
-}
-
-fn write_source(out: &mut String, source: &Source, width: usize) -> fmt::Result {
-    writeln!(out, "  read as {}", source.format)?;
-    for note in &source.notes {
-        let word = if note.limits() {
-            "not checked"
-        } else {
-            "assumed"
-        };
-        let line = format!("{word}: {note}");
-        writeln!(out, "{}", wrapped(&line, "    ", "      ", width))?;
     }
     Ok(())
 }

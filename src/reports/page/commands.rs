@@ -1,6 +1,7 @@
 //! The results of commands as parts of a page.
 
 use maud::html;
+use sibcheck_checkers::import::Remark;
 use sibcheck_checkers::{
     Outcome,
     outside::{self, Outside, OutsideLines},
@@ -51,16 +52,19 @@ impl Writer for HtmlReport {
                     content: text(&failure.message),
                 }));
             }
-            ReportContent::Verify(verified) => {
-                let part = of_file(verified, self.parts.len());
-                self.parts.push(part);
-            }
+            ReportContent::Verify(verified) => return self.tell_verified(verified, &[]),
             ReportContent::Failure(failure) => self.parts.push(Part {
                 title: "sibcheck could not finish".to_owned(),
                 outcome: None,
                 content: text(&failure.message),
             }),
         }
+        String::new()
+    }
+
+    fn tell_verified(&mut self, verified: &Verified, remarks: &[Remark]) -> String {
+        let part = of_file(verified, remarks, self.parts.len());
+        self.parts.push(part);
         String::new()
     }
 
@@ -105,7 +109,7 @@ fn of_report(report: &Report) -> Vec<Part> {
     parts
 }
 
-fn of_file(verified: &Verified, at: usize) -> Part {
+fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {
     let file = outside::path(&verified.file).to_string();
     let judgement = match &verified.judgement {
         Ok(judgement) => judgement,
@@ -124,8 +128,8 @@ fn of_file(verified: &Verified, at: usize) -> Part {
     let source = html! {
         @if let Some(source) = &judgement.source {
             p { "Read as " (source.format) "." }
-            ul { @for note in &source.notes {
-                li { (if note.limits() { "not checked" } else { "assumed" }) ": " (note.to_string()) }
+            ul { @for note in source.remarks(remarks) {
+                li { (note.label) ": " (note.text) }
             } }
         }
     };

@@ -1,0 +1,155 @@
+//! Result folders of Jepsen and Maelstrom, such as `store/latest`: their history, workload and own verdict.
+
+use std::{
+    fs::{self, File},
+    io::Read as _,
+    path::{Path, PathBuf},
+};
+
+use serde_json::Value as Json;
+use sibcheck_checkers::{
+    Claim, Outcome,
+    import::{Described, Note, Remark, edn_to_json},
+    outside::{self, Outside},
+};
+
+use super::Failure;
+use crate::reports::{Found, Judgement};
+
+/// The files that hold the history, the most complete one first.
+const HISTORIES: [&str; 4] = ["history.edn", "history.edn.gz", "history.txt", "jepsen.log"];
+
+/// How much of the log is searched for the command line, and the largest `results.edn` that is read.
+const LOG_BYTES: u64 = 1 << 14;
+const RESULTS_BYTES: u64 = 64 << 20;
+
+/// What a result folder holds.
+pub(super) struct RunFolder {
+    pub(super) history: PathBuf,
+    /// The object of Maelstrom's workload.
+    pub(super) object: Option<Described>,
+    /// The result of the workload's checker, or else of the whole test.
+    results: Option<Json>,
+}
+
+fn beginning(file: &Path, bytes: u64) -> Option<String> {
+    let mut text = Vec::new();
+    File::open(file)
+        .ok()?
+        .take(bytes)
+        .read_to_end(&mut text)
+        .ok()?;
+    Some(String::from_utf8_lossy(&text).into_owned())
+}
+
+fn has_content(file: &Path) -> bool {
+    fs::metadata(file).is_ok_and(|file| file.is_file() && file.len() > 0)
+}
+
+/// The `history.txt` of the same run as a `history.edn`.
+pub(super) fn text_beside(history: &Path) -> Option<PathBuf> {
+    let text = history.with_file_name("history.txt");
+    (history.ends_with("history.edn") && has_content(&text)).then_some(text)
+}
+
+/// The object of the workload on the command line in a log.
+fn workload(log: &str) -> Option<Described> {
+    let command = log.lines().find(|line| line.starts_with("lein run "))?;
+    let mut words = command.split_whitespace();
+    words.find(|word| ["-w", "--workload"].contains(word))?;
+    // Jepsen's own tests choose their names freely.
+    let is_maelstrom = command.contains(" --bin ");
+    match words.next().filter(|_| is_maelstrom)? {
+        "lin-kv" => Some(Described::Registers),
+        name => name.parse().ok(),
+    }
+}
+
+impl RunFolder {
+    pub(super) fn open(folder: &Path) -> Result<Self, Failure> {
+        let mut histories = HISTORIES.iter().map(|name| folder.join(name));
+        let history = histories.find(|file| has_content(file)).ok_or_else(|| {
+            Failure::usage(format!(
+                "{} is a folder without a history.edn, history.txt or jepsen.log that has any content; give the files in it, or replay a folder of saved cases",
+                outside::path(folder)
+            ))
+        })?;
+        let results = beginning(&folder.join("results.edn"), RESULTS_BYTES);
+        let results = results.and_then(|text| edn_to_json(&text));
+        Ok(Self {
+            history,
+            object: beginning(&folder.join("jepsen.log"), LOG_BYTES).and_then(|log| workload(&log)),
+            results: results.map(|all| all.get(":workload").cloned().unwrap_or(all)),
+        })
+    }
+
+    /// `quorum` if Jepsen's checker of counters was used, which holds every read to the adds before it.
+    pub(super) fn claim(&self) -> Option<Claim> {
+        let results = self.results.as_ref()?;
+        let is_of_counter = |result: &Json| {
+            result.get(":reads").is_some_and(Json::is_array) && result.get(":errors").is_some()
+        };
+        (is_of_counter(results) || results.as_object()?.values().any(is_of_counter))
+            .then_some(Claim::Quorum)
+    }
+
+    /// Says which file was judged, and how the verdict compares with `results.edn`.
+    pub(super) fn remarks(&self, judgement: &Judgement) -> Vec<Remark> {
+        let name = self
+            .history
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy();
+        let mut remarks = vec![Remark::new("history_file", "file", name.into_owned())];
+        let Some(results) = &self.results else {
+            return remarks;
+        };
+        let (theirs, word) = match results[":valid?"].as_bool() {
+            Some(true) => (Outcome::Valid, "valid"),
+            Some(false) => (Outcome::Violated, "invalid"),
+            None => (Outcome::Unknown, "unknown"),
+        };
+        remarks.push(if theirs == judgement.found.outcome() {
+            Remark::new(
+                "results_agree",
+                "agrees",
+                format!("results.edn says {word}, too"),
+            )
+        } else {
+            let why = why_differs(judgement, theirs, results);
+            Remark::new(
+                "results_differ",
+                "differs",
+                format!("results.edn says {word}: {why}"),
+            )
+        });
+        remarks
+    }
+}
+
+/// The likely reason why Jepsen came to another outcome.
+fn why_differs(judgement: &Judgement, theirs: Outcome, results: &Json) -> String {
+    let notes = judgement.source.iter().flat_map(|source| &source.notes);
+    let initial = notes.into_iter().find_map(|note| match note {
+        Note::Initial { value } if value != "null" => Some(value),
+        _ => None,
+    });
+    let checkers = results.as_object().into_iter().flatten();
+    let failed =
+        checkers.filter(|(_, result)| result.get(":valid?").is_some_and(|valid| valid != true));
+    let failed: Vec<String> = failed.map(|(name, _)| Outside(name).to_string()).collect();
+    match (&judgement.found, judgement.found.outcome(), initial) {
+        (_, Outcome::Unknown, _) => "the history shows too little for a verdict, as listed above".to_owned(),
+        (Found::Judged(judged), Outcome::Violated, _) => {
+            let violations = judged.violations();
+            let first = violations.first().map(|violation| violation.invariant.to_string());
+            let first = first.unwrap_or_default();
+            format!("its checker does not test \"{first}\", or knows less about the operations of the proof above")
+        }
+        (_, Outcome::Violated, _) => "its checker tests one claim only".to_owned(),
+        _ if theirs == Outcome::Unknown => "its checker did not come to a result".to_owned(),
+        (.., Some(value)) => format!("registers were taken to hold {value} at first, and Jepsen's usually start empty; try --initial nil"),
+        _ if !failed.is_empty() => format!("it is rejected by {}, which may test more than the claim here", failed.join(", ")),
+        _ => "its checker may count requests without a response as errors, or test a stronger claim; try --strongest".to_owned(),
+    }
+}
