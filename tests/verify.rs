@@ -379,4 +379,5 @@ fn a_result_folder_is_judged_and_compared_with_its_results() {
             .concat(),
     );
     verify("history.edn").expect(0, &["history.txt beside it was judged"]);
+    verify(".").expect(0, &["file: history.txt"]);
 }

@@ -7,8 +7,9 @@ use std::io::{self, BufRead, Read as _};
 
 use crate::{bounded, parallel};
 
-/// The size of a piece in bytes, without the rest of its last line.
-const PIECE: usize = 1 << 20;
+/// The size of a piece in bytes, without the rest of its last line. What is parsed from it should still be cached when it
+/// is joined.
+const PIECE: usize = 1 << 18;
 
 /// The fewest bytes that are parsed together. Threads wait for the last piece of each batch.
 const BATCH: usize = 8 * PIECE;

@@ -4,6 +4,8 @@ use std::borrow::Cow;
 
 use serde_json::Value as Json;
 
+use crate::numbers::make_numbers_exact;
+
 /// The text of one valid JSON value, without white space around it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Raw<'t>(pub(crate) &'t str);
@@ -11,39 +13,48 @@ pub(crate) struct Raw<'t>(pub(crate) &'t str);
 impl<'t> Raw<'t> {
     pub(crate) const NULL: Self = Self("null");
 
-    pub(crate) fn is_null(self) -> bool {
-        self == Self::NULL
+    pub(crate) const fn is_null(self) -> bool {
+        matches!(self.0.as_bytes(), b"null")
     }
 
-    pub(crate) fn is_string(self) -> bool {
-        self.0.starts_with('"')
+    pub(crate) const fn is_string(self) -> bool {
+        matches!(self.0.as_bytes(), [b'"', ..])
     }
 
-    pub(crate) fn is_array(self) -> bool {
-        self.0.starts_with('[')
+    pub(crate) const fn is_array(self) -> bool {
+        matches!(self.0.as_bytes(), [b'[', ..])
     }
 
-    pub(crate) fn is_object(self) -> bool {
-        self.0.starts_with('{')
+    pub(crate) const fn is_object(self) -> bool {
+        matches!(self.0.as_bytes(), [b'{', ..])
     }
 
+    #[inline]
     pub(crate) fn as_i64(self) -> Option<i64> {
-        self.0.parse().ok().filter(|_| self.0 != "-0")
+        match self.0.as_bytes() {
+            b"-0" => None,
+            _ => self.0.parse().ok(),
+        }
     }
 
+    #[inline]
     pub(crate) fn as_u64(self) -> Option<u64> {
         self.0.parse().ok()
     }
 
+    #[inline]
     pub(crate) fn as_str(self) -> Option<Cow<'t, str>> {
-        let inner = self.0.strip_prefix('"')?.strip_suffix('"')?;
-        if inner.bytes().any(|byte| byte == b'\\') {
+        let [b'"', inner @ .., b'"'] = self.0.as_bytes() else {
+            return None;
+        };
+        if self.0.bytes().any(|byte| byte == b'\\') {
             return serde_json::from_str(self.0).ok().map(Cow::Owned);
         }
-        Some(inner.into())
+        Some(self.0[1..=inner.len()].into())
     }
 
     /// The content of a string, and the JSON of anything else.
+    #[inline]
     pub(crate) fn as_name(self) -> Cow<'t, str> {
         match self.as_str() {
             Some(text) => text,
@@ -54,7 +65,7 @@ impl<'t> Raw<'t> {
 
     /// The items of an array; none for other values.
     pub(crate) fn items(self) -> impl Iterator<Item = Self> + Clone {
-        self.members('[')
+        self.members(self.is_array())
     }
 
     /// The items of an array that has exactly `N`.
@@ -68,7 +79,7 @@ impl<'t> Raw<'t> {
 
     /// The names and values of an object; none for other values.
     pub(crate) fn fields(self) -> impl Iterator<Item = (Cow<'t, str>, Self)> {
-        let mut members = self.members('{');
+        let mut members = self.members(self.is_object());
         std::iter::from_fn(move || Some((members.next()?.as_name(), members.next()?)))
     }
 
@@ -81,9 +92,18 @@ impl<'t> Raw<'t> {
         }
     }
 
-    /// The values between the outer brackets, if the first one is `bracket`.
-    fn members(self, bracket: char) -> impl Iterator<Item = Self> + Clone {
-        let mut rest = self.0.strip_prefix(bracket).unwrap_or_default();
+    /// The same, but if `exact` is set, `1.0` is `1`.
+    pub(crate) fn to_json_with(self, exact: bool) -> Json {
+        let mut json = self.to_json();
+        if exact {
+            make_numbers_exact(&mut json);
+        }
+        json
+    }
+
+    /// The values between the outer brackets, if those are of the expected kind.
+    fn members(self, is_expected: bool) -> impl Iterator<Item = Self> + Clone {
+        let mut rest = if is_expected { &self.0[1..] } else { "" };
         std::iter::from_fn(move || {
             let separators = rest.bytes().take_while(|byte| is_separator(*byte)).count();
             let value;
@@ -118,12 +138,48 @@ fn length(text: &[u8]) -> usize {
     at.min(text.len())
 }
 
+/// The length of the value that a text begins with, if that is certainly valid JSON of the most common kinds: a string
+/// without escapes, a natural number, null, or a flat array of these. `None` leaves the question to `serde_json`.
+#[inline]
+pub(crate) fn simple_length(text: &[u8]) -> Option<usize> {
+    if text.first() != Some(&b'[') {
+        return scalar_length(text);
+    }
+    let mut at = 1;
+    loop {
+        at += scalar_length(&text[at..])?;
+        at += match text[at..] {
+            [b']', ..] => return Some(at + 1),
+            [b',', b' ', ..] => 2,
+            [b',', ..] => 1,
+            _ => return None,
+        };
+    }
+}
+
+#[inline]
+fn scalar_length(text: &[u8]) -> Option<usize> {
+    match text {
+        [b'"', rest @ ..] => {
+            let end = rest.iter().position(|byte| needs_escape(*byte))?;
+            (rest[end] == b'"').then_some(end + 2)
+        }
+        [b'0', ..] => Some(1),
+        [b'1'..=b'9', ..] => text.iter().position(|byte| !byte.is_ascii_digit()),
+        [b'n', b'u', b'l', b'l', ..] => Some(4),
+        _ => None,
+    }
+}
+
+/// Whether a byte cannot stand for itself in a JSON string.
+pub(crate) const fn needs_escape(byte: u8) -> bool {
+    matches!(byte, ..0x20 | b'"' | b'\\')
+}
+
 /// Appends a text as a JSON string.
+#[inline]
 pub(crate) fn push_string(out: &mut String, text: &str) {
-    if text
-        .bytes()
-        .any(|byte| matches!(byte, ..0x20 | b'"' | b'\\'))
-    {
+    if text.bytes().any(needs_escape) {
         out.push_str(&Json::from(text).to_string());
     } else {
         out.push('"');

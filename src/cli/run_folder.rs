@@ -94,12 +94,8 @@ impl RunFolder {
     }
 
     /// Says which file was judged, and how the verdict compares with `results.edn`.
-    pub(super) fn remarks(&self, judgement: &Judgement) -> Vec<Remark> {
-        let name = self
-            .history
-            .file_name()
-            .unwrap_or_default()
-            .to_string_lossy();
+    pub(super) fn remarks(&self, judged: &Path, judgement: &Judgement) -> Vec<Remark> {
+        let name = judged.file_name().unwrap_or_default().to_string_lossy();
         let mut remarks = vec![Remark::new("history_file", "file", name.into_owned())];
         let Some(results) = &self.results else {
             return remarks;
@@ -130,6 +126,7 @@ impl RunFolder {
 /// The likely reason why Jepsen came to another outcome.
 fn why_differs(judgement: &Judgement, theirs: Outcome, results: &Json) -> String {
     let notes = judgement.source.iter().flat_map(|source| &source.notes);
+    let has_nulls = notes.clone().any(|note| matches!(note, Note::Nulls { .. }));
     let initial = notes.into_iter().find_map(|note| match note {
         Note::Initial { value } if value != "null" => Some(value),
         _ => None,
@@ -140,6 +137,7 @@ fn why_differs(judgement: &Judgement, theirs: Outcome, results: &Json) -> String
     let failed: Vec<String> = failed.map(|(name, _)| Outside(name).to_string()).collect();
     match (&judgement.found, judgement.found.outcome(), initial) {
         (_, Outcome::Unknown, _) => "the history shows too little for a verdict, as listed above".to_owned(),
+        (_, Outcome::Violated, _) if has_nulls => "Knossos lets a read of nil match any value; for that, use --null unknown".to_owned(),
         (Found::Judged(judged), Outcome::Violated, _) => {
             let violations = judged.violations();
             let first = violations.first().map(|violation| violation.invariant.to_string());

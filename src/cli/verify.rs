@@ -219,7 +219,7 @@ fn verify_path(
     remarks: &mut Vec<Remark>,
 ) -> Result<Judgement, Failure> {
     if !path.is_dir() {
-        return verify_complete(arguments, path, remarks);
+        return Ok(verify_complete(arguments, path, remarks)?.1);
     }
     let folder = RunFolder::open(path)?;
     let arguments = Arguments {
@@ -232,18 +232,18 @@ fn verify_path(
             .or((folder.object == Some(import::Described::Registers)).then(|| "nil".to_owned())),
         ..arguments.clone()
     };
-    let judgement = verify_complete(&arguments, &folder.history, remarks)?;
-    remarks.extend(folder.remarks(&judgement));
+    let (judged, judgement) = verify_complete(&arguments, &folder.history, remarks)?;
+    remarks.extend(folder.remarks(&judged, &judgement));
     Ok(judgement)
 }
 
 /// Judges a file. Some versions of Maelstrom leave the results of the final polls out of `history.edn`; if that leaves
-/// the verdict open, `history.txt` is judged.
+/// the verdict open, `history.txt` is judged. Also returns the file that was judged.
 fn verify_complete(
     arguments: &Arguments,
     file: &Path,
     remarks: &mut Vec<Remark>,
-) -> Result<Judgement, Failure> {
+) -> Result<(PathBuf, Judgement), Failure> {
     let judgement = verify_file(arguments, file, remarks)?;
     let gap = remarks
         .iter()
@@ -252,11 +252,12 @@ fn verify_complete(
         .zip(text_beside(file))
         .filter(|_| judgement.found.outcome() == Outcome::Unknown)
     else {
-        return Ok(judgement);
+        return Ok((file.to_owned(), judgement));
     };
     let why = format!("{}, so the history.txt beside it was judged", gap.text);
     *remarks = vec![Remark::new("other_file", "instead", why)];
-    verify_file(arguments, &text, remarks)
+    let judgement = verify_file(arguments, &text, remarks)?;
+    Ok((text, judgement))
 }
 
 fn verify_file(

@@ -42,7 +42,7 @@ enum Held {
     Short(u8, [u8; SHORT]),
     /// Anything else. It is shared, so that a value that is read often is stored once.
     Other(Arc<Json>),
-    /// An array or an object as text, which takes a tenth of the memory of a small tree.
+    /// An array or an object as text, which takes much less memory than a tree.
     Packed(Arc<Packed>),
 }
 

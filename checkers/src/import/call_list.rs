@@ -1,13 +1,10 @@
 //! The operations of a history of sets, counters, queues, ids, echoes or logs while it is built.
 
-use serde_json::Value as Json;
-
 use super::pairing::{self, Operations};
 use crate::{
     calls::{Action, Call, Operation},
     history::{Data, NAMELESS, Status},
     interned::Interned,
-    numbers::make_numbers_exact,
     raw_json::Raw,
 };
 
@@ -51,12 +48,5 @@ impl Calls {
 pub(super) fn whole(value: Raw<'_>) -> Option<i64> {
     value
         .as_i64()
-        .or_else(|| exact(Raw(value.as_name().trim())).as_i64())
-}
-
-/// A value in which `1.0` is `1`.
-pub(super) fn exact(value: Raw<'_>) -> Json {
-    let mut json = value.to_json();
-    make_numbers_exact(&mut json);
-    json
+        .or_else(|| Raw(value.as_name().trim()).to_json_with(true).as_i64())
 }

@@ -16,7 +16,7 @@ use serde_json::Value as Json;
 
 use super::{
     Fault, Note, Remark, Settings,
-    call_list::{Calls, exact, whole},
+    call_list::{Calls, whole},
     event::{Function, Refusal},
     finals, kafka,
     pairing::{self, Misfit, Operations},
@@ -297,7 +297,7 @@ impl Calls {
                 self.take(answered, recorded.function == Function::Drain, rules);
                 return Ok(());
             }
-            _ => exact(answered).into(),
+            _ => answered.to_json_with(true).into(),
         };
         Ok(())
     }
@@ -316,7 +316,8 @@ impl Calls {
         }
         let request = self.operations.pop();
         for (element, request) in taken.into_iter().zip(request.iter().cycle()) {
-            self.operations.push_mut(request.clone()).action.answered = exact(element).into();
+            self.operations.push_mut(request.clone()).action.answered =
+                element.to_json_with(true).into();
         }
     }
 }
@@ -342,7 +343,7 @@ fn request(
     };
     let element = || {
         asked
-            .map(|value| exact(value).into())
+            .map(|value| value.to_json_with(true).into())
             .ok_or_else(|| wrong("an element"))
     };
     let amount = |sign: i64| {
@@ -377,7 +378,9 @@ fn echoed(answered: Raw<'_>, asked: &Data) -> Data {
         .map(|(_, payload)| payload)
         .into_iter()
         .chain([answered]);
-    let mut candidates = candidates.map(|value| Data::from(exact(value))).peekable();
+    let mut candidates = candidates
+        .map(|value| Data::from(value.to_json_with(true)))
+        .peekable();
     let first = candidates.peek().cloned().unwrap_or_default();
     if candidates.any(|value| value == *asked) {
         asked.clone()

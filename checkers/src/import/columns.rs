@@ -12,7 +12,11 @@ use serde::{
 };
 use serde_json::value::RawValue;
 
-use crate::{history::Name, outside, raw_json::Raw};
+use crate::{
+    history::Name,
+    outside,
+    raw_json::{Raw, simple_length},
+};
 
 /// A part of an operation or of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -146,7 +150,23 @@ impl Column {
     ];
 
     /// The column with a name, whatever its letter case and separators.
+    #[inline]
     pub(super) fn named(name: &str) -> Option<Spelled> {
+        // Nearly all fields have one of these names.
+        Some(match name.as_bytes() {
+            b"type" | b":type" => (Self::Type, 0),
+            b"client" => (Self::Client, 0),
+            b"process" | b":process" => (Self::Client, 1),
+            b"f" | b":f" => (Self::Function, 0),
+            b"key" | b":key" => (Self::Key, 0),
+            b"value" | b":value" => (Self::Value, 0),
+            b"time" | b":time" => (Self::Time, 0),
+            b"index" | b":index" => (Self::Irrelevant, 0),
+            _ => return Self::look_up(name),
+        })
+    }
+
+    fn look_up(name: &str) -> Option<Spelled> {
         let name = name.strip_prefix(':').unwrap_or(name);
         BY_SPELLING.get(name).copied().or_else(|| {
             let letters = name.chars().filter(|char| char.is_alphanumeric());
@@ -225,10 +245,38 @@ impl Fields {
 
     /// Replaces the fields by those of a text that should be a JSON object.
     pub(super) fn read_json(&mut self, text: &str) -> serde_json::Result<()> {
+        if self.read_simple_json(text).is_some() {
+            return Ok(());
+        }
         self.clear();
         let mut deserializer = serde_json::Deserializer::from_str(text);
         deserializer.deserialize_map(self)?;
         deserializer.end()
+    }
+
+    /// The same for an object of simple values with the usual spacing, several times as fast. `None` for any other text.
+    fn read_simple_json(&mut self, text: &str) -> Option<()> {
+        self.clear();
+        self.text.push_str(text);
+        let bytes = text.as_bytes();
+        let after_blank = |at: usize| at + usize::from(bytes.get(at) == Some(&b' '));
+        let mut at = (bytes.first() == Some(&b'{')).then_some(1)?;
+        loop {
+            let colon = at + simple_length(&bytes[at..])?;
+            (bytes[at] == b'"' && bytes.get(colon) == Some(&b':')).then_some(())?;
+            let (name, start) = (&text[at + 1..colon - 1], after_blank(colon + 1));
+            let end = start + simple_length(&bytes[start..])?;
+            let spelled = Column::named(name);
+            let is_client = matches!(spelled, Some((Column::Client, _)));
+            if is_client && bytes[start] == b'[' || !self.place(name, spelled, start, end) {
+                return None;
+            }
+            at = match bytes[end..] {
+                [b'}'] => return Some(()),
+                [b',', ..] => after_blank(end + 1),
+                _ => return None,
+            };
+        }
     }
 
     /// Adds a field. Returns false, and keeps the one that is there, if the same spelling was used before.
@@ -255,20 +303,26 @@ impl Fields {
     ) -> Result<bool, E> {
         let start = self.text.len();
         write(&mut self.text)?;
+        Ok(self.place(name, spelled, start, self.text.len()))
+    }
+
+    /// The same for a value that is in the text already.
+    #[inline]
+    fn place(&mut self, name: &str, spelled: Option<Spelled>, start: usize, end: usize) -> bool {
         // Many logs number their events under a name that others use for the function.
         let fits = |(column, _): &Spelled| {
-            *column != Column::Function || self.text[start..].starts_with('"')
+            *column != Column::Function || self.text.as_bytes()[start] == b'"'
         };
         let Some((column, place)) = spelled.filter(fits) else {
             self.unknown.push(name.trim_start_matches(':').into());
-            return Ok(true);
+            return true;
         };
         let there = self
             .columns
             .has(column)
             .then(|| self.values[column as usize].0);
         if there.is_none_or(|there| place < there) {
-            self.values[column as usize] = (place, start, self.text.len());
+            self.values[column as usize] = (place, start, end);
             self.columns.0 |= 1 << column as u32;
         }
         if let Some(there) = there.filter(|_| column != Column::Irrelevant) {
@@ -277,9 +331,9 @@ impl Fields {
                 .split(' ')
                 .nth(there.max(place));
             self.unknown.extend(unused.map(Name::from));
-            return Ok(there != place);
+            return there != place;
         }
-        Ok(true)
+        true
     }
 
     pub(super) const fn columns(&self) -> Columns {
@@ -326,6 +380,7 @@ impl Fields {
     }
 
     /// A JSON object with those of some columns that are given, if any are.
+    #[inline]
     pub(super) fn object_of(&self, columns: &[Column]) -> Option<Box<str>> {
         let mut object = String::new();
         for column in columns {
@@ -402,6 +457,26 @@ mod tests {
         ] {
             let named = Column::named(name).map(|(column, _)| column);
             assert_eq!(named, column, "{name}");
+        }
+    }
+
+    proptest::proptest! {
+        #![proptest_config(crate::property_tests::drawing(20_000))]
+
+        #[test]
+        fn the_fast_path_reads_what_serde_reads(
+            text in r#"\{("(f|key|client|process|time|type|value|index|ä)": ?(0|17|null|"a ä"|\[0, ?"\]"\])[0.,"\\ \]]?,? ?){1,3}\}"#
+        ) {
+            let mut fast = Fields::default();
+            if fast.read_simple_json(&text).is_some() {
+                let mut slow = Fields::default();
+                slow.read_json(&format!(" {text}")).unwrap();
+                assert_eq!(fast.unknown, slow.unknown);
+                for (column, spellings) in SPELLINGS {
+                    assert_eq!(fast.get(column), slow.get(column));
+                    assert!(spellings.split(' ').all(|name| Column::named(name) == Column::look_up(name)));
+                }
+            }
         }
     }
 

@@ -17,7 +17,10 @@ use super::{
     columns::{Column, Fields},
     event::{is_nemesis, malformed, not_utf8},
 };
-use crate::{numbers::integer, raw_json::push_string};
+use crate::{
+    numbers::integer,
+    raw_json::{Raw, needs_escape, push_string},
+};
 
 /// The deepest nesting that is accepted. With maps as pairs the JSON is nested twice as deeply, and `serde_json` accepts
 /// at most 127 levels.
@@ -56,10 +59,11 @@ pub(super) fn scan(batch: &mut Batch, bytes: &[u8], is_last: bool) {
         }
     };
     let (first_line, mut reader, mut fields) = (batch.line, Reader::new(text), Fields::default());
+    let mut end = 0;
     let error = loop {
         let (start, flaw) = match reader.next_event(&mut fields) {
             Ok(Some(event)) => event,
-            end => break end.err(),
+            other => break other.err(),
         };
         batch.advance(bytes, start);
         let is_results = || {
@@ -85,8 +89,9 @@ pub(super) fn scan(batch: &mut Batch, bytes: &[u8], is_last: bool) {
         } else {
             batch.push(batch.line, &mut fields);
         }
-        batch.advance(bytes, reader.at);
+        end = reader.at;
     };
+    batch.advance(bytes, end);
     batch.extras.tuples = reader.tuples;
     match error {
         Some(error) if error.problem != CUT_OFF || is_last && !is_foreign => {
@@ -117,10 +122,18 @@ pub(super) struct Reader<'t> {
 
 /// Whether a byte ends a token.
 const fn is_delimiter(byte: u8) -> bool {
-    matches!(
-        byte,
-        0..=b' ' | b',' | b'"' | b';' | b'(' | b')' | b'[' | b']' | b'{' | b'}'
-    )
+    const TABLE: [bool; 256] = {
+        let (mut table, mut byte) = ([false; 256], 0);
+        while byte < 128 {
+            table[byte as usize] = matches!(
+                byte,
+                0..=b' ' | b',' | b'"' | b';' | b'(' | b')' | b'[' | b']' | b'{' | b'}'
+            );
+            byte += 1;
+        }
+        table
+    };
+    TABLE[byte as usize]
 }
 
 impl<'t> Reader<'t> {
@@ -207,19 +220,26 @@ impl<'t> Reader<'t> {
     }
 
     /// Skips white space, commas, comments and discarded forms, and returns the next byte.
-    #[inline]
+    #[expect(
+        clippy::inline_always,
+        reason = "it is called several times for each token"
+    )]
+    #[inline(always)]
     fn peek(&mut self, depth: usize) -> Result<Option<u8>, Error> {
         loop {
             match self.byte(0) {
                 Some(..=b' ' | b',') => self.at += 1,
                 Some(b';') => self.skip_to(b'\n'),
-                Some(b'#') if self.byte(1) == Some(b'_') => {
-                    self.at += 2;
-                    self.form(&mut String::new(), depth + 1)?;
-                }
+                Some(b'#') if self.byte(1) == Some(b'_') => self.discard(depth)?,
                 next => return Ok(next),
             }
         }
+    }
+
+    #[cold]
+    fn discard(&mut self, depth: usize) -> Result<(), Error> {
+        self.at += 2;
+        self.form(&mut String::new(), depth + 1)
     }
 
     fn skip_to(&mut self, byte: u8) {
@@ -228,6 +248,7 @@ impl<'t> Reader<'t> {
     }
 
     /// Skips the closing bracket if it comes next.
+    #[inline]
     fn closes(&mut self, bracket: u8, depth: usize) -> Result<bool, Error> {
         let closes = self.peek(depth)? == Some(bracket);
         self.at += usize::from(closes);
@@ -235,6 +256,7 @@ impl<'t> Reader<'t> {
     }
 
     /// Takes the next byte, and those after it up to a delimiter.
+    #[inline]
     fn token(&mut self) -> &'t str {
         let (start, rest) = (self.at, &self.text.as_bytes()[self.at + 1..]);
         self.at += 1 + rest
@@ -284,11 +306,14 @@ impl<'t> Reader<'t> {
                 push_string(out, character);
             }
             (Some(b'0'..=b'9'), _) | (Some(b'+' | b'-'), Some(b'0'..=b'9')) => self.number(out),
-            _ => match self.token() {
-                "nil" => out.push_str("null"),
-                word @ ("true" | "false") => out.push_str(word),
-                word => push_string(out, word),
-            },
+            _ => {
+                let word = self.token();
+                match word.as_bytes() {
+                    b"nil" => out.push_str("null"),
+                    b"true" | b"false" => out.push_str(word),
+                    _ => push_string(out, word),
+                }
+            }
         }
         Ok(())
     }
@@ -310,8 +335,7 @@ impl<'t> Reader<'t> {
             self.form(out, depth + 1)?;
             out.push(',');
         }
-        out.truncate(out.len() - usize::from(out.ends_with(',')));
-        out.push(']');
+        close_list(out, ']');
         Ok(())
     }
 
@@ -335,7 +359,7 @@ impl<'t> Reader<'t> {
         if entries.windows(2).any(|pair| pair[0][0] == pair[1][0]) {
             self.note_flaw("expected each key of a map, and each element of a set, once");
         }
-        let is_object = is_map && entries.iter().all(|entry| entry[0].starts_with('"'));
+        let is_object = is_map && entries.iter().all(|entry| Raw(entry[0]).is_string());
         out.push(if is_object { '{' } else { '[' });
         for entry in entries {
             match *entry {
@@ -344,8 +368,7 @@ impl<'t> Reader<'t> {
                 _ => out.extend([entry[0], ","]),
             }
         }
-        out.truncate(out.len() - usize::from(out.ends_with(',')));
-        out.push(if is_object { '}' } else { ']' });
+        close_list(out, if is_object { '}' } else { ']' });
         Ok(())
     }
 
@@ -354,9 +377,7 @@ impl<'t> Reader<'t> {
         out.push('"');
         loop {
             let rest = &self.text[self.at..];
-            let plain = rest
-                .bytes()
-                .position(|byte| matches!(byte, ..0x20 | b'"' | b'\\'));
+            let plain = rest.bytes().position(needs_escape);
             let plain = plain.ok_or_else(|| self.error(CUT_OFF))?;
             out.push_str(&rest[..plain]);
             let length = match rest.as_bytes()[plain..] {
@@ -386,17 +407,27 @@ impl<'t> Reader<'t> {
     }
 
     fn number(&mut self, out: &mut String) {
+        let rest = &self.text.as_bytes()[self.at..];
+        let digits = rest.iter().take_while(|byte| byte.is_ascii_digit()).count();
+        let is_plain = digits == 1 || (2..19).contains(&digits) && rest[0] != b'0';
+        if is_plain && rest.get(digits).is_some_and(|next| is_delimiter(*next)) {
+            self.at += digits;
+            return out.push_str(&self.text[self.at - digits..self.at]);
+        }
         let token = self.token();
-        let is_plain = token.len() < 19 && token.bytes().all(|byte| byte.is_ascii_digit());
-        if is_plain && (token.len() == 1 || !token.starts_with('0')) {
-            out.push_str(token);
-        } else if let Some(number) = unusual_number(token) {
+        if let Some(number) = unusual_number(token) {
             out.push_str(&number);
         } else {
             self.note_flaw(format!("expected a number, found {token:?}"));
             push_string(out, token);
         }
     }
+}
+
+/// Puts a closing bracket in place of the comma after the last item, if there is one.
+fn close_list(out: &mut String, bracket: char) {
+    out.truncate(out.len() - usize::from(out.as_bytes().last() == Some(&b',')));
+    out.push(bracket);
 }
 
 /// The JSON of a number in any of Clojure's notations. What JSON would round becomes a string.

@@ -26,26 +26,34 @@ impl Kind {
     /// The type of an event, or how an operation ended, in the words and signs that people use. An error may leave the
     /// outcome open.
     pub(super) fn of(said: Raw<'_>) -> Option<Self> {
-        let said = said.as_name();
-        let said = said.trim_start_matches(':');
-        Self::named(said).or_else(|| Self::named(&said.to_lowercase()))
-    }
-
-    fn named(said: &str) -> Option<Self> {
-        Some(match said {
-            "invoke" => Self::Invoke,
-            "ok" | "true" | "success" | "succeeded" | "done" => Self::Ok,
-            "fail" | "failed" | "refused" | "rejected" => Self::Fail,
-            "info" | "unknown" | "error" | "timeout" | "timed out" | "false" | "null" => Self::Info,
-            // A status code of HTTP.
-            code => match code.parse().ok()? {
-                200..=299 => Self::Ok,
-                // Too late, or the server failed: it may have happened.
-                408 | 500..=599 => Self::Info,
-                400..=499_u64 => Self::Fail,
-                _ => return None,
+        match said.0.as_bytes() {
+            b"\"invoke\"" | b"\":invoke\"" => return Some(Self::Invoke),
+            b"\"ok\"" | b"\":ok\"" => return Some(Self::Ok),
+            _ => {}
+        }
+        Some(
+            match said
+                .as_name()
+                .trim_start_matches(':')
+                .to_lowercase()
+                .as_str()
+            {
+                "invoke" => Self::Invoke,
+                "ok" | "true" | "success" | "succeeded" | "done" => Self::Ok,
+                "fail" | "failed" | "refused" | "rejected" => Self::Fail,
+                "info" | "unknown" | "error" | "timeout" | "timed out" | "false" | "null" => {
+                    Self::Info
+                }
+                // A status code of HTTP.
+                code => match code.parse().ok()? {
+                    200..=299 => Self::Ok,
+                    // Too late, or the server failed: it may have happened.
+                    408 | 500..=599 => Self::Info,
+                    400..=499_u64 => Self::Fail,
+                    _ => return None,
+                },
             },
-        })
+        )
     }
 }
 
@@ -84,39 +92,41 @@ pub(super) enum Function {
 
 impl Function {
     /// The function with a name, in any letter case, or written as a keyword, and what else that name says.
-    pub(super) fn named(name: &str) -> Option<(Self, Marks)> {
-        let mut name = Text::from(name.trim().trim_start_matches(':'));
-        name.make_ascii_lowercase();
-        let function = match name.as_str() {
-            "read" | "get" | "final-read" | "final_read" | "strong-read" | "strong_read" => {
+    pub(super) fn named(text: &str) -> Option<(Self, Marks)> {
+        let ([b':', name @ ..] | name) = text.as_bytes();
+        let function = match name {
+            b"read" | b"get" | b"final-read" | b"final_read" | b"strong-read" | b"strong_read" => {
                 Self::Read
             }
-            "write" | "put" | "set" => Self::Write,
-            "delete" | "del" | "remove" => Self::Delete,
-            "cas" | "compare-and-set" | "compare-and-swap" | "compare_and_set"
-            | "compare_and_swap" => Self::CompareAndSet,
-            "append" => Self::Append,
-            "add" => Self::Add,
-            "increment" | "incr" | "inc" => Self::Increment,
-            "decrement" | "decr" | "dec" => Self::Decrement,
-            "broadcast" => Self::Broadcast,
-            "generate" => Self::Generate,
-            "echo" => Self::Echo,
-            "enqueue" => Self::Enqueue,
-            "dequeue" => Self::Dequeue,
-            "drain" => Self::Drain,
-            "send" => Self::Send,
-            "poll" => Self::Poll,
-            "txn" => Self::Txn,
-            "assign" => Self::Assign,
-            "subscribe" => Self::Subscribe,
-            "crash" => Self::Crash,
-            "debug-topic-partitions" => Self::DebugTopicPartitions,
-            _ => return None,
+            b"write" | b"put" | b"set" => Self::Write,
+            b"delete" | b"del" | b"remove" => Self::Delete,
+            b"cas" | b"compare-and-set" | b"compare-and-swap" | b"compare_and_set"
+            | b"compare_and_swap" => Self::CompareAndSet,
+            b"append" => Self::Append,
+            b"add" => Self::Add,
+            b"increment" | b"incr" | b"inc" => Self::Increment,
+            b"decrement" | b"decr" | b"dec" => Self::Decrement,
+            b"broadcast" => Self::Broadcast,
+            b"generate" => Self::Generate,
+            b"echo" => Self::Echo,
+            b"enqueue" => Self::Enqueue,
+            b"dequeue" => Self::Dequeue,
+            b"drain" => Self::Drain,
+            b"send" => Self::Send,
+            b"poll" => Self::Poll,
+            b"txn" => Self::Txn,
+            b"assign" => Self::Assign,
+            b"subscribe" => Self::Subscribe,
+            b"crash" => Self::Crash,
+            b"debug-topic-partitions" => Self::DebugTopicPartitions,
+            _ => {
+                let plain = text.trim().trim_start_matches(':').to_ascii_lowercase();
+                return (plain != text).then(|| Self::named(&plain))?;
+            }
         };
         let marks = Marks {
             is_final: function == Self::Read && name.len() > "read".len(),
-            of_map: matches!(name.as_str(), "get" | "put" | "append"),
+            of_map: matches!(name, b"get" | b"put" | b"append"),
             ..Marks::default()
         };
         Some((function, marks))
@@ -192,8 +202,11 @@ pub(super) fn not_utf8(line: u64) -> Fault {
 
 /// Whether the fields are those of the nemesis, which injects faults, or of another process that is no client.
 pub(super) fn is_nemesis(fields: &Fields, is_edn: bool) -> bool {
-    let client = fields.get(Column::Client).map_or("", |client| client.0);
-    matches!(client, "\"nemesis\"" | "\":nemesis\"") || is_edn && client.starts_with("\":")
+    match fields.get(Column::Client).map(|client| client.0.as_bytes()) {
+        Some(b"\"nemesis\"" | b"\":nemesis\"") => true,
+        Some([b'"', b':', ..]) => is_edn,
+        _ => false,
+    }
 }
 
 impl Event {
@@ -235,6 +248,7 @@ impl Event {
     }
 
     /// An event with what events and records of whole operations have in common.
+    #[inline]
     pub(super) fn common(
         line: u64,
         kind: Kind,

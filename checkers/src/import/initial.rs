@@ -5,9 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value as Json;
 
 use crate::{
-    registers::history::{Action, Interner, Operation, Status, Time, ValueId},
+    Claim, Outcome,
+    registers::history::{Action, History, Interner, Operation, Status, Time, ValueId},
+    registers::{Budget, judge_claim},
     shown,
 };
+
+/// The most initial values that are tried by judging the history with each.
+const MAX_CANDIDATES: usize = 8;
 
 /// The value that an operation may have written.
 const fn written(action: Action) -> Option<ValueId> {
@@ -112,4 +117,27 @@ pub(super) fn infer(operations: &mut Vec<Operation>, names: &mut Interner) -> (V
         .filter(|_| values.len() == 1)
         .map_or(null, |only| *only);
     (initial, shown::value(names.named(initial)))
+}
+
+/// If the history is not linearizable with empty registers, but is with a value that was found early, makes that the
+/// initial value and returns true. [`infer`] misses it if a write of it was in progress whenever it was found.
+pub(super) fn search(history: &mut History) -> bool {
+    let empty = history.tables.initial;
+    let early = early_observations(&history.operations);
+    let candidates: BTreeSet<ValueId> = early.into_iter().map(|(_, found)| found).collect();
+    let mut outcome_with = |initial| {
+        history.tables.initial = initial;
+        let verdict = judge_claim(history, Claim::Linearizable, Budget::default());
+        verdict.ok().map(|verdict| verdict.outcome)
+    };
+    let is_found = (1..=MAX_CANDIDATES).contains(&candidates.len())
+        && !candidates.contains(&empty)
+        && outcome_with(empty) == Some(Outcome::Violated)
+        && candidates
+            .into_iter()
+            .any(|value| outcome_with(value) == Some(Outcome::Valid));
+    if !is_found {
+        history.tables.initial = empty;
+    }
+    is_found
 }

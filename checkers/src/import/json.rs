@@ -9,7 +9,7 @@ use super::{
     columns::Fields,
     event::{malformed, not_utf8},
 };
-use crate::{numbers::long_integer, outside};
+use crate::{numbers::long_integer, outside, raw_json::Raw};
 
 /// The syntax of a file that begins like this. The first value decides.
 pub(super) fn syntax(beginning: &[u8]) -> Syntax {
@@ -28,8 +28,7 @@ pub(super) fn syntax(beginning: &[u8]) -> Syntax {
 
 /// Scans a line. Lines that were cut out of an array end with its commas.
 pub(super) fn scan_line(batch: &mut Batch, line: &[u8], fields: &mut Fields) {
-    let object = line.trim_ascii();
-    let object = object.strip_suffix(b",").unwrap_or(object);
+    let ([object @ .., b','] | object) = line.trim_ascii();
     if !object.is_empty() {
         scan_object(batch, object, fields);
     }
@@ -72,9 +71,8 @@ fn scan_object(batch: &mut Batch, object: &[u8], fields: &mut Fields) {
         let line = line + (error.line() as u64).saturating_sub(1);
         return batch.fault(malformed(line, outside::said(&error)));
     }
-    let long = fields
-        .values()
-        .find_map(|value| long_integer(value.0.as_bytes()));
+    let in_value = |value: Raw<'_>| long_integer(value.0.as_bytes());
+    let long = long_integer(object.as_bytes()).and_then(|_| fields.values().find_map(in_value));
     if let Some((problem, remedy)) = long {
         batch.fault(Fault {
             line,

@@ -226,7 +226,7 @@ impl Consumers {
     }
 
     /// Marks the polls that show what is there in the end: those after all sends, and those of a consumer that has read all
-    /// logs from their start to their end. Returns a remark if the file lacks results.
+    /// logs to their end. Returns a remark if the file lacks results.
     ///
     /// A consumer that began at the start or after all sends, and whose last polls return nothing, has found the end of its
     /// logs.
@@ -237,7 +237,7 @@ impl Consumers {
         }
         for consumer in &self.by_client {
             let is_at_end = |(log, end)| consumer.next.get(log) >= Some(end);
-            let is_complete = consumer.from_start && self.ends.iter().all(is_at_end);
+            let is_complete = self.ends.iter().all(is_at_end);
             for poll in &consumer.polls {
                 operations[*poll].action.last = is_complete || operations[*poll].invoked > settled;
             }

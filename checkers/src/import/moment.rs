@@ -14,8 +14,12 @@ const SECOND: i128 = 1_000_000_000;
 
 impl Moment {
     /// `None` if the value is no time.
+    #[inline]
     pub(super) fn of(value: Raw<'_>) -> Option<Self> {
-        Self::of_text(value.as_str().as_deref().map_or(value.0, str::trim))
+        match value.as_u64() {
+            Some(number) => Some(Self(i128::from(number) * SECOND)),
+            None => Self::of_text(value.as_str().as_deref().map_or(value.0, str::trim)),
+        }
     }
 
     fn of_float(seconds: f64) -> Option<Self> {
@@ -29,11 +33,12 @@ impl Moment {
 
     /// A number, or a date as in RFC 3339. Without an offset it is in UTC.
     pub(super) fn of_text(text: &str) -> Option<Self> {
-        if let Ok(number) = text.parse::<u64>() {
-            return Some(Self(i128::from(number) * SECOND));
-        }
-        if let Ok(number) = text.parse::<i64>() {
-            return Some(Self(i128::from(number) * SECOND));
+        if let Some(parts) = text
+            .parse::<i128>()
+            .ok()
+            .and_then(|number| number.checked_mul(SECOND))
+        {
+            return Some(Self(parts));
         }
         if let Ok(number) = text.parse() {
             return Self::of_float(number);

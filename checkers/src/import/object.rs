@@ -179,6 +179,7 @@ impl Functions {
 
 /// The name of the first micro-operation of a transaction.
 fn micro_operation(value: Raw<'_>) -> Option<String> {
+    value.items().next()?.tuple::<3>()?;
     let names = value.items().map(|step| step.tuple::<3>()?[0].as_str());
     let names: Vec<_> = names.collect::<Option<_>>()?;
     let mut names = names.iter().map(|name| name.trim_start_matches(':'));

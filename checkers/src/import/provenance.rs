@@ -16,7 +16,6 @@ use rustc_hash::FxBuildHasher;
 
 use crate::{
     history::{Action, Name, OpId, Operation, ReportedClock, Status},
-    numbers::make_numbers_exact,
     raw_json::Raw,
 };
 
@@ -73,7 +72,11 @@ impl Clocks {
 
     /// `None` if a value is no clock.
     pub(super) fn parse(&mut self, value: Raw<'_>) -> Option<ReportedClock> {
-        let counter = |counter: Raw<'_>| counter.as_u64().or_else(|| exact(counter).as_u64());
+        let counter = |counter: Raw<'_>| {
+            counter
+                .as_u64()
+                .or_else(|| counter.to_json_with(true).as_u64())
+        };
         let entries = value
             .fields()
             .map(|(name, number)| Some((Name::from(&*name), counter(number)?)));
@@ -84,15 +87,9 @@ impl Clocks {
     }
 
     pub(super) fn context(&mut self, value: Raw<'_>) -> Context {
-        let opaque = || Context::Opaque(exact(value).to_string().into());
+        let opaque = || Context::Opaque(value.to_json_with(true).to_string().into());
         self.parse(value).map_or_else(opaque, Context::Clock)
     }
-}
-
-fn exact(value: Raw<'_>) -> serde_json::Value {
-    let mut value = value.to_json();
-    make_numbers_exact(&mut value);
-    value
 }
 
 /// The context that an operation sent, and the context of its answer.

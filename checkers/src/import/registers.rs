@@ -13,7 +13,6 @@ use super::{
     spelling::{Key, Spellings},
 };
 use crate::{
-    numbers::make_numbers_exact,
     raw_json::Raw,
     registers::history::{Action, Clock, History, Interner, Operation, Status, Time, ValueId},
     shown,
@@ -29,6 +28,7 @@ struct Registers {
     /// Whether `1.0` is `1`.
     exact: bool,
     names: Interner,
+    null: Option<ValueId>,
     operations: Vec<Operation>,
     spellings: Spellings,
     /// The number of each key that has a field of its own, by its label.
@@ -87,7 +87,8 @@ pub(super) fn interpret(
         return Err(fault.into());
     }
     let nulls = built.nulls(null, settings.known.null_is_unknown);
-    let (initial, value) = match given {
+    let is_given = given.is_some();
+    let (initial, mut value) = match given {
         Some(initial) => (built.names.value(&initial), shown::value(&initial)),
         None => initial::infer(&mut built.operations, &mut built.names),
     };
@@ -99,12 +100,15 @@ pub(super) fn interpret(
         unplaced,
         ..
     } = built;
-    let history = built.names.history(
+    let mut history = built.names.history(
         settings.origin.to_owned(),
         Clock::Positions,
         initial,
         built.operations,
     );
+    if !is_given && initial == null && initial::search(&mut history) {
+        value = shown::value(&history.tables.values[history.tables.initial as usize]);
+    }
     let notes = [
         counted(nulls, Note::Nulls { reads: nulls }),
         counted(failed, Note::FailuresSayNothing { failed }),
@@ -214,11 +218,12 @@ impl Registers {
         if let Some(integer) = value.as_i64() {
             return self.names.integer(integer);
         }
-        let mut value = value.to_json();
-        if self.exact {
-            make_numbers_exact(&mut value);
+        if value.is_null() {
+            return *self
+                .null
+                .get_or_insert_with(|| self.names.value(&Json::Null));
         }
-        self.names.value(&value)
+        self.names.value(&value.to_json_with(self.exact))
     }
 
     fn request(
@@ -362,5 +367,7 @@ impl Registers {
 
 /// Whether a value consists of others. In a table it may be a text.
 fn is_composite(value: Raw<'_>) -> bool {
-    value.is_array() || value.is_object() || value.0.starts_with("\"[") && value.0.ends_with("]\"")
+    value.is_array()
+        || value.is_object()
+        || matches!(value.0.as_bytes(), [b'"', b'[', .., b']', b'"'])
 }

@@ -14,7 +14,6 @@ use crate::{
         Sources, Status, Tombstones, Value, Version, Write,
     },
     interned::Interned,
-    numbers::make_numbers_exact,
     raw_json::Raw,
 };
 
@@ -78,11 +77,7 @@ impl Siblings {
     }
 
     fn data(&self, value: Raw<'_>) -> Data {
-        let mut value = value.to_json();
-        if self.exact {
-            make_numbers_exact(&mut value);
-        }
-        value.into()
+        value.to_json_with(self.exact).into()
     }
 
     fn request(&self, recorded: &pairing::Operation, sent: &Fields) -> Result<Action, String> {

@@ -27,11 +27,12 @@ pub(super) struct Key {
 
 impl Key {
     /// Converts a name or number to a key. If there are `keywords`, they lose their colon.
+    #[inline]
     pub(super) fn of(value: Raw<'_>, keywords: bool) -> Self {
         let name = value.as_name();
-        let (name, spelling) = match name.trim_start_matches(':') {
+        let (name, spelling) = match name.as_bytes() {
             _ if !value.is_string() => (&*name, Spelling::Other),
-            bare if keywords && bare.len() < name.len() => (bare, Spelling::Keyword),
+            [b':', ..] if keywords => (name.trim_start_matches(':'), Spelling::Keyword),
             _ => (&*name, Spelling::Text),
         };
         let name = name.into();
@@ -39,6 +40,7 @@ impl Key {
     }
 
     /// Checks that a value is a string or an integer.
+    #[inline]
     pub(super) fn check(value: Raw<'_>) -> Result<(), String> {
         if value.is_string() || value.as_u64().is_some() || value.as_i64().is_some() {
             return Ok(());

@@ -263,6 +263,26 @@ fn what_is_found_before_any_write_and_written_by_nobody_was_there_at_first() {
 }
 
 #[test]
+fn an_initial_value_may_be_found_only_while_it_is_written_again() {
+    let lines = |last: u8| {
+        format!(
+            "0 :invoke :write 0\n1 :invoke :read nil\n1 :ok :read 0\n1 :invoke :write 1\n1 :ok :write 1\n\
+             1 :invoke :read nil\n1 :ok :read 0\n0 :ok :write 0\n1 :invoke :read nil\n1 :ok :read {last}\n"
+        )
+    };
+    for (last, expected, initial) in [(0, Outcome::Valid, "0"), (1, Outcome::Violated, "null")] {
+        let import = read(&lines(last));
+        assert_eq!(outcome(&import), expected);
+        let value = initial.into();
+        assert!(
+            import.notes.contains(&Note::Initial { value }),
+            "{:?}",
+            import.notes
+        );
+    }
+}
+
+#[test]
 fn a_compare_and_set_may_name_its_key_beside_its_values() {
     let lines = |found: &str| {
         format!(

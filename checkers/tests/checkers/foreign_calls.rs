@@ -320,6 +320,26 @@ fn queues_are_judged_once_they_are_drained() {
 }
 
 #[test]
+fn a_consumer_that_has_read_everything_need_not_have_rewound() {
+    let outcome = |polled: &str| {
+        let history = edn(&[
+            "1 invoke assign [3]",
+            "1 ok assign [3]",
+            "0 invoke send [[:send 3 7]]",
+            "0 ok send [[:send 3 [0 7]]]",
+            "0 invoke send [[:send 3 8]]",
+            "1 invoke poll [[:poll]]",
+            &format!("1 ok poll [[:poll {{3 {polled}}}]]"),
+            "0 ok send [[:send 3 [1 8]]]",
+        ]);
+        found(&history, Claim::Eventual).1
+    };
+    assert_eq!(outcome("[[0 7] [1 8]]"), Outcome::Valid);
+    assert_eq!(outcome("[[0 7]]"), Outcome::Unknown);
+    assert_eq!(outcome("[[1 8]]"), Outcome::Unknown);
+}
+
+#[test]
 fn logs_are_followed_through_the_polls_of_each_client() {
     let sent = [
         "0 invoke send [[:send 3 7]]",
