@@ -76,6 +76,19 @@ impl Interrupt {
         done
     }
 
+    /// Does a task that [`Interrupt::cancel`] may end early.
+    pub(crate) fn cancellable<T>(&self, task: impl FnOnce() -> T) -> T {
+        let deadline = self.0.deadline.load(Ordering::Relaxed);
+        let done = task();
+        self.0.deadline.store(deadline, Ordering::Relaxed);
+        done
+    }
+
+    /// Ends the present task of [`Interrupt::cancellable`].
+    pub(crate) fn cancel(&self) {
+        self.0.deadline.store(1, Ordering::Relaxed);
+    }
+
     /// The first signal, if there was one.
     pub fn signal(&self) -> Option<EndSignal> {
         let number = self.0.signal.load(Ordering::Relaxed);

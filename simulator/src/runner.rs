@@ -649,6 +649,16 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             self.stage = Stage::Done;
             return;
         }
+        // After a long run, waiting for convergence takes even longer.
+        if may_lag
+            && self.nodes.time_limit().is_some()
+            && self.memory.is_violated_for_good(&self.history)
+        {
+            self.take_back_final_reads();
+            self.first_final_read = self.history.operations.len();
+            self.stage = Stage::Done;
+            return;
+        }
         let grace = match &self.final_answers {
             // The reads may have started a read repair, and updates may still be on their way, so read once more.
             None => Some(Grace {

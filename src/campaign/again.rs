@@ -8,7 +8,10 @@ use std::{cell::Cell, collections::BTreeSet, time::Duration};
 
 use sibcheck_checkers::Invariant;
 
-use super::{LONGEST_SHRINKING, Observed, Purpose, RunError, ShrinkLimit, Subject};
+use super::{
+    LONGEST_SHRINKING, Observed, Purpose, RunError, ShrinkLimit, Subject,
+    allowance::SHORTEST_SHRINKING,
+};
 use crate::{
     interrupt::Interrupt,
     nodes::{FailureKind, NodeFailure},
@@ -164,6 +167,7 @@ pub fn look_again<S: Subject>(
     let limit = shrink_for.unwrap_or(LONGEST_SHRINKING);
     // If the finding does not occur again, shrinking would only waste time.
     let mut runs = 0;
+    let watch = Stopwatch::start();
     let again = interrupt.within(limit, || {
         while runs < REPEATS && !interrupt.is_raised() {
             if search.run(plan).is_some() {
@@ -182,9 +186,12 @@ pub fn look_again<S: Subject>(
             ..Again::default()
         };
     }
+    let shortest = limit.min(SHORTEST_SHRINKING);
+    let left = limit.saturating_sub(watch.elapsed()).max(shortest);
     let (shrunk, smallest) =
-        interrupt.within(limit, || search.shrink((plan, observed), shrink_for, tell));
-    let (shown, repeats) = interrupt.within(limit, || search.repeat(&shrunk.plan));
+        interrupt.within(left, || search.shrink((plan, observed), shrink_for, tell));
+    let (shown, repeats) =
+        interrupt.within(shortest.max(limit / 4), || search.repeat(&shrunk.plan));
     Again {
         smallest: shown.map(|shown| (shrunk.plan, shown)).or(smallest),
         tries: shrunk.tries,

@@ -12,7 +12,7 @@ const END_OF_RUNS: Duration = Duration::from_secs(45);
 const END_OF_SHRINKING: Duration = Duration::from_secs(48);
 
 /// The time that shrinking gets however late it begins.
-const SHORTEST_SHRINKING: Duration = Duration::from_secs(5);
+pub(super) const SHORTEST_SHRINKING: Duration = Duration::from_secs(5);
 
 /// The time for one of the campaigns of a check.
 #[derive(Clone, Copy, Debug)]

@@ -185,7 +185,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
             if tasks.is_empty() {
                 break;
             }
-            let results = self.batch(&tasks, interrupt);
+            let results = interrupt.cancellable(|| self.batch(&tasks, interrupt));
             for (task, result) in tasks.iter().zip(results) {
                 let Some(part) = result else {
                     return Ok(None);
@@ -276,7 +276,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         }
     }
 
-    /// Does runs in parallel. Runs after a finding may be skipped.
+    /// Does runs in parallel. Runs after a finding are skipped or cancelled.
     fn batch(&self, tasks: &[Task], interrupt: &Interrupt) -> Vec<Done<S>> {
         let known = self.subject.known();
         let threads = if self.shape.time == Time::Real || S::was_in_real_time(&known) {
@@ -301,6 +301,10 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                 }
                 let mut results = results.lock().unwrap_or_else(PoisonError::into_inner);
                 results[position] = Some(result);
+                let up_to_finding = results.get(..=found.load(Ordering::Relaxed).min(tasks.len()));
+                if up_to_finding.is_some_and(|results| results.iter().all(Option::is_some)) {
+                    interrupt.cancel();
+                }
             }
         };
         if threads == 1 {

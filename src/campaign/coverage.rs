@@ -133,14 +133,20 @@ impl Coverage<'_> {
 
     /// Whether the nodes have no state to share, or share it through our services.
     pub(crate) fn needs_no_messages(&self) -> bool {
-        !self.has_shared_state() || self.tally.situations.count(SERVICE_REQUESTS) > 0
+        !self.has_shared_state() || self.uses_services()
+    }
+
+    fn uses_services(&self) -> bool {
+        self.tally.situations.count(SERVICE_REQUESTS) > 0
     }
 
     /// Whether all that a level adds can affect only messages between nodes, and there were none so far.
     pub(crate) fn is_dormant(&self, level: &Rung) -> bool {
-        self.is_silent()
-            && !level.own.is_empty()
-            && level.own.iter().all(|fault| needs_messages(*fault))
+        // Requests to services are reordered, too.
+        let has_target = |fault: &FaultName| {
+            !needs_messages(*fault) || *fault == FaultName::Reorder && self.uses_services()
+        };
+        self.is_silent() && !level.own.is_empty() && !level.own.iter().any(has_target)
     }
 }
 

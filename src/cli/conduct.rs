@@ -56,7 +56,7 @@ pub(super) fn conduct<S: Subject>(
     };
     let shortened = allowance
         .for_shrinking()
-        .filter(|_| campaign.effort == Effort::Usual);
+        .filter(|_| campaign.effort == Effort::Usual || arguments.steady_for.is_some());
     let handling = Handling {
         results: &arguments.results,
         shrink_for: arguments.shrink_for.map(Into::into).or(shortened),

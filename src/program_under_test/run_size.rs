@@ -68,7 +68,16 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
     if start > SLOW {
         return;
     }
-    let Some((usual, succeeded, unanswered)) = time(subject, shape, Shape::OPERATIONS) else {
+    let usual_run = || time(subject, shape, Shape::OPERATIONS);
+    let measured = if shape.time == Time::Lockstep {
+        usual_run()
+    } else {
+        // Only the time matters, and a run that takes this long is not made larger.
+        let limit = SLOW.max(start * 2);
+        let measured = subject.program.interrupt.within(limit, usual_run);
+        measured.or(Some((limit, 0, 0)))
+    };
+    let Some((usual, succeeded, unanswered)) = measured else {
         return;
     };
     if unanswered > MOST_UNANSWERED && shape.time == Time::Lockstep && shape.period.is_none() {

@@ -8,6 +8,7 @@ WORKLOADS, TRAITS = sys.argv[1].split("+"), set(sys.argv[2:])
 me, nodes, lock = None, [], threading.RLock()
 seen, unsent, queue, logs, commits, registers, waiting = [], [], [], {}, {}, {}, {}
 count = total = 0
+timers = []
 neighbours = None
 
 
@@ -53,6 +54,14 @@ def gossip():
             unsent.clear()
 
 
+def run_timers():
+    while True:
+        time.sleep(0.003)
+        with lock:
+            while timers:
+                timers.pop()()
+
+
 def pass_next():
     """Stop and wait: one value is in flight at a time."""
     peer, value = queue[0]
@@ -86,15 +95,37 @@ def broadcast(kind, body, ok):
         seen.extend(value for value in body["values"] if value not in seen)
         "msg_id" in body and ok()
         for peer in peers() if "forwards-again" in TRAITS else []:
-            send(peer, type="values", values=body["values"])
+            forward = lambda peer=peer: send(peer, type="values", values=body["values"])
+            timers.append(forward) if "from-timers" in TRAITS else forward()
     elif kind == "read":
+        for peer in peers() * 500 if "wasteful" in TRAITS else []:
+            call(peer, lambda _: None, type="values", values=seen[-1:])
         ok(messages=seen)
+    else:
+        return False
+
+
+def counter_in_service(kind, body, ok):
+    """Each node stores its total, without waiting for its previous write."""
+    global total
+
+    def add_up(rest, found):
+        if not rest:
+            return ok(value=found)
+        call("lin-kv", lambda answer: add_up(rest[1:], found + answer.get("value", 0)), type="read", key=rest[0])
+    if kind == "add":
+        total += body["delta"]
+        call("lin-kv", lambda _: ok(), type="write", key=me, value=total)
+    elif kind == "read":
+        add_up(nodes, 0)
     else:
         return False
 
 
 def counter(kind, body, ok):
     global total
+    if "stores-total" in TRAITS:
+        return counter_in_service(kind, body, ok)
     if kind == "add" and set(body) == {"type", "msg_id", "delta"}:
         total += body["delta"]
         if "buffered" in TRAITS:
@@ -183,6 +214,8 @@ def handle(src, body):
         me, nodes = body["node_id"], body["node_ids"]
         if "gossip" in TRAITS:
             threading.Thread(target=gossip, daemon=True).start()
+        if "from-timers" in TRAITS:
+            threading.Thread(target=run_timers, daemon=True).start()
         call(nodes[nodes.index(me) - 1], lambda _: ok(), type="hello") if "init-asks-peer" in TRAITS else ok()
     elif kind == "hello":
         ok()
@@ -215,6 +248,7 @@ if "idle-thread" in TRAITS:
     later(3600, lambda: None)
 for line in polled(0.001) if "naps" in TRAITS else polled(0) if "polls" in TRAITS else sys.stdin:
     message = json.loads(line)
+    assert "needs-id" not in TRAITS or isinstance(message["id"], int)
     if {"slow", "deferred"} & TRAITS and message["src"].startswith("c") and message["body"]["type"] != "init":
         later(2 if "slow" in TRAITS else 0.03, lambda message=message: handle(message["src"], message["body"]))
         continue

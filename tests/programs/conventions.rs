@@ -126,20 +126,64 @@ fn steady_runs_get_virtual_time() {
 
 #[test]
 fn a_message_storm_ends_the_run() {
-    let options = "--dialect broadcast --faults none --ops 4 --period 5s";
+    let rare = "--dialect broadcast --faults none --ops 4 --period 5s";
+    let storm: &[&str] = &["message storm", "type values"];
     expect_all(&[
+        ("broadcast forwards-again", rare, 4, storm),
         (
-            "broadcast forwards-again",
-            options,
+            "broadcast forwards-again from-timers",
+            "--dialect broadcast --faults none --ops 100",
             4,
-            &["message storm", "type values"],
+            storm,
         ),
         (
             "broadcast ping-pong",
-            options,
+            rare,
             4,
             &["message storm", "type ping"],
         ),
+    ]);
+}
+
+#[test]
+fn the_last_writes_race_to_a_service() {
+    expect_all(&[(
+        "counter stores-total",
+        "--dialect g-counter --runs 16",
+        1,
+        &["exact sum"],
+    )]);
+}
+
+#[test]
+fn envelopes_have_an_id_as_in_maelstrom() {
+    expect_all(&[
+        (
+            "broadcast gossip needs-id",
+            "--faults none",
+            0,
+            &["which fire every 500ms"],
+        ),
+        (
+            "counter stores-total needs-id",
+            "--faults none",
+            0,
+            &["dialect g-counter"],
+        ),
+    ]);
+}
+
+#[test]
+fn a_program_for_one_node_is_told_the_option() {
+    expect_all(&[("kafka", "--faults none", 1, &["use --nodes 1"])]);
+}
+
+#[test]
+fn heavy_traffic_that_ends_is_no_storm() {
+    let options = "--dialect broadcast --faults none --runs 1 --ops 200 --verbose";
+    expect_all(&[
+        ("broadcast wasteful", options, 0, &["clients stopped early"]),
+        ("broadcast stop-and-wait", options, 0, &["200 operations"]),
     ]);
 }
 

@@ -241,11 +241,18 @@ fn add_faults<W: Workload>(
     choices: &mut impl Choices,
 ) -> (Vec<Fault>, Nanos) {
     let mut length = expected_length(clients, network);
+    let race = last_writes::race(
+        shape,
+        clients,
+        |clients| expected_length(clients, network),
+        choices.seed(),
+    );
     if let Some(period) = shape.period {
         // Faults that end before a timer fires cannot affect what it does.
         length = length.max(period);
     }
     let mut faults = faults::faults(shape, shape.nodes.max(1), length, choices);
+    faults.extend(race);
     if shape.program.is_some()
         && shape.recovery.is_none()
         && shape.conditions.latency.is_none()

@@ -1,15 +1,13 @@
-//! Draws a partition that covers the last writes of a run, and outlasts them.
+//! Aims faults at the last writes of a run.
 //!
-//! A node that sends each update only once often repairs a loss by accident, with its next update. The loss shows only if
-//! nothing is written afterwards. Faults end with the last operation, so one read is delayed: meanwhile the nodes' timers
-//! fire and their retries run out, while the partition still holds.
+//! A node often repairs a lost update by accident, with its next one. The loss shows only if nothing is written afterwards.
 
 use sibcheck_checkers::Claim;
 
 use super::{Shape, Step, Time, faults};
 use crate::{
     choices::Choices,
-    simulation::{Fault, FaultName, Nanos, Purpose},
+    simulation::{Fault, FaultKind, FaultName, Nanos, Purpose},
 };
 
 /// For how many periods of the nodes' timers the partition outlasts the last write.
@@ -21,8 +19,59 @@ const LONG_HOLD_PERIODS: u64 = 100;
 /// The most that a long partition outlasts the last write. Maelstrom's partitions last up to 20 seconds.
 const MAX_LONG_HOLD: Nanos = Nanos::from_millis(20_000);
 
-/// Adds such a partition to every second plan of a program, and makes every second one of these long. The operations
-/// take about `length`.
+/// How long the racing writes wait for operations that take longer than expected.
+const RACE_MARGIN: Nanos = Nanos::from_millis(1_000);
+
+/// In every second plan of a Maelstrom workload, lets two clients end the run with simultaneous writes of one key at one
+/// node, while messages are reordered. A node that stores its whole state may then store the older one last. Other clients
+/// take over the remaining steps of these two. `length_of` estimates how long operations take.
+pub(super) fn race(
+    shape: &Shape,
+    clients: &mut [Vec<Step>],
+    length_of: impl Fn(&[Vec<Step>]) -> Nanos,
+    seed: Option<u64>,
+) -> Option<Fault> {
+    let dialect = shape.program.as_ref()?;
+    let (others, racers) = clients.split_last_chunk_mut::<2>()?;
+    let last_write = |steps: &[Step]| steps.iter().rposition(|step| step.act.alone().is_some());
+    let writes = [last_write(&racers[0])?, last_write(&racers[1])?];
+    let applies = seed? % 2 == 0
+        && dialect.is_maelstrom_workload()
+        && dialect.has_shared_state()
+        && shape.time == Time::Virtual
+        && shape.conditions.rate.is_none()
+        && shape.faults.contains(&FaultName::Reorder);
+    if !applies || others.len() < 2 || others.iter().any(Vec::is_empty) {
+        return None;
+    }
+    for (racer, write) in racers.iter_mut().zip(writes) {
+        let write = racer.remove(write);
+        for (index, step) in std::mem::replace(racer, vec![write])
+            .into_iter()
+            .enumerate()
+        {
+            let other = &mut others[index % others.len()];
+            let node = other[0].node;
+            other.push(Step { node, ..step });
+        }
+    }
+    let start = length_of(others) + RACE_MARGIN;
+    let Step { node, key, .. } = racers[0][0];
+    for write in racers.iter_mut().flatten() {
+        (write.think_ns, write.node, write.key) = (start, node, key);
+    }
+    Some(Fault {
+        what: FaultKind::Reorder,
+        begin_ns: start,
+        end_ns: start + RACE_MARGIN,
+    })
+}
+
+/// Adds a partition that covers the last writes to every second plan of a program, and makes every second one of these
+/// long. The operations take about `length`.
+///
+/// Faults end with the last operation, so one read is delayed: meanwhile the nodes' timers fire and their retries run out,
+/// while the partition still holds.
 pub(super) fn partition(
     shape: &Shape,
     length: Nanos,

@@ -283,6 +283,11 @@ pub trait Clients<W: Workload> {
         false
     }
 
+    /// Whether this history is violated whatever later reads return.
+    fn is_violated_for_good(&mut self, _history: &History<W::Object>) -> bool {
+        false
+    }
+
     /// Notes that the request of an operation has reached its node.
     fn arrived(&mut self, _op: OpId, _log: &[Operation<W::Object>], _heard: &impl Heard) {}
 

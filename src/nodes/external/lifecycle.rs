@@ -74,6 +74,7 @@ impl<W: Workload> External<'_, W> {
             return;
         };
         self.delivered += 1;
+        let line = &*self.ids.stamp(line);
         let mut lines = Vec::new();
         if self.together {
             member.handed = true;
@@ -240,8 +241,8 @@ impl<W: Workload> External<'_, W> {
         all: &mut Vec<(u32, Output<Wire>)>,
     ) -> bool {
         let mut out = Vec::new();
+        self.storm.timer(node);
         let waited = self.wait_for(node, span, &mut out);
-        self.cascade.reset();
         all.extend(out.into_iter().map(|output| (node, output)));
         waited != Waited::ForEver
     }

@@ -12,6 +12,7 @@ mod conversation;
 mod demands;
 mod deviations;
 mod disk;
+mod envelope;
 mod intake;
 mod lifecycle;
 mod lull;
@@ -63,10 +64,11 @@ use super::{
     process::{ExternalError, Idle, Leaks, Process, await_any, nanos, now},
 };
 use demands::Demands;
+use envelope::MessageIds;
 use lull::Lull;
 use member::{Member, Starting};
 use pace::Pace;
-use storm::Cascade;
+use storm::{StormDetector, THROTTLED_RUNS};
 use virtual_time::VirtualTime;
 
 /// A request that a client has sent.
@@ -109,7 +111,8 @@ pub struct External<'p, W: Workload> {
     /// The number of gossip rounds granted since the faults ended.
     rounds: u32,
     lull: Lull,
-    cascade: Cascade,
+    storm: StormDetector,
+    ids: MessageIds,
     hurried: bool,
     /// The time after which clients make no more requests.
     pub(crate) time_limit: Option<Nanos>,
@@ -173,7 +176,8 @@ impl<'p, W: Workload> External<'p, W> {
             demands: Demands::of(plan, W::AGREES_FIRST),
             rounds: 0,
             lull: Lull::default(),
-            cascade: Cascade::new(plan),
+            storm: StormDetector::new(nodes),
+            ids: MessageIds::new(&program.dialect, false),
             hurried: false,
             time_limit: None,
             time: Pace::of(plan),
@@ -288,15 +292,21 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
 
     fn deliver(&mut self, node: u32, _from: Address, message: Wire, out: &mut Vec<Output<Wire>>) {
         let line = match message {
-            Wire::Line(line) => line,
+            Wire::Line(line) => {
+                if !self.time.is_real() && self.storm.delivered(node, &line) {
+                    return self.fail_storm(node);
+                }
+                line
+            }
             Wire::Service { service, body } => {
                 let asker = self.names[node as usize].as_str();
-                let answer = self.services.answer(service, asker, &body);
-                out.push(Output::Send(Address::Node(node), Wire::Line(answer.into())));
+                let answer = self.services.answer(service, asker, &body).into();
+                self.storm.service_response(&answer);
+                out.push(Output::Send(Address::Node(node), Wire::Line(answer)));
                 return;
             }
             Wire::Request { request, line } => {
-                self.cascade.reset();
+                self.storm.request(node);
                 if let Some(asked) = self.asked.get_mut(&request) {
                     asked.node = Some(node);
                     self.open.entry(asked.client).or_default().push(request);
@@ -411,7 +421,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn time_limit(&self) -> Option<Nanos> {
-        self.time_limit
+        self.storm.clients_stopped().or(self.time_limit)
     }
 
     fn begin(&mut self) {
@@ -447,6 +457,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn set_time(&mut self, now: Nanos) {
+        self.storm.set_time(now);
         if let Some(time) = self.time.simulated_mut() {
             time.set(now);
         }
@@ -472,9 +483,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         };
         let mut lines = Vec::new();
         let settled = process.fire().and_then(|()| process.settle(&mut lines));
-        if !lines.is_empty() {
-            self.cascade.reset();
-        }
+        self.storm.timer(node);
         self.take_in(node, &lines, settled, out);
     }
 
@@ -504,6 +513,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     fn situations(&self) -> Vec<(&'static str, u64)> {
         let mut situations = vec![(SERVICE_REQUESTS, self.services.requests())];
         situations.extend(self.services.stale_answers());
+        situations.push((
+            THROTTLED_RUNS,
+            self.storm.clients_stopped().is_some().into(),
+        ));
         situations.retain(|(_, count)| *count > 0);
         situations
     }

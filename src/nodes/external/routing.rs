@@ -103,8 +103,8 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Counts a message between nodes by its type, and ends the run if it is part of a storm.
-    fn count_sent(&mut self, node: u32, object: &Body) {
+    /// Counts a message between nodes by its type.
+    fn count_sent(&mut self, object: &Body) {
         let kind = object.get("body").and_then(|body| body["type"].as_str());
         let kind = kind.unwrap_or("without a type");
         if let Some(count) = self.sent.get_mut(kind) {
@@ -112,15 +112,19 @@ impl<W: Workload> External<'_, W> {
         } else if self.sent.len() < MOST_TYPES {
             self.sent.insert(kind.to_owned(), 1);
         }
-        if let Some(limit) = self.cascade.sent().filter(|_| !self.time.is_real()) {
-            let what = format!(
-                "message storm: the nodes sent each other more than {limit} messages without a new \
-                 request or timeout, the last of type {}",
-                Outside(kind)
-            );
-            let remedy = "forward a value only the first time that it is received, and do not reply to a response";
-            self.fail(FailureKind::Output, node, &what, remedy);
-        }
+    }
+
+    /// Ends the run because of a message storm.
+    pub(super) fn fail_storm(&mut self, node: u32) {
+        let commonest = self.sent.iter().max_by_key(|(_, count)| **count);
+        let what = format!(
+            "message storm: the clients have stopped, but messages between the nodes keep causing more, \
+             {} so far, mostly of type {}",
+            self.sent.values().sum::<u64>(),
+            Outside(commonest.map_or("", |(kind, _)| kind))
+        );
+        let remedy = "forward a value only the first time that it is received, and do not reply to a response";
+        self.fail(FailureKind::Output, node, &what, remedy);
     }
 
     fn route_to_service(
@@ -162,7 +166,7 @@ impl<W: Workload> External<'_, W> {
         let peer = self.names.iter().position(|name| name.as_str() == to);
         self.check_sender(node, object.get("src"), peer.is_some(), taken);
         if let Some(peer) = peer {
-            self.count_sent(node, &object);
+            self.count_sent(&object);
             if !self.members[node as usize].initialised {
                 self.deviation(node, Deviation::EarlyTalk, taken);
             }
@@ -172,6 +176,7 @@ impl<W: Workload> External<'_, W> {
                 big_integers::to_text(&Json::Object(object)).into()
             };
             let peer = u32::try_from(peer).unwrap_or(u32::MAX);
+            self.storm.sent(node, &line);
             self.members[node as usize].talked = true;
             out.push(Output::Send(Address::Node(peer), Wire::Line(line)));
             return;

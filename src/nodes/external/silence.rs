@@ -86,7 +86,8 @@ impl Silence {
                 what.to_owned(),
                 format!(
                     "{duty}, on a line of its own, and flush stdout after each line; a program that waits \
-                     with select and reads with a buffered reader sees a line only when the next one comes"
+                     with select and reads with a buffered reader sees a line only when the next one comes; a \
+                     handler that waits for a lost message may block the others"
                 ),
             ),
         };

@@ -103,7 +103,7 @@ impl<W: Workload> External<'_, W> {
         process.set_patience(self.program.busy_patience);
         member.handed = process.is_traced();
         let mut lines = Vec::new();
-        let sent = process.send(&init, &mut lines);
+        let sent = process.send(&self.ids.stamp(&init), &mut lines);
         self.with_outbox(node, |this, out| {
             this.route_written(node, &lines, sent.is_err(), out);
         });

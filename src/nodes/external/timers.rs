@@ -17,7 +17,7 @@ use crate::{
     workloads::{Request, Speaker, Topology, Wording as _, Workload, with_words},
 };
 
-use super::{INITIATOR, Program, speech};
+use super::{INITIATOR, Program, envelope::MessageIds, speech};
 
 /// The name of the writing client.
 const CLIENT: &str = "c1";
@@ -94,6 +94,12 @@ struct Watched {
     answers: bool,
 }
 
+/// What stands in for the rest of the cluster.
+struct Surroundings {
+    services: Services,
+    ids: MessageIds,
+}
+
 /// Starts a node in virtual time.
 fn start(
     program: &Program,
@@ -118,16 +124,16 @@ fn start(
 /// Delivers a line, and returns what the node answers; `None` when it did not become idle.
 fn exchange(
     process: &mut Process,
-    services: &mut Services,
+    outside: &mut Surroundings,
     node: &str,
     (client, body): (&str, &Json),
 ) -> Result<Option<Vec<Line>>, ExternalError> {
     let mut lines = Vec::new();
     let line = json!({"src": client, "dest": node, "body": body}).to_string();
-    if let Idle::Never(_) = process.deliver(&line, &mut lines)? {
+    if let Idle::Never(_) = process.deliver(&outside.ids.stamp(&line), &mut lines)? {
         return Ok(None);
     }
-    ask_services(process, services, node, &mut lines)?;
+    ask_services(process, outside, node, &mut lines)?;
     // Let time pass for anything that it waits for before it answers.
     let end = process.time().unwrap_or_default() + LEFT_ALONE;
     // Nothing else is sent until the node has started.
@@ -143,7 +149,7 @@ fn exchange(
         let mut more = Vec::new();
         match act(process, end, &mut more)? {
             Acted::At(_) => {
-                ask_services(process, services, node, &mut more)?;
+                ask_services(process, outside, node, &mut more)?;
                 lines.append(&mut more);
             }
             Acted::Nothing => break,
@@ -177,7 +183,10 @@ fn watch<W: Workload>(
         greeting.insert("msg_id".into(), 2.into());
         said.push((INITIATOR, greeting.into()));
     }
-    let mut services = Services::new(0);
+    let mut outside = Surroundings {
+        services: Services::new(0),
+        ids: MessageIds::new(&program.dialect, false),
+    };
     for (at, id) in (0..KEYS).zip(2_u32..) {
         let Some((_, ask)) = speaker.trial(0, u64::from(id)).into_iter().next() else {
             return Ok(None);
@@ -208,13 +217,13 @@ fn watch<W: Workload>(
     };
     let mut answers = false;
     for (client, body) in said {
-        let Some(lines) = exchange(&mut process, &mut services, node.as_str(), (client, &body))?
+        let Some(lines) = exchange(&mut process, &mut outside, node.as_str(), (client, &body))?
         else {
             return Ok(None);
         };
         answers |= hear(&lines);
     }
-    let moments = leave_alone(&mut process, &mut services, node.as_str(), |lines| {
+    let moments = leave_alone(&mut process, &mut outside, node.as_str(), |lines| {
         answers |= hear(lines);
     })?;
     Ok(moments.map(|moments| Watched { moments, answers }))
@@ -223,7 +232,7 @@ fn watch<W: Workload>(
 /// Waits for what a node does by itself. Returns the moments of [`Watched`]; `None` if the node does not become idle.
 fn leave_alone(
     process: &mut Process,
-    services: &mut Services,
+    outside: &mut Surroundings,
     node: &str,
     mut hear: impl FnMut(&[Line]),
 ) -> Result<Option<Vec<Duration>>, ExternalError> {
@@ -244,7 +253,7 @@ fn leave_alone(
         if lines.iter().any(is_for_services) {
             last_input = moment;
         }
-        ask_services(process, services, node, &mut lines)?;
+        ask_services(process, outside, node, &mut lines)?;
         hear(&lines);
         lines.clear();
         if now() - began > BUDGET {
@@ -269,7 +278,7 @@ const MOST_ASKED: usize = 100;
 /// Answers what a node has asked of services, and what it asks then.
 fn ask_services(
     process: &mut Process,
-    services: &mut Services,
+    outside: &mut Surroundings,
     node: &str,
     lines: &mut Vec<Line>,
 ) -> Result<(), ExternalError> {
@@ -284,8 +293,8 @@ fn ask_services(
                 && let Some(Json::Object(body)) = message.get("body")
             {
                 asked += 1;
-                let answer = services.answer(service, node, body);
-                process.deliver(&answer, lines)?;
+                let answer = outside.services.answer(service, node, body);
+                process.deliver(&outside.ids.stamp(&answer), lines)?;
             }
         }
     }

@@ -198,6 +198,14 @@ fn write_program(
     if let Some(text) = first_failure(&program.rungs, faultless) {
         writeln!(out, "{}", wrapped(&text, "    ", "      ", width))?;
     }
+    if checked.proof.is_some()
+        && !checked.failed()
+        && coverage.is_silent()
+        && !coverage.needs_no_messages()
+    {
+        let text = "the nodes sent no messages to each other; if the program is meant for one node, use --nodes 1";
+        writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
+    }
     for oddity in &program.tolerated {
         let (count, name) = (thousands(oddity.count), oddity.deviation.name());
         let remedy = oddity.deviation.remedy();

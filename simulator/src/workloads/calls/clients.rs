@@ -107,6 +107,13 @@ impl workloads::Clients<Calls> for Clients {
             })
     }
 
+    fn is_violated_for_good(&mut self, history: &History) -> bool {
+        let mut history = history.clone();
+        history.tables = self.tables();
+        self.take_back(&mut history.operations);
+        judge(&history, Claim::Eventual.into()).is_ok_and(|verdict| !verdict.violations.is_empty())
+    }
+
     fn take_back(&mut self, final_reads: &mut [Operation]) {
         for operation in final_reads {
             operation.action.last = false;

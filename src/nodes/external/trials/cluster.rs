@@ -18,6 +18,7 @@ use crate::{
     nodes::{
         external::{
             FailureKind, INITIATOR, NodeFailure, Program, deviations,
+            envelope::MessageIds,
             intake::Intake,
             silence::Silence,
             speech,
@@ -33,7 +34,10 @@ use crate::{
     workloads::{Topology, Wording as _, with_words},
 };
 
-use super::halt::{Halt, not_started};
+use super::{
+    halt::{Halt, not_started},
+    network::{Network, Packet},
+};
 
 /// The client that asks.
 const CLIENT: &str = "c1";
@@ -59,14 +63,6 @@ const SLICE: Duration = Duration::from_millis(5);
 /// becomes idle, else it may be slow to start.
 const STARTING_TURN: Duration = Duration::from_secs(1);
 
-/// A message between two nodes.
-struct UnderWay {
-    /// `None` for a message of a client.
-    from: Option<usize>,
-    to: usize,
-    line: String,
-}
-
 struct Member {
     process: Process,
     intake: Intake,
@@ -90,15 +86,13 @@ pub(in crate::nodes::external) struct Cluster {
     now: Duration,
     /// How much real time the timers of nodes have taken.
     fired: Duration,
-    /// By the time of their arrival, and in the order in which they were sent.
-    under_way: BTreeMap<(Duration, u64), UnderWay>,
-    sent: u64,
+    network: Network,
+    ids: MessageIds,
     /// The number of requests of the client.
     asked: u64,
     answers: BTreeMap<u64, Map<String, Json>>,
     services: Services,
     leadership: Leadership,
-    cut_off: Option<usize>,
     /// How long nodes get to answer a greeting, and how many have not answered the last one.
     greeting_timeout: Duration,
     ungreeted: usize,
@@ -113,6 +107,7 @@ impl Cluster {
         nodes: u32,
         folder: &Path,
         simulated: bool,
+        ids: MessageIds,
     ) -> Result<Self, Halt> {
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
         let mut members = Vec::new();
@@ -151,12 +146,11 @@ impl Cluster {
             began: now(),
             now: Duration::ZERO,
             fired: Duration::ZERO,
-            under_way: BTreeMap::new(),
-            sent: 0,
+            network: Network::default(),
+            ids,
             asked: 0,
             answers: BTreeMap::new(),
             services: Services::new(0),
-            cut_off: None,
             greeting_timeout: if simulated {
                 GREETING_TIMEOUT
             } else {
@@ -196,7 +190,7 @@ impl Cluster {
                 .iter()
                 .position(|member| !member.initialised)
         };
-        while silent(self).is_some() && self.sent < MOST_TO_START && self.step(until)? {
+        while silent(self).is_some() && self.network.sent < MOST_TO_START && self.step(until)? {
             while let Some(node) = self.members.iter().position(|member| member.starting)
                 && watch.elapsed()
                     < program.start_patience
@@ -216,7 +210,7 @@ impl Cluster {
             };
             let silence = Silence::of(
                 process,
-                (self.sent > self.names.len() as u64, held_up),
+                (self.network.sent > self.names.len() as u64, held_up),
                 is_answer,
             );
             return Err(Halt::Failed(silence.failure(
@@ -338,6 +332,7 @@ impl Cluster {
         patience: Duration,
     ) -> Result<Option<Map<String, Json>>, Halt> {
         let first = self.asked + 1;
+        self.network.restart_window(self.time());
         for node in nodes {
             self.asked += 1;
             let mut body = body.clone();
@@ -368,12 +363,13 @@ impl Cluster {
     pub(in crate::nodes::external) fn goes_on(&self) -> bool {
         let taken = self.members.iter();
         let taken = taken.map(|member| member.process.extension(BUDGET));
-        self.sent <= MOST_MESSAGES && self.began.elapsed() <= BUDGET + taken.sum::<Duration>()
+        self.network.sent <= MOST_MESSAGES
+            && self.began.elapsed() <= BUDGET + taken.sum::<Duration>()
     }
 
     /// Cuts a node off from its peers, or heals that.
     pub(in crate::nodes::external) fn cut_off(&mut self, node: Option<usize>) {
-        self.cut_off = node;
+        self.network.isolated = node;
     }
 
     /// The node that the others follow, as far as their messages tell.
@@ -400,14 +396,13 @@ impl Cluster {
     }
 
     fn send_in(&mut self, latency: Duration, from: Option<usize>, to: usize, line: String) {
-        self.sent += 1;
         let latency = if self.simulated {
             latency
         } else {
             Duration::ZERO
         };
-        let key = (self.now + latency, self.sent);
-        self.under_way.insert(key, UnderWay { from, to, line });
+        self.network
+            .send(self.now + latency, Packet { from, to, line });
     }
 
     /// Does what comes next. Returns false if that is later than `until`, or if there is nothing.
@@ -428,7 +423,7 @@ impl Cluster {
             .enumerate()
             .filter_map(|(node, due)| Some((due?, node)));
         let timer = timer.min();
-        let message = self.under_way.keys().next().map(|(at, _)| *at);
+        let message = self.network.next_arrival();
         let Some(due) = timer.map(|(at, _)| at).into_iter().chain(message).min() else {
             return Ok(false);
         };
@@ -444,6 +439,7 @@ impl Cluster {
         };
         let process = &mut self.members[node].process;
         let computed = process.computed();
+        self.network.hop = 0;
         process.pass_to(self.now);
         process.fire()?;
         let mut lines = Vec::new();
@@ -460,10 +456,11 @@ impl Cluster {
     }
 
     fn step_real(&mut self, until: Duration) -> Result<bool, Halt> {
-        if !self.under_way.is_empty() {
+        if self.network.next_arrival().is_some() {
             return self.deliver_next().map(|()| true);
         }
         let (mut wrote, mut may_act) = (false, false);
+        self.network.hop = 0;
         for node in 0..self.members.len() {
             let mut lines = Vec::new();
             let waited = self.members[node].process.wait(Duration::ZERO, &mut lines);
@@ -485,15 +482,13 @@ impl Cluster {
     }
 
     fn deliver_next(&mut self) -> Result<(), Halt> {
-        let Some((_, UnderWay { from, to, line })) = self.under_way.pop_first() else {
+        let Some(Packet { from, to, line }) = self.network.receive(self.time()) else {
             return Ok(());
         };
         if let Some(from) = from {
-            if self.cut_off.is_some_and(|cut| from == cut || to == cut) {
-                return Ok(());
-            }
             self.leadership.note(narrow(from), narrow(to));
         }
+        let line = self.ids.stamp(&line);
         let process = &mut self.members[to].process;
         process.pass_to(self.now);
         let mut lines = Vec::new();

@@ -9,6 +9,7 @@ mod detect;
 mod followers;
 mod halt;
 mod likely;
+mod network;
 mod survey;
 mod survival;
 mod tasks;
@@ -26,7 +27,7 @@ use std::{fs, time::Duration};
 
 use crate::workloads::Dialect;
 
-use super::{FailureKind, NodeNames, Program};
+use super::{FailureKind, NodeNames, Program, envelope::MessageIds};
 use cluster::Cluster;
 use halt::Halt;
 
@@ -52,6 +53,8 @@ pub struct Trials {
     pub(crate) polls_constantly: bool,
     /// Whether a node wrote to a name such as `n0` that no node has.
     missed_a_node: bool,
+    /// Whether it dies of a message without an `id`, while its dialect is not known yet.
+    needs_ids: bool,
     cluster: Option<Cluster>,
     /// How many clusters were started.
     started: u32,
@@ -71,6 +74,7 @@ impl Trials {
             restless: false,
             polls_constantly: false,
             missed_a_node: false,
+            needs_ids: false,
             cluster: None,
             started: 0,
         }
@@ -135,16 +139,26 @@ impl Trials {
 
     fn start(&mut self) -> Result<Cluster, Halt> {
         let program = self.program.clone();
-        let mut start = || {
+        let mut start_with = |needs_ids| {
             self.started += 1;
             let folder = program.folder.join(self.started.to_string());
-            Cluster::start(&program, self.nodes, &folder, self.simulated)
+            let ids = MessageIds::new(&program.dialect, needs_ids);
+            Cluster::start(&program, self.nodes, &folder, self.simulated, ids)
         };
-        let started = start();
         let has_died = |started: &Result<Cluster, Halt>| match started {
             Err(Halt::NotStarted(failure)) => failure.kind() == FailureKind::Death,
             _ => false,
         };
+        let mut start = || {
+            let started = start_with(self.needs_ids);
+            if self.needs_ids || !has_died(&started) {
+                return started;
+            }
+            let with_ids = start_with(true);
+            self.needs_ids = with_ids.is_ok();
+            with_ids.or(started)
+        };
+        let started = start();
         program.or_with_links(started, has_died, start)
     }
 
