@@ -18,6 +18,11 @@ pub use data_folder::{DataFolder, FolderError, FolderFault};
 /// The situation of a request from a node to a service. It is listed only if it arose.
 pub(crate) const SERVICE_REQUESTS: &str = "requests to services";
 
+/// The situations of runs in which not all planned operations were made. They are listed only if they arose.
+pub(crate) const THROTTLED_RUNS: &str = "runs whose clients stopped early because of heavy traffic";
+pub(crate) const SLOW_RUNS: &str =
+    "runs whose clients stopped early because the program is slower than real time";
+
 pub use failure::{FailureKind, NodeFailure};
 #[cfg(feature = "command-line")]
 pub use serve::{GROUP, ServeError, Server, serve};

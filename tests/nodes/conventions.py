@@ -248,6 +248,7 @@ if "idle-thread" in TRAITS:
     later(3600, lambda: None)
 for line in polled(0.001) if "naps" in TRAITS else polled(0) if "polls" in TRAITS else sys.stdin:
     message = json.loads(line)
+    "computes" in TRAITS and sum(range(2_000_000))
     assert "needs-id" not in TRAITS or isinstance(message["id"], int)
     if {"slow", "deferred"} & TRAITS and message["src"].startswith("c") and message["body"]["type"] != "init":
         later(2 if "slow" in TRAITS else 0.03, lambda message=message: handle(message["src"], message["body"]))

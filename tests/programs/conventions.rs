@@ -179,8 +179,15 @@ fn a_program_for_one_node_is_told_the_option() {
 }
 
 #[test]
+#[ignore = "takes half a minute: cargo test --test all -- --ignored slower_than_real_time"]
+fn a_program_slower_than_real_time_gets_fewer_requests() {
+    let options = "--dialect echo --faults none --runs 1 --steady-for 10s --ops 10000";
+    expect_all(&[("echo computes", options, 0, &["slower than real time"])]);
+}
+
+#[test]
 fn heavy_traffic_that_ends_is_no_storm() {
-    let options = "--dialect broadcast --faults none --runs 1 --ops 200 --verbose";
+    let options = "--dialect broadcast --faults none --runs 1 --ops 200";
     expect_all(&[
         ("broadcast wasteful", options, 0, &["clients stopped early"]),
         ("broadcast stop-and-wait", options, 0, &["200 operations"]),

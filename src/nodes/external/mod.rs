@@ -43,7 +43,11 @@ pub use trials::{Followers, NotJudged, NotTaken, Trials, Undetected, UnknownRequ
 pub use trials::{detect, kinds_not_taken};
 pub use wire::Wire;
 
-use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+use std::{
+    collections::BTreeMap,
+    path::PathBuf,
+    time::{Duration, Instant},
+};
 
 use compact_str::CompactString;
 use serde::de::IgnoredAny;
@@ -60,7 +64,7 @@ use crate::{
 };
 
 use super::{
-    Grace, Nodes, Output, SERVICE_REQUESTS,
+    Grace, Nodes, Output, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS,
     process::{ExternalError, Idle, Leaks, Process, await_any, nanos, now},
 };
 use demands::Demands;
@@ -68,7 +72,7 @@ use envelope::MessageIds;
 use lull::Lull;
 use member::{Member, Starting};
 use pace::Pace;
-use storm::{StormDetector, THROTTLED_RUNS};
+use storm::StormDetector;
 use virtual_time::VirtualTime;
 
 /// A request that a client has sent.
@@ -116,6 +120,9 @@ pub struct External<'p, W: Workload> {
     hurried: bool,
     /// The time after which clients make no more requests.
     pub(crate) time_limit: Option<Nanos>,
+    /// When the run began in real time, and whether the time limit has passed in real time first.
+    began: Instant,
+    is_too_slow: bool,
     time: Pace,
     /// Nodes that died at a file operation since the last [`Nodes::take_fallen`], and the number of their files
     /// that were set back.
@@ -135,6 +142,9 @@ pub struct External<'p, W: Workload> {
     /// The first error that a client got, other than that a key is absent.
     pub first_error: Option<String>,
 }
+
+/// The least real time that the clients of a run with a time limit get.
+const MIN_REAL_TIME_LIMIT: Duration = Duration::from_secs(30);
 
 /// The sender of `init`.
 const INITIATOR: &str = "c0";
@@ -180,6 +190,8 @@ impl<'p, W: Workload> External<'p, W> {
             ids: MessageIds::new(&program.dialect, false),
             hurried: false,
             time_limit: None,
+            began: now(),
+            is_too_slow: false,
             time: Pace::of(plan),
             crashed: Vec::new(),
             together: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
@@ -212,6 +224,17 @@ impl<'p, W: Workload> External<'p, W> {
         self.hurried = true;
     }
 
+    /// Stops the clients if their time limit has passed in real time but not in virtual time. Under Maelstrom, too, a slow
+    /// program gets fewer requests.
+    fn stop_if_too_slow(&mut self) {
+        if let (Some(limit), Some(time)) = (self.time_limit, self.time.simulated())
+            && time.get() < limit
+            && now() - self.began > Duration::from_nanos(limit.0).max(MIN_REAL_TIME_LIMIT)
+        {
+            (self.time_limit, self.is_too_slow) = (Some(time.get()), true);
+        }
+    }
+
     fn fail(&mut self, kind: FailureKind, node: u32, what: &str, remedy: &str) {
         let failure = NodeFailure::new(kind, self.names[node as usize].as_str(), what, remedy);
         self.failure.get_or_insert(failure);
@@ -239,6 +262,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn request(&mut self, request: Request<W>) -> Wire {
+        self.stop_if_too_slow();
         let (mut body, question) = self.speaker.ask(&request);
         let client = request.identity;
         let numbered = self.numbered.entry(client).or_default();
@@ -517,6 +541,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             THROTTLED_RUNS,
             self.storm.clients_stopped().is_some().into(),
         ));
+        situations.push((SLOW_RUNS, self.is_too_slow.into()));
         situations.retain(|(_, count)| *count > 0);
         situations
     }

@@ -30,9 +30,6 @@ const PER_REQUEST_AND_PAIR: u64 = 4;
 /// The shortest window. It ends at the first request or timer after this time.
 const WINDOW: Nanos = Nanos::from_millis(1_000);
 
-/// The situation of a run whose clients were stopped. It is listed only if it arose.
-pub(super) const THROTTLED_RUNS: &str = "runs whose clients stopped early because of heavy traffic";
-
 /// Counts the messages between nodes.
 #[derive(Debug, Default)]
 pub(super) struct StormDetector {

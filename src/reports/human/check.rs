@@ -16,6 +16,7 @@ use sibcheck_checkers::{
 
 use crate::{
     nodes::external::{NotTaken, UnknownRequest},
+    nodes::{SLOW_RUNS, THROTTLED_RUNS},
     plans::{Kind, Shape, Time},
     program_under_test::Rung,
     reports::{Checked, ProgramFigures, Proof, Report, caveats::caveats, writer::Canvas},
@@ -205,6 +206,15 @@ fn write_program(
     {
         let text = "the nodes sent no messages to each other; if the program is meant for one node, use --nodes 1";
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
+    }
+    for situation in [THROTTLED_RUNS, SLOW_RUNS] {
+        if let runs @ 1.. = checked.tally.situations.count(situation) {
+            writeln!(
+                out,
+                "{}",
+                row("shortened", &format!("{situation}: {runs}"), width)
+            )?;
+        }
     }
     for oddity in &program.tolerated {
         let (count, name) = (thousands(oddity.count), oddity.deviation.name());
