@@ -302,7 +302,9 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                 let mut results = results.lock().unwrap_or_else(PoisonError::into_inner);
                 results[position] = Some(result);
                 let up_to_finding = results.get(..=found.load(Ordering::Relaxed).min(tasks.len()));
-                if up_to_finding.is_some_and(|results| results.iter().all(Option::is_some)) {
+                if !S::IS_DETERMINISTIC
+                    && up_to_finding.is_some_and(|results| results.iter().all(Option::is_some))
+                {
                     interrupt.cancel();
                 }
             }

@@ -120,7 +120,8 @@ impl Function {
             b"crash" => Self::Crash,
             b"debug-topic-partitions" => Self::DebugTopicPartitions,
             _ => {
-                let plain = text.trim().trim_start_matches(':').to_ascii_lowercase();
+                let plain = text.trim_start_matches(|c: char| c == ':' || c.is_whitespace());
+                let plain = plain.trim_end().to_ascii_lowercase();
                 return (plain != text).then(|| Self::named(&plain))?;
             }
         };

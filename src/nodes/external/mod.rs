@@ -325,7 +325,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             Wire::Service { service, body } => {
                 let asker = self.names[node as usize].as_str();
                 let answer = self.services.answer(service, asker, &body).into();
-                self.storm.service_response(&answer);
+                self.storm.not_from_peer(&answer);
                 out.push(Output::Send(Address::Node(node), Wire::Line(answer)));
                 return;
             }
@@ -470,9 +470,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         let mut body = words.body(change);
         body.insert("msg_id".into(), self.membership_requests.into());
         let message = json!({"src": OPERATOR, "dest": self.names[node as usize], "body": body});
-        let line = Wire::Line(message.to_string().into());
+        let line = message.to_string().into();
+        self.storm.not_from_peer(&line);
         // The operator is local to the node: there is no network between them.
-        self.deliver(node, Address::Node(node), line, out);
+        self.deliver(node, Address::Node(node), Wire::Line(line), out);
     }
 
     fn clock_was_used(&mut self, node: u32) -> bool {

@@ -84,8 +84,8 @@ impl StormDetector {
         self.hops.insert(line.as_ptr().addr(), hop);
     }
 
-    /// Notes the response of a service, which starts a new chain.
-    pub(super) fn service_response(&mut self, line: &Arc<str>) {
+    /// Notes a message that no peer has sent, such as the response of a service. It starts a new chain.
+    pub(super) fn not_from_peer(&mut self, line: &Arc<str>) {
         self.hops.remove(&line.as_ptr().addr());
     }
 
