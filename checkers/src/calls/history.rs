@@ -198,13 +198,20 @@ impl Actions for Action {
 /// A history of such an object.
 pub type History = history::History<Action>;
 
-/// Whether a history has several objects, each with a key. The keys of logs and transactions belong to what is asked.
+impl Model {
+    /// Whether a history may have several such objects, each with a key. The keys of logs and transactions belong to the
+    /// requests.
+    pub(crate) const fn is_keyed(self) -> bool {
+        matches!(
+            self,
+            Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter | Self::Queue
+        )
+    }
+}
+
+/// Whether a history has several objects, each with a key.
 pub(crate) fn is_keyed(history: &History) -> bool {
-    let has_keys = matches!(
-        history.tables.model,
-        Model::Broadcast | Model::GSet | Model::GCounter | Model::PnCounter | Model::Queue
-    );
-    has_keys && history.keys.len() > 1
+    history.tables.model.is_keyed() && history.keys.len() > 1
 }
 
 /// One operation.

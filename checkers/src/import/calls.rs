@@ -130,7 +130,7 @@ pub(super) fn interpret(
     settings: &Settings<'_>,
     remarks: &mut Vec<Remark>,
 ) -> Result<(History, Vec<Note>), Fault> {
-    let has_keys = !matches!(model, Model::Kafka | Model::Echo | Model::UniqueIds);
+    let has_keys = model.is_keyed();
     let are_pairs = has_keys && are_pairs(operations, settings);
     if has_keys {
         demand_keys(operations, are_pairs)?;

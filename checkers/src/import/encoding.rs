@@ -87,16 +87,15 @@ fn text<'r>(mut reader: impl BufRead + 'r) -> Result<Box<dyn BufRead + 'r>, Impo
 }
 
 fn from_utf16(text: &[u8], unit: fn([u8; 2]) -> u16) -> io::Result<Vec<u8>> {
-    let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
+    let invalid = |error: String| io::Error::new(io::ErrorKind::InvalidData, error);
     let (units, rest) = text.as_chunks::<2>();
     if !rest.is_empty() {
         return Err(invalid("half a character of UTF-16".into()));
     }
     let chars = char::decode_utf16(units.iter().map(|pair| unit(*pair)));
     let text: Result<String, _> = chars.collect();
-    let text =
-        text.map_err(|error| invalid(Box::<dyn std::error::Error + Send + Sync>::from(error)))?;
-    Ok(text.into_bytes())
+    text.map(String::into_bytes)
+        .map_err(|error| invalid(error.to_string()))
 }
 
 /// Whether a text begins with a JSON object that spans lines, as `jq .` and editors write it, or with an array of this

@@ -31,29 +31,21 @@ impl Kind {
             b"\"ok\"" | b"\":ok\"" => return Some(Self::Ok),
             _ => {}
         }
-        Some(
-            match said
-                .as_name()
-                .trim_start_matches(':')
-                .to_lowercase()
-                .as_str()
-            {
-                "invoke" => Self::Invoke,
-                "ok" | "true" | "success" | "succeeded" | "done" => Self::Ok,
-                "fail" | "failed" | "refused" | "rejected" => Self::Fail,
-                "info" | "unknown" | "error" | "timeout" | "timed out" | "false" | "null" => {
-                    Self::Info
-                }
-                // A status code of HTTP.
-                code => match code.parse().ok()? {
-                    200..=299 => Self::Ok,
-                    // Too late, or the server failed: it may have happened.
-                    408 | 500..=599 => Self::Info,
-                    400..=499_u64 => Self::Fail,
-                    _ => return None,
-                },
+        let said = said.as_name().trim_start_matches(':').to_lowercase();
+        Some(match said.as_str() {
+            "invoke" => Self::Invoke,
+            "ok" | "true" | "success" | "succeeded" | "done" => Self::Ok,
+            "fail" | "failed" | "refused" | "rejected" => Self::Fail,
+            "info" | "unknown" | "error" | "timeout" | "timed out" | "false" | "null" => Self::Info,
+            // A status code of HTTP.
+            code => match code.parse().ok()? {
+                200..=299 => Self::Ok,
+                // Too late, or the server failed: it may have happened.
+                408 | 500..=599 => Self::Info,
+                400..=499_u64 => Self::Fail,
+                _ => return None,
             },
-        )
+        })
     }
 }
 

@@ -6,8 +6,11 @@ use serde_json::Value as Json;
 
 use crate::{
     Claim, Outcome,
-    registers::history::{Action, History, Interner, Operation, Status, Time, ValueId},
-    registers::{Budget, judge_claim},
+    registers::{
+        Budget,
+        history::{Action, History, Interner, Operation, Status, Time, ValueId},
+        judge_claim,
+    },
     shown,
 };
 

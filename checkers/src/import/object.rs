@@ -59,12 +59,8 @@ impl Object {
 
     /// Whether a field of events is used, or cannot change its verdict.
     pub(super) fn uses(self, column: Column) -> bool {
-        let has_one_object = matches!(
-            self,
-            Self::Calls(Model::Kafka | Model::Echo | Model::UniqueIds)
-        );
         match column {
-            Column::Key => !has_one_object,
+            Column::Key => !matches!(self, Self::Calls(model) if !model.is_keyed()),
             Column::Expected | Column::Swapped => self == Self::Registers,
             Column::Final => self.has(Function::Read),
             Column::FromStart => self == Self::Calls(Model::Kafka),

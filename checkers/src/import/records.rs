@@ -86,13 +86,8 @@ pub(super) fn events(
     completion.kind = match fields.get(Column::Status).filter(|_| end.is_some()) {
         Some(status) => {
             let kind = Kind::of(status).filter(|kind| *kind != Kind::Invoke);
-            let found = || Outside(status.to_json());
-            kind.ok_or_else(|| {
-                fault(format!(
-                    "expected a status of ok, fail or info, found {}",
-                    found()
-                ))
-            })?
+            let problem = "expected a status of ok, fail or info, found";
+            kind.ok_or_else(|| fault(format!("{problem} {}", Outside(status.to_json()))))?
         }
         // An error alone does not say that nothing happened.
         None if fields.get(Column::Error).is_some_and(is_error) => Kind::Info,

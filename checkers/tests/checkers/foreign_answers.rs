@@ -283,6 +283,15 @@ fn an_initial_value_may_be_found_only_while_it_is_written_again() {
 }
 
 #[test]
+fn any_number_of_colons_and_blanks_may_precede_a_function() {
+    let name = ": ".repeat(100_000) + "Write ";
+    let import = read(&format!(
+        r#"{{"type":"invoke","client":1,"f":"{name}","value":1}}"#
+    ));
+    assert_eq!(import.fault, None);
+}
+
+#[test]
 fn a_compare_and_set_may_name_its_key_beside_its_values() {
     let lines = |found: &str| {
         format!(
