@@ -45,9 +45,10 @@ impl Table {
             .take(MOST_BEFORE)
         {
             let columns = |separator: &u8| {
-                let mut known: Vec<_> = row
-                    .split(|byte| byte == separator)
-                    .filter_map(|cell| Some(Column::named(&String::from_utf8_lossy(cell))?.0))
+                let cells = cells(row, *separator);
+                let mut known: Vec<_> = cells
+                    .iter()
+                    .filter_map(|cell| Some(Column::named(cell)?.0))
                     .filter(|column| *column != Column::Irrelevant)
                     .collect();
                 known.order();
@@ -157,4 +158,29 @@ impl Table {
             _ => plain(cell).or_else(decimal).unwrap_or_else(|| cell.into()),
         }
     }
+}
+
+/// The cells of a row, as far as needed to recognise a table.
+#[cfg(not(feature = "foreign-formats"))]
+fn cells(row: &[u8], separator: u8) -> Vec<String> {
+    let cells = row.split(|byte| *byte == separator);
+    let text = |cell| {
+        String::from_utf8_lossy(cell)
+            .trim_matches(['"', '\r', ' '])
+            .to_owned()
+    };
+    cells.map(text).collect()
+}
+
+#[cfg(feature = "foreign-formats")]
+fn cells(row: &[u8], separator: u8) -> Vec<String> {
+    let mut reader = ReaderBuilder::new()
+        .delimiter(separator)
+        .has_headers(false)
+        .from_reader(row);
+    let first = reader.records().next().and_then(Result::ok);
+    first
+        .iter()
+        .flat_map(|row| row.iter().map(str::to_owned))
+        .collect()
 }

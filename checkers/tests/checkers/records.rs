@@ -241,3 +241,9 @@ fn events_are_read_alike_however_their_parts_are_called() {
         }
     }
 }
+
+#[test]
+fn a_quoted_title_is_not_taken_for_the_names_of_columns() {
+    let text = "\"Log of client, key, value, time\"\nclient,op,key,value,start,end\na,write,x,1,1,2\nb,read,x,1,3,4\n";
+    assert_eq!(outcome(&read(text)), Outcome::Valid);
+}
