@@ -652,7 +652,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         // After a long run, waiting for convergence takes even longer.
         if may_lag
             && self.nodes.time_limit().is_some()
-            && self.memory.is_violated_for_good(&self.history)
+            && self.memory.has_safety_violation(&self.history)
         {
             self.take_back_final_reads();
             self.first_final_read = self.history.operations.len();

@@ -19,7 +19,7 @@ use super::{
     call_list::{Calls, whole},
     event::{Function, Refusal},
     finals, kafka,
-    pairing::{self, Misfit, Operations},
+    pairing::{self, BadEvent, Operations},
 };
 use crate::{
     calls::{Call, History, Model, Tables},
@@ -236,7 +236,7 @@ impl Calls {
         all: &Operations,
         recorded: &pairing::Operation,
         rules: Rules,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), BadEvent> {
         let Some(values) = Values::of(all, recorded, rules.are_pairs) else {
             return Ok(());
         };
@@ -327,7 +327,7 @@ fn request(
     recorded: &pairing::Operation,
     asked: Option<Raw<'_>>,
     model: Model,
-) -> Result<Option<(Call, Data)>, Misfit> {
+) -> Result<Option<(Call, Data)>, BadEvent> {
     let wrong = |expected: &str| {
         let found = asked.map_or("no field \"value\"".to_owned(), |found| {
             shown::value(&found.to_json())

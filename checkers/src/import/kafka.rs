@@ -20,7 +20,7 @@ use super::{
     call_list::{Calls, whole},
     event::Function,
     finals,
-    pairing::{self, Misfit, Operations},
+    pairing::{self, BadEvent, Operations},
 };
 use crate::{
     calls::{Call, Operation},
@@ -65,7 +65,7 @@ pub(super) fn push(
     (calls, consumers): (&mut Calls, &mut Consumers),
     all: &Operations,
     recorded: &pairing::Operation,
-) -> Result<(), Misfit> {
+) -> Result<(), BadEvent> {
     let client = recorded.client as usize;
     consumers
         .by_client

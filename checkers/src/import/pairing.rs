@@ -61,18 +61,22 @@ impl Operation {
     }
 
     /// An invocation that the object cannot interpret.
-    pub(super) fn bad_request(&self, problem: impl Into<String>, remedy: &'static str) -> Misfit {
-        Misfit {
+    pub(super) fn bad_request(&self, problem: impl Into<String>, remedy: &'static str) -> BadEvent {
+        BadEvent {
             position: self.invoked,
             problem: problem.into(),
             remedy,
-            is_astray: false,
+            is_mismatched: false,
         }
     }
 
     /// The same for a completion.
-    pub(super) fn bad_response(&self, problem: impl Into<String>, remedy: &'static str) -> Misfit {
-        Misfit {
+    pub(super) fn bad_response(
+        &self,
+        problem: impl Into<String>,
+        remedy: &'static str,
+    ) -> BadEvent {
+        BadEvent {
             position: self.completed,
             ..self.bad_request(problem, remedy)
         }
@@ -84,12 +88,12 @@ impl Operation {
 }
 
 /// An event that the object cannot interpret.
-pub(super) struct Misfit {
+pub(super) struct BadEvent {
     position: Position,
     problem: String,
     remedy: &'static str,
     /// Whether it is the response to another operation of its client.
-    is_astray: bool,
+    is_mismatched: bool,
 }
 
 /// The state of a client while events are paired.
@@ -216,13 +220,13 @@ impl Operations {
             let name = &event.client;
             let problem =
                 format!("expected an invocation by {name} before this completion, found none");
-            return self.stop(astray(position, problem), client);
+            return self.stop(mismatched(position, problem), client);
         };
         let key = event.key.map(|key| self.labels.number(&key));
         let operation = &self.list[index];
         let other = match (event.function, key.zip(operation.key)) {
             (Some(other), _) if other != operation.function => {
-                Some(self.astray(operation, position, &format!("to a {}", other.name())))
+                Some(self.mismatched(operation, position, &format!("to a {}", other.name())))
             }
             (_, Some((other, asked))) if other != asked => {
                 let [other, asked] = [other, asked].map(|key| self.label(key));
@@ -230,8 +234,8 @@ impl Operations {
             }
             _ => None,
         };
-        if let Some(misfit) = other {
-            return self.stop(misfit, client);
+        if let Some(bad_event) = other {
+            return self.stop(bad_event, client);
         }
         let operation = &mut self.list[index];
         operation.key = operation.key.or(key);
@@ -263,39 +267,39 @@ impl Operations {
         operation: &Operation,
         position: Position,
         keys: [Raw<'_>; 2],
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), BadEvent> {
         if keys[0] == keys[1] {
             return Ok(());
         }
         match keys.map(|key| Key::of(key, true).name) {
             [other, asked] if other != asked => {
                 let found = format!("about the key {other} and not {asked}");
-                Err(self.astray(operation, position, &found))
+                Err(self.mismatched(operation, position, &found))
             }
             _ => Ok(()),
         }
     }
 
-    fn astray(&self, operation: &Operation, position: Position, found: &str) -> Misfit {
+    fn mismatched(&self, operation: &Operation, position: Position, found: &str) -> BadEvent {
         let (function, line) = (operation.function.name(), self.line(operation.invoked));
         let name = self.clients.name(operation.client);
         let problem = format!(
             "expected the answer to the {function} that {name} asked for in line {line}, found one {found}"
         );
-        astray(position, problem)
+        mismatched(position, problem)
     }
 
     /// Leaves out an event of a client and all later events.
-    fn stop(&mut self, misfit: Misfit, client: u32) {
-        let end = misfit.position;
+    fn stop(&mut self, bad_event: BadEvent, client: u32) {
+        let end = bad_event.position;
         self.list.retain(|operation| operation.invoked < end);
         for operation in &mut self.list {
-            if operation.completed >= end || misfit.is_astray && operation.client == client {
+            if operation.completed >= end || bad_event.is_mismatched && operation.client == client {
                 operation.forget_completion();
             }
         }
-        let mut problem = misfit.problem;
-        if misfit.is_astray {
+        let mut problem = bad_event.problem;
+        if bad_event.is_mismatched {
             let name = self.clients.name(client);
             problem = format!(
                 "{problem}: it came late, or twice, and others may have too, so no answer to {name} is judged"
@@ -304,7 +308,7 @@ impl Operations {
         self.fault = Some(Fault {
             line: self.line(end),
             problem,
-            remedy: misfit.remedy,
+            remedy: bad_event.remedy,
         });
     }
 
@@ -380,18 +384,18 @@ impl Operations {
     pub(super) fn interpret<I>(
         &mut self,
         new: impl Fn() -> I,
-        push: impl Fn(&mut I, &Self, &Operation) -> Result<(), Misfit>,
+        push: impl Fn(&mut I, &Self, &Operation) -> Result<(), BadEvent>,
     ) -> I {
         loop {
             let mut interpreter = new();
-            let misfits = self.list.iter().filter_map(|operation| {
+            let bad_events = self.list.iter().filter_map(|operation| {
                 Some((
                     push(&mut interpreter, self, operation).err()?,
                     operation.client,
                 ))
             });
-            match misfits.min_by_key(|(misfit, _)| misfit.position) {
-                Some((misfit, client)) => self.stop(misfit, client),
+            match bad_events.min_by_key(|(bad_event, _)| bad_event.position) {
+                Some((bad_event, client)) => self.stop(bad_event, client),
                 None => return interpreter,
             }
         }
@@ -437,11 +441,11 @@ impl Operations {
     }
 }
 
-fn astray(position: Position, problem: String) -> Misfit {
-    Misfit {
+fn mismatched(position: Position, problem: String) -> BadEvent {
+    BadEvent {
         position,
         problem,
         remedy: "record each invocation before its completion, with the client of both",
-        is_astray: true,
+        is_mismatched: true,
     }
 }

@@ -9,7 +9,7 @@ use super::{
     Fault, ImportError, Note, Settings,
     event::{Function, Refusal},
     initial, keys,
-    pairing::{self, Misfit, Operations},
+    pairing::{self, BadEvent, Operations},
     spelling::{Key, Spellings},
 };
 use crate::{
@@ -133,7 +133,7 @@ pub(super) fn interpret(
 }
 
 impl Registers {
-    fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), Misfit> {
+    fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), BadEvent> {
         let mut answered = recorded.answered();
         let (key, asked) = if self.are_pairs {
             let Some((key, asked)) = keys::split(recorded) else {
@@ -183,7 +183,7 @@ impl Registers {
         Ok(())
     }
 
-    fn no_pair(&self, recorded: &pairing::Operation) -> Misfit {
+    fn no_pair(&self, recorded: &pairing::Operation) -> BadEvent {
         if self.is_chosen {
             return recorded.bad_request(
                 "expected the pair of a key and a value, since values are said to be such pairs",
@@ -230,7 +230,7 @@ impl Registers {
         &mut self,
         recorded: &pairing::Operation,
         asked: Option<[Raw<'_>; 2]>,
-    ) -> Result<Action, Misfit> {
+    ) -> Result<Action, BadEvent> {
         let (action, written) = match (recorded.function, asked) {
             (Function::Read, _) => return Ok(Action::Read(None)),
             (Function::Delete, _) => (Action::Write(self.value(Raw::NULL)), Raw::NULL),
@@ -275,7 +275,7 @@ impl Registers {
         operation: &mut Operation,
         recorded: &pairing::Operation,
         answered: Option<Raw<'_>>,
-    ) -> Result<(), Misfit> {
+    ) -> Result<(), BadEvent> {
         match (&mut operation.action, recorded.status) {
             (Action::Read(returned), Status::Ok) => {
                 let remedy = "record what each answered read found, null for nothing";

@@ -4,7 +4,7 @@ use super::{
     Note, Settings,
     columns::{Column, Fields},
     event::Function,
-    pairing::{self, Misfit, Operations},
+    pairing::{self, BadEvent, Operations},
     provenance::{self, Carried, Clocks, Context},
     spelling::{Key, Spellings},
 };
@@ -33,7 +33,7 @@ struct Siblings {
 const REMEDY: &str = "docs/history-format.md has the fields of the plain form";
 
 impl Siblings {
-    fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), Misfit> {
+    fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), BadEvent> {
         let [sent, answered] = [0, 1].map(|event| {
             let versions = recorded
                 .versions

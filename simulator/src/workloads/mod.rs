@@ -284,7 +284,7 @@ pub trait Clients<W: Workload> {
     }
 
     /// Whether this history is violated whatever later reads return.
-    fn is_violated_for_good(&mut self, _history: &History<W::Object>) -> bool {
+    fn has_safety_violation(&mut self, _history: &History<W::Object>) -> bool {
         false
     }
 

@@ -107,7 +107,7 @@ impl workloads::Clients<Calls> for Clients {
             })
     }
 
-    fn is_violated_for_good(&mut self, history: &History) -> bool {
+    fn has_safety_violation(&mut self, history: &History) -> bool {
         let mut history = history.clone();
         history.tables = self.tables();
         self.take_back(&mut history.operations);

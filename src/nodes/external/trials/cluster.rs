@@ -531,7 +531,7 @@ impl Cluster {
                 Ok(())
             }
             Idle::Never(Unsettled::InputUnread) if self.simulated => {
-                Err(Halt::deaf(&self.names[node]))
+                Err(Halt::input_unread(&self.names[node]))
             }
             Idle::Never(_) if self.simulated => Err(self.restless(node)),
             Idle::Never(_) | Idle::Reached | Idle::Paused => Ok(()),

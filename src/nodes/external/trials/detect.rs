@@ -191,7 +191,7 @@ impl Trials {
         }
         // What a program also says to a meaningless request is no evidence.
         let suspected = !plausible.is_empty() || unavailable.is_some() || unclear.is_some();
-        let control = suspected.then(|| self.ask_nonsense()).flatten();
+        let control = suspected.then(|| self.send_unknown_request()).flatten();
         let control = control.unwrap_or_default();
         let accepts_anything = control
             .get("type")
@@ -301,7 +301,7 @@ impl Trials {
     }
 
     /// The response to a request that means nothing.
-    fn ask_nonsense(&mut self) -> Option<Map<String, Json>> {
+    fn send_unknown_request(&mut self) -> Option<Map<String, Json>> {
         let body = Map::from_iter([("type".to_owned(), "no_such_request".into())]);
         let patience = self.patience();
         let answer = self.ask(|cluster| cluster.ask(0, &body, patience));

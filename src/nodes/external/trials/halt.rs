@@ -38,7 +38,7 @@ impl From<ExternalError> for Halt {
 
 impl Halt {
     /// The failure of a node that no longer reads its input. Its reading thread may have died of an earlier request.
-    pub(super) fn deaf(node: &Actor) -> Self {
+    pub(super) fn input_unread(node: &Actor) -> Self {
         let remedy = "it should read every line of its stdin as it comes";
         Self::Failed(NodeFailure::new(
             FailureKind::Silence,
