@@ -17,6 +17,8 @@ use std::{
 };
 
 use serde_json::Value as Json;
+use sibcheck_base::files;
+use sibcheck_campaign::{JudgedRun, RunError, run_and_judge, run_and_judge_traced};
 use sibcheck_checkers::{
     AnyJudged, Claim, History, Invariant, Object, Outcome,
     format::{AnyHistory, FormatError, read_recorded},
@@ -26,21 +28,18 @@ use sibcheck_checkers::{
     sorting::Order,
     verdict::{Reason, Unknown},
 };
-
-use crate::{
-    campaign::{JudgedRun, RunError, run_and_judge, run_and_judge_traced},
-    cases::{Judged, Kind, Saved},
-    files,
-    fuzzing::TARGETS,
-    nodes::{
-        Server,
-        external::{NodeFailure, Program},
-        serve,
-    },
-    plans::{InvariantName, Plan, PlanError, read_plan},
+use sibcheck_programs::{
+    driver::{NodeFailure, Program},
     program_under_test::{ProgramUnderTest, Purpose},
+};
+use sibcheck_reports::cases::{CaseFile, Judged, Kind};
+use sibcheck_server::{Server, serve};
+use sibcheck_simulator::{
+    plans::{InvariantName, Plan, PlanError, read_plan},
     protocol::Case,
 };
+
+use crate::fuzzing::TARGETS;
 
 /// The file in which `check` saves the verdict, beside a plan and its history.
 pub const VERDICT_FILE: &str = "verdict.json";
@@ -65,6 +64,21 @@ const FOR_PEOPLE: [&str; 5] = [
     PAGE_FILE,
     PROGRAMS_FILE,
 ];
+
+/// A file of the corpus.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Saved {
+    /// Where it is.
+    pub path: PathBuf,
+    /// What it is.
+    pub kind: Kind,
+}
+
+impl From<Saved> for CaseFile {
+    fn from(Saved { path, kind }: Saved) -> Self {
+        Self { path, kind }
+    }
+}
 
 /// Why a file cannot be judged.
 #[derive(Debug, thiserror::Error)]
@@ -229,7 +243,7 @@ impl Saved {
     }
 
     fn text(&self, kind: files::Kind) -> Result<String, CorpusError> {
-        files::read_text(&self.path, kind).map_err(|error| self.unreadable(error))
+        crate::text_file::read_text(&self.path, kind).map_err(|error| self.unreadable(error))
     }
 
     fn judge_plan(&self, text: &str, program: Option<&Program>) -> Result<Judged, CorpusError> {

@@ -19,36 +19,25 @@
     allow(dead_code, reason = "the command line uses the rest")
 )]
 
-#[cfg(feature = "programs")]
-mod big_integers;
-pub mod campaign;
-#[cfg(feature = "command-line")]
-pub mod cases;
 #[cfg(feature = "command-line")]
 pub mod cli;
+mod compat;
 #[cfg(feature = "command-line")]
+#[doc(hidden)]
 pub mod corpus;
 #[cfg(feature = "command-line")]
-pub mod demo;
-#[cfg(feature = "command-line")]
-pub mod exit;
-#[cfg(feature = "programs")]
-pub mod files;
-#[cfg(feature = "command-line")]
+#[doc(hidden)]
 pub mod fuzzing;
-pub mod interrupt;
-pub mod nodes;
-pub mod picture;
-#[cfg(feature = "programs")]
-pub mod program_under_test;
 #[cfg(test)]
-#[path = "../checkers/src/property_tests.rs"]
+#[path = "../tests/support/property_tests.rs"]
 mod property_tests;
-pub mod reports;
-#[cfg(feature = "programs")]
-pub mod services;
-pub mod stopwatch;
 pub mod testing;
+#[cfg(feature = "programs")]
+mod text_file;
+#[doc(hidden)]
 pub mod workloads;
 
-pub use sibcheck_simulator::{choices, clocks, plans, protocol, runner, simulation, stores};
+#[doc(hidden)]
+pub use compat::*;
+#[doc(inline)]
+pub use {sibcheck_clocks as clocks, sibcheck_stores as stores};

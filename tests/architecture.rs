@@ -54,20 +54,32 @@ fn collect(folder: &Path, found: &mut BTreeSet<String>) {
 #[test]
 fn the_architecture_names_the_main_folders_and_nothing_that_is_gone() {
     let named = named();
-    let gone: Vec<_> = named
-        .iter()
-        .filter(|path| !root().join(path).exists())
-        .collect();
+    let mut all = BTreeSet::new();
+    for source in sources() {
+        collect(&root().join(source), &mut all);
+    }
+    // A path may leave out the folders that its context names.
+    let exists = |path: &String| {
+        root().join(path).exists() || all.iter().any(|full| full.ends_with(&format!("/{path}")))
+    };
+    let gone: Vec<_> = named.iter().filter(|path| !exists(path)).collect();
     assert!(
         gone.is_empty(),
         "ARCHITECTURE.md names what is not there: {gone:#?}"
     );
-    for source in ["src", "checkers/src", "simulator/src"] {
-        for entry in fs::read_dir(root().join(source)).unwrap() {
+    for source in sources() {
+        let package = source.trim_end_matches("src");
+        let is_named = package.is_empty() || named.contains(package);
+        assert!(is_named, "ARCHITECTURE.md does not name {package}");
+        for entry in fs::read_dir(root().join(&source)).unwrap() {
             let entry = entry.unwrap();
-            let folder = format!("{source}/{}/", entry.file_name().to_str().unwrap());
+            let name = entry.file_name().into_string().unwrap();
+            let folder = format!("{source}/{name}/");
             assert!(
-                !entry.path().is_dir() || named.contains(&folder),
+                !entry.path().is_dir()
+                    || named
+                        .iter()
+                        .any(|path| path.starts_with(&folder) || *path == format!("{name}/")),
                 "ARCHITECTURE.md does not name {folder}"
             );
         }
@@ -90,21 +102,13 @@ fn the_files_of_fuzz_targets_only_call_them() {
 #[test]
 fn what_must_not_be_there_is_not_there() {
     let forbidden = [
-        (
-            "checkers/src",
-            &["sibcheck::", "rand", "std::fs", "std::net"][..],
-        ),
-        (
-            "simulator/src/clocks",
-            &["std::fs", "std::time", "crate::simulation", "chacha20"],
-        ),
-        (
-            "simulator/src/stores",
-            &["std::fs", "std::time", "std::io", "chacha20"],
-        ),
+        ("checkers/src", &["rand", "std::fs", "std::net"][..]),
+        ("checkers/core/src", &["rand", "std::fs", "std::net"]),
+        ("stores/clocks/src", &["std::fs", "std::time"]),
+        ("stores/src", &["std::fs", "std::time", "std::io"]),
         (
             "simulator/src/simulation",
-            &["crate::stores", "crate::nodes", "std::time::"],
+            &["sibcheck_stores", "std::time"],
         ),
         ("fuzz/fuzz_targets", &["arbitrary", "proptest", "assert"]),
     ];
@@ -127,40 +131,99 @@ fn what_must_not_be_there_is_not_there() {
     }
 }
 
-/// The layers of each source folder. Each uses only those before it. Modules that are not listed may be used by all.
-const LAYERS: [(&str, &[&str]); 2] = [
+/// Every crate by its folder, with the crates that it may use, directly or through those.
+const CRATES: [(&str, &[&str]); 15] = [
+    ("base", &[]),
+    ("checkers/core", &["base"]),
+    ("checkers", &["checkers/core"]),
+    ("oracles", &["checkers/core"]),
+    ("stores/clocks", &["base"]),
+    ("stores", &["stores/clocks"]),
+    ("simulator", &["checkers/core", "stores"]),
+    ("simulator/campaign", &["simulator"]),
+    ("stores/server", &["simulator"]),
+    ("programs/ptrace", &[]),
+    ("programs/process", &["base", "programs/ptrace"]),
+    ("programs", &["programs/process", "simulator/campaign"]),
+    ("reports", &["checkers", "programs"]),
+    ("stores/demo", &["reports"]),
+    (".", &["oracles", "stores/demo", "stores/server"]),
+];
+
+/// The source folder of every crate.
+fn sources() -> impl Iterator<Item = String> {
+    let source = |(folder, _)| format!("{folder}/src").replace("./", "");
+    CRATES.into_iter().map(source)
+}
+
+fn source_files() -> BTreeSet<String> {
+    let mut files = BTreeSet::new();
+    for source in sources() {
+        collect(&root().join(source), &mut files);
+    }
+    files.retain(|file| !file.ends_with('/'));
+    files
+}
+
+fn manifest(folder: &str) -> toml::Table {
+    let text = fs::read_to_string(root().join(folder).join("Cargo.toml"));
+    text.unwrap().parse().unwrap()
+}
+
+#[test]
+fn no_crate_uses_a_later_one() {
+    let workspace = &manifest(".")["workspace"];
+    let mut allowed = BTreeMap::<&str, BTreeSet<&str>>::new();
+    let mut edges = 0;
+    for (folder, below) in CRATES {
+        let indirect = below.iter().flat_map(|below| &allowed[below]);
+        let below: BTreeSet<_> = below.iter().chain(indirect).copied().collect();
+        let manifest = manifest(folder);
+        let targets = manifest.get("target").and_then(toml::Value::as_table);
+        let tables = targets.into_iter().flat_map(toml::Table::values);
+        let tables = tables.filter_map(toml::Value::as_table).chain([&manifest]);
+        let names = tables.filter_map(|table| table.get("dependencies")?.as_table());
+        for name in names.flat_map(toml::Table::keys) {
+            if name.starts_with("sibcheck") {
+                let used = workspace["dependencies"][name]["path"].as_str().unwrap();
+                assert!(below.contains(used), "{folder} must not use {used}");
+                edges += 1;
+            }
+        }
+        allowed.insert(folder, below);
+    }
+    assert!(edges > 50, "{edges} dependencies were looked at");
+    for member in workspace["members"].as_array().unwrap() {
+        let member = member.as_str().unwrap();
+        assert!(
+            allowed.contains_key(member) || member.starts_with("benches/"),
+            "{member} is not in CRATES"
+        );
+    }
+}
+
+/// The layers within a crate. Each uses only those before it. Modules that are not listed may be used by all.
+const LAYERS: [(&str, &[&str]); 3] = [
     (
         "simulator/src",
         &[
-            "clocks",
             "simulation",
             "choices",
-            "stores",
             "protocol",
             "workloads",
             "plans",
             "nodes",
             "runner",
-            "fuzzing",
+            "compat",
         ],
     ),
     (
+        "programs/src",
+        &["services", "driver", "program_under_test"],
+    ),
+    (
         "src",
-        &[
-            "services",
-            "workloads",
-            "nodes",
-            "campaign",
-            "program_under_test",
-            "cases",
-            "picture",
-            "reports",
-            "testing",
-            "demo",
-            "fuzzing",
-            "corpus",
-            "cli",
-        ],
+        &["workloads", "testing", "fuzzing", "corpus", "cli", "compat"],
     ),
 ];
 
@@ -186,25 +249,22 @@ fn nothing_is_used_from_a_later_layer() {
             }
         }
     }
-    assert!(ranked > 500, "{ranked} uses were looked at");
+    assert!(ranked > 300, "{ranked} uses were looked at");
 }
 
 /// Printing and showing paths is each done in one module only, so that no text from outside gets past the
 /// escaping.
 #[test]
 fn text_from_outside_is_printed_in_one_place() {
-    let mut files = BTreeSet::new();
-    for folder in ["src", "checkers/src", "simulator/src", "oracles/src"] {
-        collect(&root().join(folder), &mut files);
-    }
+    let files = source_files();
     for (what, place) in [
-        (".display()", "checkers/src/outside.rs"),
+        (".display()", "base/src/outside.rs"),
         ("anstream::", "src/cli/output.rs"),
         ("println!(", "src/cli/output.rs"),
     ] {
         for file in files
             .iter()
-            .filter(|file| !file.ends_with('/') && !file.ends_with("tests.rs") && *file != place)
+            .filter(|file| !file.ends_with("tests.rs") && *file != place)
         {
             let text = fs::read_to_string(root().join(file)).unwrap();
             let (code, _tests) = text
@@ -349,19 +409,17 @@ fn circles(modules: &Modules) -> BTreeSet<BTreeSet<String>> {
 
 #[test]
 fn files_use_each_other_in_no_circle() {
-    for (folder, at_least) in [
-        ("checkers/src", 300),
-        ("simulator/src", 200),
-        ("src", 300),
-        ("oracles/src", 10),
-    ] {
-        let modules = modules(folder);
-        let used = modules.keys().map(|module| uses(&modules, module).len());
-        let used: usize = used.sum();
-        assert!(used > at_least, "{used} uses were found in {folder}");
+    let mut used = 0;
+    for folder in sources() {
+        let modules = modules(&folder);
+        used += modules
+            .keys()
+            .map(|module| uses(&modules, module).len())
+            .sum::<usize>();
         let circles = circles(&modules);
         assert!(circles.is_empty(), "circles in {folder}: {circles:#?}");
     }
+    assert!(used > 1_000, "{used} uses were found");
 }
 
 #[test]
@@ -398,11 +456,11 @@ fn circles_are_found_however_they_are_written() {
 /// The files that may be longer than [`LONGEST`], with the reason.
 const LONG: [(&str, &str); 7] = [
     (
-        "src/nodes/process/running.rs",
+        "programs/process/src/running.rs",
         "one state: a running process, its pipes and its end",
     ),
     (
-        "src/nodes/process/tracer/engine/mod.rs",
+        "programs/process/src/tracer/engine/mod.rs",
         "one state: what each traced thread is about",
     ),
     (
@@ -414,11 +472,11 @@ const LONG: [(&str, &str); 7] = [
         "one state: time, network and faults of a run",
     ),
     (
-        "src/nodes/process/idle.rs",
+        "programs/process/src/idle.rs",
         "one proof, of rest, with its tests",
     ),
     (
-        "checkers/src/explanation.rs",
+        "checkers/core/src/explanation.rs",
         "the sentence of each finding",
     ),
     (
@@ -432,17 +490,7 @@ const LONGEST: usize = 600;
 
 #[test]
 fn a_long_file_has_a_reason() {
-    let mut files = BTreeSet::new();
-    for folder in [
-        "src",
-        "checkers/src",
-        "simulator/src",
-        "oracles/src",
-        "ptrace/src",
-    ] {
-        collect(&root().join(folder), &mut files);
-    }
-    for file in files.iter().filter(|file| !file.ends_with('/')) {
+    for file in &source_files() {
         let lines = fs::read_to_string(root().join(file))
             .unwrap()
             .lines()

@@ -26,69 +26,16 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-#![forbid(unsafe_code)]
-
-mod bounded;
-pub mod by_claim;
-pub mod calls;
-pub mod claim;
-pub mod explanation;
-pub mod format;
-pub mod history;
 pub mod import;
-mod index;
-mod interned;
-pub mod invariant;
-pub mod judged;
-pub mod names;
-mod numbers;
-pub mod object;
-pub mod object_model;
-pub mod outside;
-mod parallel;
-mod pieces;
 #[cfg(test)]
+#[path = "../../tests/support/property_tests.rs"]
 mod property_tests;
-mod raw_json;
-pub mod registers;
-pub mod relations;
-pub mod shown;
-mod siblings;
+
+pub use sibcheck_checkers_core::{
+    AnyJudged, Claim, History, HistoryFault, Invariant, Judged, Outcome, Promise, Verdict,
+    Violation, calls, claim, format, history, invariant, judge, registers, strongest, verdict,
+};
+
+mod compat;
 #[doc(hidden)]
-pub mod sorting;
-pub mod verdict;
-
-pub use claim::{Claim, Promise};
-pub use explanation::told_operations;
-pub use history::History;
-pub use judged::{AnyJudged, Judged};
-pub use object::Object;
-pub use object_model::ObjectModel;
-pub use siblings::situations::{Situation, Situations};
-pub use siblings::{HistoryFault, Scarcity, situations, strongest, strongest::strongest};
-pub use verdict::{Invariant, Outcome, Verdict, Violation};
-
-use siblings::Examination;
-
-/// Tests on every key of `history` everything that a claim or a [`Promise`] includes.
-///
-/// # Errors
-///
-/// When the history contradicts itself, so that no verdict on the store would mean anything.
-pub fn judge(history: &History, promise: impl Into<Promise>) -> Result<Verdict, HistoryFault> {
-    let promise = promise.into();
-    Ok(Examination::of(history, &[promise])?.verdict(promise))
-}
-
-/// Judges as [`judge`] does.
-///
-/// # Errors
-///
-/// As [`judge`].
-#[deprecated = "`judge` examines every invariant of every key"]
-pub fn judge_in_full(
-    history: &History,
-    promise: impl Into<Promise>,
-) -> Result<Verdict, HistoryFault> {
-    judge(history, promise)
-}
+pub use compat::*;

@@ -5,4 +5,4 @@
 #[macro_use]
 mod shim;
 
-target!(sibcheck::fuzzing::clock_merge::run);
+target!(sibcheck_clocks::laws::run);

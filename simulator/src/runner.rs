@@ -19,10 +19,11 @@ use std::{collections::BTreeMap, fmt::Write as _};
 
 use compact_str::format_compact;
 use serde_json::Value as Json;
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     Claim, Object,
     history::{self, Action, Header, History, Name, OpId, Operation, Party, Status},
 };
+use sibcheck_stores::{Change, Load};
 
 use crate::{
     nodes::{Grace, Next, Nodes, Output, Progress},
@@ -31,7 +32,6 @@ use crate::{
         self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Happening, Nanos,
         Purpose, Random, Simulation, Traced, Traffic,
     },
-    stores::{Change, Load},
     workloads::{Begun, Call, Clients, Elsewhere, Heard, Request, RunSetup, Workload},
 };
 

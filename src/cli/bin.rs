@@ -2,11 +2,9 @@
 
 use std::path::Path;
 
-use crate::{
-    interrupt::Interrupt,
-    nodes::external::{FailureKind, NodeFailure, Program, Trials, Undetected},
-    workloads::Dialect,
-};
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_programs::driver::{FailureKind, NodeFailure, Program, Trials, Undetected};
+use sibcheck_simulator::workloads::Dialect;
 
 use super::{Exit, Failure};
 

@@ -2,13 +2,11 @@
 
 use std::fmt::Write;
 
-use crate::{
-    campaign::{Allowance, CampaignOn, Effort, without_ladder},
-    plans::Shape,
-    reports::Report,
-    stopwatch::Stopwatch,
-    stores::StoreName,
-};
+use sibcheck_base::stopwatch::Stopwatch;
+use sibcheck_campaign::{Allowance, CampaignOn, Effort, without_ladder};
+use sibcheck_reports::Report;
+use sibcheck_simulator::plans::Shape;
+use sibcheck_stores::StoreName;
 
 use super::{
     Exit, Failure,

@@ -7,16 +7,16 @@ use std::{
 };
 
 use clap::{ArgGroup, Args, ValueHint};
+use sibcheck_base::time::nanos;
+use sibcheck_campaign::{Limits, Shard};
 use sibcheck_checkers::{Claim, calls::Model};
-
-use crate::{
-    campaign::{Limits, Shard},
-    nodes::{external::NodeNames, process::nanos},
+use sibcheck_programs::driver::NodeNames;
+use sibcheck_simulator::{
     plans::{Conditions, Kinds, Schedule, Shape},
     simulation::{Distribution, FaultName, Nanos},
-    stores::StoreName,
     workloads::{Dialect, Topology, WorkloadName},
 };
+use sibcheck_stores::StoreName;
 
 use super::{
     Failure,

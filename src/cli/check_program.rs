@@ -1,16 +1,11 @@
 //! `sibcheck check --bin`: checks an external program on a ladder of faults.
 
+use sibcheck_base::{files::IfEmpty, stopwatch::Stopwatch};
+use sibcheck_campaign::{Allowance, Effort, Shard, Wanted};
 use sibcheck_checkers::outside::Outside;
-
-use crate::{
-    campaign::{Allowance, Effort, Shard, Wanted},
-    files::IfEmpty,
-    plans::Shape,
-    program_under_test::{Logging, ProgramCampaign, ProgramUnderTest},
-    reports::{Checked, Oddity, ProgramFigures, Report},
-    stopwatch::Stopwatch,
-    workloads::Dialect,
-};
+use sibcheck_programs::program_under_test::{Logging, ProgramCampaign, ProgramUnderTest};
+use sibcheck_reports::{Checked, Oddity, ProgramFigures, Report};
+use sibcheck_simulator::{plans::Shape, workloads::Dialect};
 
 use super::{
     Failure,

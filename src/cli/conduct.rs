@@ -2,12 +2,10 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use crate::{
-    campaign::{Allowance, CampaignOn, Effort, Purpose, RunError, Subject},
-    reports::{Checked, ProgramFigures, Proof},
-    stopwatch::Stopwatch,
-    stores::StoreName,
-};
+use sibcheck_base::stopwatch::Stopwatch;
+use sibcheck_campaign::{Allowance, CampaignOn, Effort, Purpose, RunError, Subject};
+use sibcheck_reports::{Checked, ProgramFigures, Proof};
+use sibcheck_stores::StoreName;
 
 use super::{
     check_flags::Arguments,

@@ -7,21 +7,24 @@ use std::{
 };
 
 use clap::Args;
+use sibcheck_base::files::{self, Temporary};
+use sibcheck_campaign::RunError;
 use sibcheck_checkers::outside;
-
-use crate::{
-    campaign::RunError,
-    files::{self, Temporary},
-    nodes::external::{FailureKind, NodeNames, Program, Trials, converse},
-    plans::{Shape, demands},
+use sibcheck_programs::{
+    driver::{FailureKind, NodeNames, Program, Trials, converse},
     program_under_test::{ProgramUnderTest, Purpose, settle_time},
-    protocol::Case,
-    reports::{
-        ReportContent,
-        conform::{CaseResult, Conformed, Ran, Report},
-    },
-    workloads::{Dialect, samples_of},
 };
+use sibcheck_reports::{
+    ReportContent,
+    conform::{CaseResult, Conformed, Ran, Report},
+};
+use sibcheck_simulator::{
+    plans::{Shape, demands},
+    protocol::Case,
+    workloads::Dialect,
+};
+
+use crate::workloads::samples_of;
 
 use super::{
     Exit, Failure, bin, dialect::GivenDialect, format::GivenFormat, lists, signals::listen,
@@ -219,7 +222,7 @@ fn read(file: &Path) -> Result<(String, Case), Failure> {
     let name = outside::path(file).to_string();
     let words: Vec<String> = env::args().collect();
     let hint = bin::hint(&words, &name).map_or_else(String::new, |hint| format!("; {hint}"));
-    let text = files::read_text(file, files::Kind::Case).map_err(|error| {
+    let text = crate::text_file::read_text(file, files::Kind::Case).map_err(|error| {
         let message = format!("failed to read {name}: {error}{hint}");
         Failure::reading(&error, message)
     })?;

@@ -3,15 +3,11 @@
 use std::io::{self, IsTerminal};
 
 use sibcheck_checkers::{Outcome, outside::Outside};
-
-use crate::{
-    demo::{
-        COMMANDS, MOST_NODES, Play, Playable, Session, SteppedCluster, Usage, Wrong, play_script,
-        raft,
-    },
-    reports::words::wrapped,
-    stores::{StoreName, faulty::Basis},
+use sibcheck_demo::{
+    COMMANDS, MOST_NODES, Play, Playable, Session, SteppedCluster, Usage, Wrong, play_script, raft,
 };
+use sibcheck_reports::words::wrapped;
+use sibcheck_stores::{StoreName, faulty::Basis};
 
 use super::{
     Exit, Failure, output,

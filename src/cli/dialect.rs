@@ -2,9 +2,9 @@
 
 use std::{fmt, path::Path, str::FromStr};
 
+use sibcheck_base::files;
 use sibcheck_checkers::outside::Outside;
-
-use crate::{files, workloads::Dialect};
+use sibcheck_simulator::workloads::Dialect;
 
 /// A dialect, and how the command line named it.
 #[derive(Clone, Debug)]
@@ -27,7 +27,7 @@ impl FromStr for GivenDialect {
         let path = Path::new(given);
         let names_a_file = path.extension().is_some() || path.components().count() > 1;
         let dialect = if names_a_file {
-            let text = files::read_text(path, files::Kind::Dialect)
+            let text = crate::text_file::read_text(path, files::Kind::Dialect)
                 .map_err(|error| format!("failed to read {}: {error}", Outside(given)))?;
             let name = Outside(given);
             Dialect::from_toml(&text).map_err(|error| format!("{name}: {error}"))?

@@ -1,8 +1,9 @@
 //! `sibcheck dialects`: shows the messages that a node has to answer.
 
 use clap::Args;
+use sibcheck_simulator::workloads::Dialect;
 
-use crate::workloads::{Dialect, messages};
+use crate::workloads::messages;
 
 use super::{Exit, Failure, output};
 

@@ -1,13 +1,13 @@
 //! The kinds of fault that the command line asks for.
 
 use sibcheck_checkers::{outside::Outside, sorting::Order};
-
-use crate::{
+use sibcheck_simulator::{
     plans::Shape,
     simulation::FaultName,
-    stores::StoreName,
-    workloads::{Dialect, Wording, Workload, with_words},
+    with_words,
+    workloads::{Dialect, Wording, Workload},
 };
+use sibcheck_stores::StoreName;
 
 use super::Failure;
 

@@ -7,9 +7,8 @@ use clap::{
     builder::{PossibleValue, PossibleValuesParser, TypedValueParser},
 };
 
-use sibcheck_checkers::{import::Remark, outside};
-
-use crate::reports::{FORMATS, Format, Page, ReportContent, Verified, Writer};
+use sibcheck_checkers::outside;
+use sibcheck_reports::{FORMATS, Format, Page, ReportContent, Writer};
 
 use super::{Failure, output};
 
@@ -90,7 +89,7 @@ impl GivenFormat {
     /// Writes the whole report.
     pub(super) fn print(&self, verbose: bool, content: ReportContent<'_>) -> Result<(), Failure> {
         let mut reporter = self.begin(verbose);
-        reporter.tell(content)?;
+        reporter.add(content)?;
         reporter.end()
     }
 }
@@ -113,18 +112,8 @@ pub(super) struct Reporter<'f> {
 
 impl Reporter<'_> {
     /// Adds content to the report, and prints the part that the format writes immediately.
-    pub(super) fn tell(&mut self, content: ReportContent<'_>) -> Result<(), Failure> {
-        let text = self.writer.tell(content);
-        self.write(&text)
-    }
-
-    /// Adds the result of a file, with further remarks on it.
-    pub(super) fn tell_verified(
-        &mut self,
-        verified: &Verified,
-        remarks: &[Remark],
-    ) -> Result<(), Failure> {
-        let text = self.writer.tell_verified(verified, remarks);
+    pub(super) fn add(&mut self, content: ReportContent<'_>) -> Result<(), Failure> {
+        let text = self.writer.add(content);
         self.write(&text)
     }
 

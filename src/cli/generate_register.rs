@@ -6,11 +6,10 @@ use std::{
 };
 
 use clap::{Args, ValueEnum};
+use sibcheck_base::files;
 use sibcheck_checkers::{format, import, outside};
 use sibcheck_oracles::registers::generate::{self, Shape};
-
-use crate::{
-    files,
+use sibcheck_simulator::{
     plans::{Choices, SeededChoices},
     simulation::Purpose,
 };

@@ -6,13 +6,12 @@ use std::{
 };
 
 use clap::{Args, ValueEnum};
+use sibcheck_base::files;
 use sibcheck_checkers::{
     format::{HistoryWriter, Names},
     outside,
 };
 use sibcheck_oracles::siblings::generate::{Shape, SiblingHistory, Versions};
-
-use crate::files;
 
 use super::{Exit, Failure};
 

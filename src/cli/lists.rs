@@ -1,8 +1,8 @@
 //! Lists of names for help texts, taken from where the names are defined.
 
 use sibcheck_checkers::Claim;
-
-use crate::{simulation::FaultName, stores::StoreName, workloads::Dialect};
+use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
+use sibcheck_stores::StoreName;
 
 fn list<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
     names.into_iter().collect::<Vec<_>>().join(", ")

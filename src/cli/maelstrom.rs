@@ -8,12 +8,11 @@ use std::{
 };
 
 use clap::{Args, Command, FromArgMatches as _, ValueEnum, value_parser};
+use sibcheck_base::files;
+use sibcheck_campaign::Tally;
 use sibcheck_checkers::outside::{self, Outside};
-
-use crate::{
-    campaign::Tally, files, program_under_test::Logging, simulation::Distribution,
-    workloads::Topology,
-};
+use sibcheck_programs::program_under_test::Logging;
+use sibcheck_simulator::{simulation::Distribution, workloads::Topology};
 
 use super::{
     Exit, Failure,
@@ -335,7 +334,7 @@ impl Arguments {
             return Ok((count, "n0".to_owned()));
         }
         let file = self.nodes_file.as_deref().map(|file| {
-            files::read_text(file, files::Kind::Programs).map_err(|error| {
+            crate::text_file::read_text(file, files::Kind::Programs).map_err(|error| {
                 Failure::reading(
                     &error,
                     format!("--nodes-file {}: {error}", outside::path(file)),

@@ -4,12 +4,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::Value as Json;
+use sibcheck_base::files::Kind;
 use sibcheck_checkers::outside;
-
-use crate::{
-    files::{self, Kind},
-    reports,
-};
+use sibcheck_reports as reports;
 
 use super::{Exit, Failure, output};
 
@@ -31,7 +28,7 @@ pub(super) struct Arguments {
 pub(super) fn merge(arguments: &Arguments) -> Result<Exit, Failure> {
     let read = |path: &PathBuf| {
         let told = outside::path(path);
-        let text = files::read_text(path, Kind::Report)
+        let text = crate::text_file::read_text(path, Kind::Report)
             .map_err(|error| Failure::reading(&error, format!("failed to read {told}: {error}")))?;
         let json: Json = serde_json::from_str(&text)
             .map_err(|error| Failure::usage(format!("{told} is no JSON report: {error}")))?;

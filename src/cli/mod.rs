@@ -41,15 +41,12 @@ use clap::{
     error::{ContextKind, ContextValue, ErrorKind},
 };
 use sibcheck_checkers::outside::Outside;
-
-use crate::{
-    nodes::process::{GUARD_COMMAND, GUARDIAN_COMMAND, exec_guarded, guard_over},
-    reports::ReportContent,
-};
+use sibcheck_process::{GUARD_COMMAND, GUARDIAN_COMMAND, exec_guarded, guard_over};
+use sibcheck_reports::ReportContent;
 
 use format::{GivenFormat, tell_failure};
 
-pub use crate::exit::{Exit, Failure};
+pub use sibcheck_reports::exit::{Exit, Failure};
 
 /// Tells whether a replicated store that keeps siblings really keeps what was written to it.
 #[derive(Debug, Parser)]

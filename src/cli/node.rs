@@ -3,11 +3,9 @@
 use std::{io, path::PathBuf, time::Duration};
 
 use clap::Args;
-
-use crate::{
-    nodes::{DataFolder, GROUP, ServeError, Server, process::DATA_DIR_VARIABLE, serve},
-    stores::StoreName,
-};
+use sibcheck_process::DATA_DIR_VARIABLE;
+use sibcheck_server::{DataFolder, GROUP, ServeError, Server, serve};
+use sibcheck_stores::StoreName;
 
 use super::{Exit, Failure, lists};
 
@@ -48,7 +46,7 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn node(arguments: &Arguments) -> Result<Exit, Failure> {
-    let refused = |error: crate::nodes::FolderError| Failure::machine(error.to_string());
+    let refused = |error: sibcheck_server::FolderError| Failure::machine(error.to_string());
     let mut server = Server::new(
         arguments.store,
         Duration::from_millis(arguments.anti_entropy_ms),

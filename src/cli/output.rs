@@ -10,10 +10,11 @@ use std::{
 use anstyle::{AnsiColor, Style};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
+use sibcheck_base::{files, stopwatch::Stopwatch};
 use sibcheck_checkers::outside::{self, Outside, OutsideLines};
+use sibcheck_reports::Canvas;
 
 use super::Failure;
-use crate::{files, reports::Canvas, stopwatch::Stopwatch};
 
 /// Writes a whole report to stdout. It is no error if the reader has closed the pipe.
 pub(super) fn print(report: &str) -> Result<(), Failure> {

@@ -2,14 +2,17 @@
 
 use std::{path::PathBuf, time::Duration};
 
-use crate::{
-    campaign::{Rung, Wanted, ladder, without_ladder},
-    interrupt::Interrupt,
-    nodes::external::{NodeNames, Program, Trials, Vocabulary},
-    plans::{Shape, Time},
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::{Rung, Wanted, ladder, without_ladder};
+use sibcheck_programs::{
+    driver::{NodeNames, Program, Trials, Vocabulary},
     program_under_test::{Logging, ProgramUnderTest, settle_time, size_runs},
+};
+use sibcheck_simulator::{
+    plans::{Shape, Time},
     simulation::FaultName,
-    workloads::{Dialect, Wording, Words, Workload, WorkloadName, siblings, with_words},
+    with_words,
+    workloads::{Dialect, Wording, Words, Workload, WorkloadName, siblings},
 };
 
 use super::{

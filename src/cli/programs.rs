@@ -5,9 +5,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use sibcheck_base::files;
 use sibcheck_checkers::outside;
-
-use crate::{files, nodes::external::Program};
+use sibcheck_programs::driver::Program;
 
 use super::Failure;
 
@@ -32,7 +32,7 @@ impl Programs {
                 outside::path(path)
             ))
         };
-        let text = files::read_text(path, files::Kind::Programs).map_err(|error| {
+        let text = crate::text_file::read_text(path, files::Kind::Programs).map_err(|error| {
             Failure::reading(&error, format!("{}: {error}", outside::path(path)))
         })?;
         let commands: BTreeMap<PathBuf, String> =

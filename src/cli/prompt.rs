@@ -7,11 +7,8 @@ use rustyline::{
     highlight::Highlighter, hint::Hinter, history::MemHistory, validate::Validator,
 };
 use sibcheck_checkers::{history::Name, shown};
-
-use crate::{
-    demo::{Playable, SteppedCluster},
-    nodes::node_name,
-};
+use sibcheck_demo::{Playable, SteppedCluster};
+use sibcheck_simulator::nodes::node_name;
 
 use super::{Failure, output};
 
@@ -183,7 +180,7 @@ impl Helper for Words {}
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::demo::{Play, Session};
+    use sibcheck_demo::{Play, Session};
 
     #[test]
     fn commands_nodes_keys_and_clients_complete_a_line() {

@@ -6,18 +6,17 @@ use std::{
 };
 
 use clap::Args;
+use sibcheck_base::files::{self, Temporary};
+use sibcheck_campaign::{RunError, Shard};
 use sibcheck_checkers::Outcome;
-
-use crate::{
-    campaign::{RunError, Shard},
-    corpus::{CorpusError, find},
-    files::{self, Temporary},
-    nodes::external::{NodeNames, Program},
-    plans::read_plan,
+use sibcheck_programs::{
+    driver::{NodeNames, Program},
     program_under_test::{FirstSighting, ProgramUnderTest, Purpose},
-    reports::{Replayed, ReportContent},
-    workloads::Dialect,
 };
+use sibcheck_reports::{Replayed, ReportContent};
+use sibcheck_simulator::{plans::read_plan, workloads::Dialect};
+
+use crate::corpus::{CorpusError, find};
 
 use super::{
     Exit, Failure, bin,
@@ -102,7 +101,7 @@ fn shrink(
     path: &Path,
     listening: &Listening,
 ) -> Result<PathBuf, Failure> {
-    let read = files::read_text(path, files::Kind::Plan).ok();
+    let read = crate::text_file::read_text(path, files::Kind::Plan).ok();
     let Some(plan) = read.and_then(|text| read_plan(&text).ok()) else {
         // It is judged as it is, which tells what is wrong with it.
         return Ok(path.to_owned());
@@ -183,7 +182,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     for case in (0..).zip(cases).filter_map(here) {
         // One bad file must not hide the verdicts of the others.
         match case.judge(programs.of(&case.path)) {
-            Ok(verdict) => replayed.judged.push((case, verdict)),
+            Ok(verdict) => replayed.judged.push((case.into(), verdict)),
             Err(error) => replayed.unreadable.push((case.path, to_failure(error))),
         }
     }

@@ -5,16 +5,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use sibcheck_base::files;
+use sibcheck_campaign::JudgedRun;
 use sibcheck_checkers::{Outcome, outside};
+use sibcheck_programs::program_under_test::Observed;
+use sibcheck_reports::{Report, ReportContent, json, page};
+use sibcheck_simulator::plans::{InvariantName, Plan, write_plan};
 
-use crate::{
-    campaign::JudgedRun,
-    corpus::{LOG_EXTENSION, PAGE_FILE, TRACE_FILE, VERDICT_FILE},
-    files,
-    plans::{InvariantName, Plan, write_plan},
-    program_under_test::Observed,
-    reports::{Report, ReportContent, json, page},
-};
+use crate::corpus::{LOG_EXTENSION, PAGE_FILE, TRACE_FILE, VERDICT_FILE};
 
 use super::{Exit, Failure, format::GivenFormat, output};
 

@@ -3,13 +3,10 @@
 use std::fmt::Write as _;
 
 use sibcheck_checkers::outside::Outside;
-
-use crate::{
-    clocks::Actor,
-    nodes::node_name,
-    reports::words::count,
-    stores::dynamo::{Ring, ring},
-};
+use sibcheck_clocks::Actor;
+use sibcheck_reports::words::count;
+use sibcheck_simulator::nodes::node_name;
+use sibcheck_stores::dynamo::{Ring, ring};
 
 use super::{Exit, Failure, output};
 

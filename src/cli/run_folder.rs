@@ -12,9 +12,9 @@ use sibcheck_checkers::{
     import::{Described, Note, Remark, edn_to_json},
     outside::{self, Outside},
 };
+use sibcheck_reports::{Found, Judgement};
 
 use super::Failure;
-use crate::reports::{Found, Judgement};
 
 /// The files that hold the history, the most complete one first.
 const HISTORIES: [&str; 4] = ["history.edn", "history.edn.gz", "history.txt", "jepsen.log"];

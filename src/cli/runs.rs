@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use sibcheck_campaign::Shard;
+
 use super::Failure;
-use crate::campaign::Shard;
 
 /// The number of runs that the command line asks for, for the store or rung at this position. The last number
 /// applies to all that follow.

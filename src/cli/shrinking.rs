@@ -6,9 +6,9 @@ use std::{
 };
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use sibcheck_base::stopwatch::Stopwatch;
 
 use super::output;
-use crate::stopwatch::Stopwatch;
 
 /// The time between two lines of progress without a terminal.
 const BETWEEN_LINES: Duration = Duration::from_secs(5);

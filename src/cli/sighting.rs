@@ -2,16 +2,13 @@
 
 use std::{path::Path, time::Duration};
 
+use sibcheck_campaign::{FirstSighting, Subject, look_again};
 use sibcheck_checkers::{
     Outcome,
     outside::{self, Outside},
 };
-
-use crate::{
-    campaign::{FirstSighting, Subject, look_again},
-    plans::Shrunk,
-    reports::{Proof, causes, kept_by_both},
-};
+use sibcheck_reports::{Proof, causes, kept_by_both};
+use sibcheck_simulator::plans::Shrunk;
 
 use super::{
     output,

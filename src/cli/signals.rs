@@ -5,13 +5,12 @@ use std::{
     thread,
 };
 
+use sibcheck_base::interrupt::{EndSignal, Interrupt};
 use signal_hook::{
     consts::{SIGABRT, SIGINT, SIGTERM},
     flag,
     iterator::Signals,
 };
-
-use crate::interrupt::{EndSignal, Interrupt};
 
 use super::{Exit, Failure, output};
 

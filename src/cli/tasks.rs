@@ -1,9 +1,7 @@
 //! The tasks of a store on Raft that a program does besides those of `lin-kv`.
 
-use crate::{
-    nodes::external::Trials,
-    workloads::{Dialect, registers::Task},
-};
+use sibcheck_programs::driver::Trials;
+use sibcheck_simulator::workloads::{Dialect, registers::Task};
 
 /// Adds the dialects of the tasks that a program does, if it was found to speak `lin-kv`. Retries come first, since their
 /// check covers most of `lin-kv`, too.

@@ -2,11 +2,9 @@
 
 use std::{fmt, str::FromStr, time::Duration};
 
-use crate::{
-    nodes::{external::PERIODS, process::nanos},
-    plans::Time,
-    simulation::Nanos,
-};
+use sibcheck_base::time::nanos;
+use sibcheck_programs::driver::PERIODS;
+use sibcheck_simulator::{plans::Time, simulation::Nanos};
 
 /// The name for choosing the kind of time automatically.
 const AUTO: &str = "auto";

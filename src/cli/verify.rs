@@ -20,11 +20,9 @@ use sibcheck_checkers::{
     registers::{self, Budget},
     strongest,
 };
+use sibcheck_reports::{Found, Judgement, ReportContent, Source, Verified};
 
-use crate::{
-    corpus::claim_of,
-    reports::{Found, Judgement, Source, Verified},
-};
+use crate::corpus::claim_of;
 
 use super::{
     Exit, Failure,
@@ -174,7 +172,7 @@ pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
             alone: arguments.files.len() == 1,
             judgement: verify_path(arguments, file, &mut remarks),
         };
-        reporter.tell_verified(&verified, &remarks)?;
+        reporter.add(ReportContent::Verify(&verified, &remarks))?;
         match verified.judgement {
             Ok(judgement) => {
                 exit = exit.and(judgement.found.outcome().into());

@@ -1,15 +1,14 @@
 //! Runs a simulated cluster from bytes and judges it: a correct store must never violate its claim.
 
 use sibcheck_checkers::{Claim, Outcome, judge};
-
-use crate::{
+use sibcheck_simulator::{
     plans::{
         ByteChoices, Choices, Conditions, Kinds, Plan, Shape, Time, generate, read_plan, write_plan,
     },
     runner,
     simulation::{FaultName, Purpose},
-    stores::StoreName,
 };
+use sibcheck_stores::StoreName;
 
 /// The most operations of one run. That is enough for every situation, and still allows thousands
 /// of runs a second.

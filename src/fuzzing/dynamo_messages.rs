@@ -9,17 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use arbitrary::{Arbitrary, Result, Unstructured};
 use serde::Serialize;
-
-use crate::{
-    clocks::{Actor, Dot, DottedVersionVector, DvvSet, VectorClock},
-    simulation::{Disk, Nanos},
-    stores::{
-        Change, Effect, EffectsOf, Key, MaybeTombstone, RequestId, Setting, SiblingAnswer,
-        SiblingRequest, StoreName, StoreNode,
-        dynamo::{
-            Body, Dots, Dynamo, Life, Message, OpId, Outcome, Part, Place, Record, View, Write,
-        },
-    },
+use sibcheck_clocks::{Actor, Dot, DottedVersionVector, DvvSet, VectorClock};
+use sibcheck_simulator::simulation::{Disk, Nanos};
+use sibcheck_stores::{
+    Change, Effect, EffectsOf, Key, MaybeTombstone, RequestId, Setting, SiblingAnswer,
+    SiblingRequest, StoreName, StoreNode,
+    dynamo::{Body, Dots, Dynamo, Life, Message, OpId, Outcome, Part, Place, Record, View, Write},
 };
 
 /// A value; 0 is a tombstone.

@@ -17,7 +17,7 @@ pub mod importers;
 pub mod protocol_decode;
 pub mod reports;
 
-pub use sibcheck_simulator::fuzzing::clock_merge;
+pub use sibcheck_clocks::laws as clock_merge;
 
 /// A fuzz target: panics when a law is broken.
 pub type Target = fn(&[u8]);

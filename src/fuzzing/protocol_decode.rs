@@ -11,14 +11,13 @@ use sibcheck_checkers::{
     format::{read_history, write_history},
     judge,
 };
-
-use crate::{
-    clocks::{Dot, VectorClock},
-    nodes::Server,
+use sibcheck_clocks::{Dot, VectorClock};
+use sibcheck_server::Server;
+use sibcheck_simulator::{
     plans::{read_plan, write_plan},
     protocol::{Case, parse_line},
-    stores::StoreName,
 };
+use sibcheck_stores::StoreName;
 
 /// The key of the write that must be kept; see [`could_name_the_key`].
 const KEPT_KEY: &str = "a key that no fuzzer writes to 4d9c1f0a";

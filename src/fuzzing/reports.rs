@@ -14,13 +14,12 @@ use sibcheck_checkers::{
     import::{Content, import},
     judge, outside, registers, strongest,
 };
-
-use crate::{
+use sibcheck_reports::{
+    FORMATS, Found, Judgement, Page, ReportContent, Source, Verified, json as json_report,
+};
+use sibcheck_simulator::{
     plans::read_plan,
     protocol::{Case, parse_line},
-    reports::{
-        FORMATS, Found, Judgement, Page, ReportContent, Source, Verified, json as json_report,
-    },
     workloads::Dialect,
 };
 
@@ -195,7 +194,7 @@ fn reported(judgement: Judgement) {
         verbose: false,
     };
     for format in FORMATS {
-        let text = format.write(page, ReportContent::Verify(&verified));
+        let text = format.write(page, ReportContent::Verify(&verified, &[]));
         assert_harmless(&uncoloured(&text));
     }
 }

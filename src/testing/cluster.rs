@@ -2,14 +2,14 @@
 
 use std::marker::PhantomData;
 
-use crate::{
-    campaign::{Observed, Purpose, RunError, Subject, judged},
+use sibcheck_campaign::{Observed, Purpose, RunError, Subject, judged};
+use sibcheck_simulator::{
     nodes::{InProcess, Serves},
     plans::{Plan, Shape},
     runner,
-    stores::StoreName,
     workloads::Workload,
 };
+use sibcheck_stores::StoreName;
 
 use super::SEED;
 

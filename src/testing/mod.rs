@@ -40,9 +40,9 @@ mod cluster;
 mod program;
 mod replica;
 
-pub use crate::{simulation::FaultName, workloads::Dialect};
 pub use replica::{Replica, Value};
 pub use sibcheck_checkers::{Claim, Outcome};
+pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 
 use std::{
     fmt, fs, io,
@@ -51,6 +51,10 @@ use std::{
     time::Duration,
 };
 
+use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::{
+    CampaignOn, Effort, FirstSighting, Gap, Observed, Subject, Tally, look_again, without_ladder,
+};
 use sibcheck_checkers::{
     AnyJudged, Judged, Object, Promise,
     format::{AnyHistory, read_recorded},
@@ -58,19 +62,14 @@ use sibcheck_checkers::{
     import::{Format, Known, import_any},
     outside,
 };
-
-use crate::{
-    campaign::{
-        CampaignOn, Effort, FirstSighting, Gap, Observed, Subject, Tally, look_again,
-        without_ladder,
-    },
-    interrupt::Interrupt,
+use sibcheck_reports::{self as reports, page, words::uncoloured};
+use sibcheck_simulator::{
     nodes::Serves,
     plans::Shape,
-    reports::{self, page, words::uncoloured},
-    stores::{StoreName, raft::Reads},
     workloads::{Registers, Siblings, Workload},
 };
+use sibcheck_stores::{StoreName, raft::Reads};
+
 use cluster::Cluster;
 use replica::Gossiping;
 

@@ -2,13 +2,14 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::{Check, Dialect, Problem};
-use crate::{
-    campaign::{CampaignOn, Tally, Wanted, ladder},
-    nodes::external::Program,
-    plans::Shape,
+use sibcheck_campaign::{CampaignOn, Tally, Wanted, ladder};
+use sibcheck_programs::{
+    driver::Program,
     program_under_test::{ProgramUnderTest, settle_time},
 };
+use sibcheck_simulator::plans::Shape;
+
+use super::{Check, Dialect, Problem};
 
 /// The usual number of runs of a program under each kind of fault.
 const USUAL_RUNS_OF_PROGRAMS: u64 = 10;

@@ -5,19 +5,18 @@ use std::{fmt, sync::Arc};
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value as Json;
 use sibcheck_checkers::history::{Read, Sibling};
-
-use crate::{
+use sibcheck_simulator::{
     nodes::Serves,
     plans::Plan,
-    stores::{Effect, EffectsOf, Key, RequestId, Setting, StoreName, StoreNode},
     workloads::{
         Request, Siblings,
         siblings::{Ask, ClientBehaviour, Context, RecordedValues, Reply, TaggedValue},
     },
 };
+use sibcheck_stores::{Effect, EffectsOf, Key, RequestId, Setting, StoreName, StoreNode};
 
 /// A value that a client writes. Stores can only copy and compare it.
-pub use crate::workloads::siblings::TaggedValue as Value;
+pub use sibcheck_simulator::workloads::siblings::TaggedValue as Value;
 
 /// One copy of a data type that keeps concurrent writes of a key beside each other.
 ///

@@ -3,12 +3,12 @@
 use std::fmt::{self, Write};
 
 use serde_json::Value as Json;
-
-use super::{
-    Dialect, Field, Wording as _,
-    samples::{Sample, samples_of},
+use sibcheck_simulator::{
     with_words,
+    workloads::{Dialect, Field, Wording as _},
 };
+
+use super::samples::{Sample, samples_of};
 
 /// The messages of every built-in dialect, their fields and one exchange each, as Markdown.
 pub fn glossary() -> String {

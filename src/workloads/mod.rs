@@ -9,7 +9,4 @@ mod samples;
 pub use glossary::{glossary, messages};
 #[cfg(feature = "programs")]
 pub use samples::{SAMPLES, Sample, samples_of};
-pub(crate) use sibcheck_simulator::with_words;
-#[cfg(feature = "programs")]
-pub(crate) use sibcheck_simulator::with_workload;
 pub use sibcheck_simulator::workloads::*;

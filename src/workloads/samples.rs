@@ -7,7 +7,7 @@ pub struct Sample {
     pub dialect: &'static str,
     /// Its file's name, without the ending.
     pub name: &'static str,
-    /// The case, as [`Case::parse`](crate::protocol::Case::parse) reads it.
+    /// The case, as [`Case::parse`](sibcheck_simulator::protocol::Case::parse) reads it.
     pub text: &'static str,
 }
 
@@ -54,7 +54,7 @@ pub fn samples_of(dialect: &str) -> impl Iterator<Item = &'static Sample> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{protocol::Case, workloads::Dialect};
+    use sibcheck_simulator::{protocol::Case, workloads::Dialect};
 
     use super::*;
 

@@ -1,11 +1,11 @@
 //! The operations of a history of sets, counters, queues, ids, echoes or logs while it is built.
 
+use sibcheck_checkers_core::{interned::Interned, raw_json::Raw};
+
 use super::pairing::{self, Operations};
 use crate::{
     calls::{Action, Call, Operation},
     history::{Data, NAMELESS, Status},
-    interned::Interned,
-    raw_json::Raw,
 };
 
 /// Operations and the names that they refer to.

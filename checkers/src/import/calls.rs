@@ -13,6 +13,7 @@
 //! [`jepsen.independent`]: https://jepsen-io.github.io/jepsen/jepsen.independent.html
 
 use serde_json::Value as Json;
+use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     Fault, Note, Remark, Settings,
@@ -24,7 +25,6 @@ use super::{
 use crate::{
     calls::{Call, History, Model, Tables},
     history::{Clock, Data, Header, Status},
-    raw_json::Raw,
     shown,
 };
 

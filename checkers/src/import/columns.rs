@@ -11,12 +11,9 @@ use serde::{
     de::{DeserializeOwned, Error, MapAccess, Visitor},
 };
 use serde_json::value::RawValue;
+use sibcheck_checkers_core::raw_json::{Raw, simple_length};
 
-use crate::{
-    history::Name,
-    outside,
-    raw_json::{Raw, simple_length},
-};
+use crate::{history::Name, outside};
 
 /// A part of an operation or of an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

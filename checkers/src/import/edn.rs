@@ -10,16 +10,16 @@
 use std::fmt::Write as _;
 
 use serde_json::Number;
+use sibcheck_checkers_core::{
+    numbers::integer,
+    raw_json::{Raw, needs_escape, push_string},
+};
 
 use super::{
     Fault, ImportError,
     batch::Batch,
     columns::{Column, Fields},
     event::{is_nemesis, malformed, not_utf8},
-};
-use crate::{
-    numbers::integer,
-    raw_json::{Raw, needs_escape, push_string},
 };
 
 /// The deepest nesting that is accepted. With maps as pairs the JSON is nested twice as deeply, and `serde_json` accepts

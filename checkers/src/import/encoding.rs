@@ -7,12 +7,12 @@ use std::io::{self, BufRead, BufReader, Cursor, Read};
 use flate2::bufread::MultiGzDecoder;
 use serde::de::IgnoredAny;
 use serde_json::Deserializer;
+use sibcheck_checkers_core::bounded;
 
 use super::{
     ImportError,
     wrapped::{self, OWN},
 };
-use crate::bounded;
 
 /// How much of a file is examined to detect its encoding and format.
 const BEGINNING: u64 = 1 << 20;

@@ -1,6 +1,7 @@
 //! One event of a foreign history, an invocation or a completion, in the same form for every format and object.
 
 use compact_str::{CompactString, format_compact};
+use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     Fault, ImportError,
@@ -8,7 +9,7 @@ use super::{
     moment::Moment,
     spelling::Key,
 };
-use crate::{history::Name, raw_json::Raw};
+use crate::history::Name;
 
 /// A value as JSON text.
 pub(super) type Text = CompactString;

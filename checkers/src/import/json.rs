@@ -2,6 +2,7 @@
 
 use serde::de::IgnoredAny;
 use serde_json::Deserializer;
+use sibcheck_checkers_core::{numbers::long_integer, raw_json::Raw};
 
 use super::{
     Fault,
@@ -9,7 +10,7 @@ use super::{
     columns::Fields,
     event::{malformed, not_utf8},
 };
-use crate::{numbers::long_integer, outside, raw_json::Raw};
+use crate::outside;
 
 /// The syntax of a file that begins like this. The first value decides.
 pub(super) fn syntax(beginning: &[u8]) -> Syntax {

@@ -14,6 +14,10 @@ use std::fmt::Write as _;
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
+use sibcheck_checkers_core::{
+    interned::NameTable,
+    raw_json::{Raw, push_string},
+};
 
 use super::{
     Remark,
@@ -25,8 +29,6 @@ use super::{
 use crate::{
     calls::{Call, Operation},
     history::{Data, Status, TimeNs},
-    interned::NameTable,
-    raw_json::{Raw, push_string},
 };
 
 /// So many polls in a row that return nothing say that there is nothing more.

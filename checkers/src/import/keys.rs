@@ -15,12 +15,14 @@
 //! and reads that were not answered, are weak evidence: a client may have failed before it knew its
 //! key.
 
+use sibcheck_checkers_core::raw_json::Raw;
+
 use super::{
     ImportError,
     event::Function,
     pairing::{Operation, Operations},
 };
-use crate::{history::Status, raw_json::Raw};
+use crate::history::Status;
 
 /// Whether the values of operations on registers are pairs.
 ///

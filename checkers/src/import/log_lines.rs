@@ -8,6 +8,8 @@
 //!
 //! A line ends with a line feed. Without one, the last line may have been cut off.
 
+use sibcheck_checkers_core::raw_json::{Raw, push_string};
+
 use super::{
     Fault,
     batch::Batch,
@@ -16,10 +18,7 @@ use super::{
     event::{Function, not_utf8},
     moment::Moment,
 };
-use crate::{
-    outside::Outside,
-    raw_json::{Raw, push_string},
-};
+use crate::outside::Outside;
 
 /// True when a line of a log holds an event.
 pub(super) fn is_event(line: &[u8]) -> bool {

@@ -58,12 +58,13 @@ use std::{
 };
 
 use serde_json::Value as Json;
+use sibcheck_checkers_core::raw_json::Raw;
 
-pub use crate::numbers::make_numbers_exact;
 pub use described::Described;
 pub use encoding::open;
 pub use notes::{Note, Remark};
 pub use plain::write_registers;
+pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 
 use columns::{Column, Fields};
 use pipeline::Settings;
@@ -71,7 +72,6 @@ use pipeline::Settings;
 use crate::{
     format::AnyHistory,
     history::{History, Tombstones},
-    raw_json::Raw,
 };
 
 /// A format that can be read.
@@ -379,8 +379,12 @@ pub fn import_knowing(
     let content = match imported.history {
         AnyHistory::Registers(history) => Content::Registers(history),
         AnyHistory::Siblings(history) => Content::Siblings(history),
-        AnyHistory::Calls(history) => {
-            let function = history.tables.model.calls()[0].name().to_owned();
+        other => {
+            let function = match other {
+                AnyHistory::Calls(history) => history.tables.model.calls()[0].name(),
+                _ => "unknown",
+            };
+            let function = function.to_owned();
             return Err(ImportError::OtherObject { line: 1, function });
         }
     };

@@ -2,7 +2,7 @@
 
 use std::time::UNIX_EPOCH;
 
-use crate::raw_json::Raw;
+use sibcheck_checkers_core::raw_json::Raw;
 
 /// A recorded time. Only the order counts, so the unit need not be known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,5 +1,7 @@
 //! Decides what a history is about, from the functions and values of all its operations.
 
+use sibcheck_checkers_core::raw_json::Raw;
+
 use super::{
     Described, ImportError, Settings, calls,
     columns::{Column, Columns},
@@ -7,7 +9,7 @@ use super::{
     pairing::Operations,
     plain,
 };
-use crate::{calls::Model, raw_json::Raw};
+use crate::calls::Model;
 
 /// What a history is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,6 +8,8 @@
 //! If all events have a time and are not listed in its order, they are sorted by it: the logs of several clients may have
 //! been joined.
 
+use sibcheck_checkers_core::{index::number, interned::NameTable, raw_json::Raw};
+
 use super::{
     Fault, Note,
     event::{Event, Function, Kind, Marks, Text, malformed},
@@ -16,9 +18,6 @@ use super::{
 };
 use crate::{
     history::{self, Status, TimeNs},
-    index::number,
-    interned::NameTable,
-    raw_json::Raw,
     sorting::Order,
 };
 

@@ -3,6 +3,7 @@
 use std::io::BufRead;
 
 use serde_json::Value as Json;
+use sibcheck_checkers_core::{bounded, numbers::make_numbers_exact};
 
 use super::{
     Fault, Format, ImportError, Imported, Known, Note, Remark,
@@ -19,7 +20,7 @@ use super::{
     siblings,
     table::Table,
 };
-use crate::{bounded, format::AnyHistory, history::Tombstones, numbers::make_numbers_exact};
+use crate::{format::AnyHistory, history::Tombstones};
 
 /// What the user, the header and the format say about how values are to be read.
 pub(super) struct Settings<'s> {

@@ -24,10 +24,10 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use sibcheck_checkers_core::numbers::has_whole_floats;
 
 use crate::{
     history::{Name, Tombstones},
-    numbers::has_whole_floats,
     outside::{self, Outside},
     registers::history::{Action, History, OpId, Status, Time},
 };

@@ -13,11 +13,9 @@ use std::{
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
+use sibcheck_checkers_core::raw_json::Raw;
 
-use crate::{
-    history::{Action, Name, OpId, Operation, ReportedClock, Status},
-    raw_json::Raw,
-};
+use crate::history::{Action, Name, OpId, Operation, ReportedClock, Status};
 
 /// The number of latest answers of a key among which a joined context is searched.
 const MOST_JOINED: usize = 256;

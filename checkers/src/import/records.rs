@@ -8,6 +8,8 @@
 //!
 //! Names may be spelled in many ways ([`super::columns`]).
 
+use sibcheck_checkers_core::raw_json::Raw;
+
 use super::{
     Fault, ImportError,
     columns::{Column, Fields},
@@ -15,7 +17,7 @@ use super::{
     moment::Moment,
     spelling::Key,
 };
-use crate::{outside::Outside, raw_json::Raw};
+use crate::outside::Outside;
 
 pub(super) const REMEDY: &str = "record for each operation its client, what it did, its key and value, and the times of its start and its end";
 

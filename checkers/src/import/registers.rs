@@ -4,6 +4,7 @@
 //! compare-and-set, unless its error says that the register held another value.
 
 use serde_json::Value as Json;
+use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     Fault, ImportError, Note, Settings,
@@ -13,7 +14,6 @@ use super::{
     spelling::{Key, Spellings},
 };
 use crate::{
-    raw_json::Raw,
     registers::history::{Action, Clock, History, Interner, Operation, Status, Time, ValueId},
     shown,
 };

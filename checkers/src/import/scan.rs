@@ -5,14 +5,15 @@
 
 use std::io::BufRead;
 
+use sibcheck_checkers_core::{
+    bounded,
+    pieces::{Piece, Pieces},
+};
+
 use super::{
     ImportError,
     batch::{Batch, Syntax},
     edn, json, log_lines,
-};
-use crate::{
-    bounded,
-    pieces::{Piece, Pieces},
 };
 
 /// Gives all events of a text to `take`, batch by batch. `lines` have been read before it.

@@ -1,5 +1,7 @@
 //! Interprets operations as those of a store with siblings.
 
+use sibcheck_checkers_core::{interned::Interned, raw_json::Raw};
+
 use super::{
     Note, Settings,
     columns::{Column, Fields},
@@ -8,13 +10,9 @@ use super::{
     provenance::{self, Carried, Clocks, Context},
     spelling::{Key, Spellings},
 };
-use crate::{
-    history::{
-        Action, Data, Header, History, NAMELESS, OpId, Operation, Read, ReportedClock, Sibling,
-        Sources, Status, Tombstones, Value, Version, Write,
-    },
-    interned::Interned,
-    raw_json::Raw,
+use crate::history::{
+    Action, Data, Header, History, NAMELESS, OpId, Operation, Read, ReportedClock, Sibling,
+    Sources, Status, Tombstones, Value, Version, Write,
 };
 
 /// A history of siblings that is built operation by operation.

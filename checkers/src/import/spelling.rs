@@ -5,8 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use sibcheck_checkers_core::raw_json::Raw;
+
 use super::Note;
-use crate::{history::Name, outside::Outside, raw_json::Raw};
+use crate::{history::Name, outside::Outside};
 
 /// The form in which a key is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,6 +8,7 @@ use std::io;
 use csv::{ReaderBuilder, Trim};
 #[cfg(feature = "foreign-formats")]
 use serde_json::{Number, Value as Json};
+use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     ImportError,
@@ -17,7 +18,7 @@ use super::{
     event::not_utf8,
     records,
 };
-use crate::{raw_json::Raw, sorting::Order};
+use crate::sorting::Order;
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
 

@@ -26,7 +26,7 @@ mod many_calls;
 mod matrix;
 mod outside;
 mod positive_controls;
-#[path = "../../src/property_tests.rs"]
+#[path = "../../../tests/support/property_tests.rs"]
 mod property_tests;
 mod queues;
 mod reaped;

@@ -2,7 +2,7 @@
 //!
 //! The definitions are those of `docs/semantics.md`. Appends are not supported: a value then stems from several writes.
 
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     Invariant,
     registers::history::{Action, History, OpId, Operation, Status, Time, ValueId},
 };

@@ -20,7 +20,7 @@ use std::collections::BTreeSet;
 
 use naive::Naive;
 use set::Set;
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     claim::Promise, history::History, object_model::ObjectModel, verdict::Invariant,
 };
 
@@ -62,7 +62,7 @@ pub struct Answers {
 impl Answers {
     /// Computes the result of every invariant.
     ///
-    /// The history has to be consistent (see [`HistoryFault`](sibcheck_checkers::HistoryFault)). It
+    /// The history has to be consistent (see [`HistoryFault`](sibcheck_checkers_core::HistoryFault)). It
     /// must also have no operations that precede themselves within one instant, through answers at
     /// equal times.
     ///

@@ -25,7 +25,7 @@ use std::{
     io,
 };
 
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     claim::Claim,
     format::write_history,
     history::{

@@ -5,20 +5,20 @@
 use std::sync::Arc;
 
 use serde_json::Value as Json;
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     calls::Model,
     history::{Read, Tombstones},
 };
+use sibcheck_clocks::Actor;
+use sibcheck_stores::{
+    Amount, Change, EffectsOf, Key, Load, NumberedWrite, Outgoing, RegisterAct, RegisterAnswer,
+    RegisterRequest, Setting, SiblingAnswer, SiblingRequest, Stamp, Storage, StoreName, StoreNode,
+    carry_out, raft::freshness::Answered,
+};
 
 use crate::{
-    clocks::Actor,
     plans::Plan,
     simulation::{Address, Death, Disk, Nanos, NodeClock, Purpose, Random},
-    stores::{
-        Amount, Change, EffectsOf, Key, Load, NumberedWrite, Outgoing, RegisterAct, RegisterAnswer,
-        RegisterRequest, Setting, SiblingAnswer, SiblingRequest, Stamp, Storage, StoreName,
-        StoreNode, carry_out, raft::freshness::Answered,
-    },
     workloads::{
         Calls, Registers, Request, Siblings, Workload, calls, registers,
         siblings::{Ask, ClientBehaviour, Context, RecordedValues, Reply, Reports, TaggedValue},

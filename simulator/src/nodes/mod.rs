@@ -7,10 +7,11 @@ mod in_process;
 
 pub use in_process::{InProcess, Packet, Serves, node_name};
 
+use sibcheck_clocks::Actor;
+use sibcheck_stores::{Change, Load};
+
 use crate::{
-    clocks::Actor,
     simulation::{Address, Death, Nanos},
-    stores::{Change, Load},
     workloads::{Request, Siblings, Workload},
 };
 

@@ -1,8 +1,9 @@
 //! Plans without operations, to be filled step by step.
 
+use sibcheck_stores::StoreName;
+
 use crate::{
     simulation::{Nanos, NetworkPlan},
-    stores::StoreName,
     workloads::Topology,
 };
 

@@ -6,7 +6,7 @@
 //! concurrent operations start together. If nodes have timers, operations are several periods apart, and the
 //! first one waits as long, so that the nodes can elect a leader.
 
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     AnyJudged,
     history::{OpId, Status},
 };
@@ -181,7 +181,8 @@ pub fn demands(dialect: &Dialect, shape: &Shape) -> Vec<Demand> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{runner, stores::StoreName};
+    use crate::runner;
+    use sibcheck_stores::StoreName;
 
     use super::*;
 

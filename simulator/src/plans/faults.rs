@@ -2,10 +2,11 @@
 
 use std::ops::Range;
 
+use sibcheck_stores::{StoreName, faulty::Basis};
+
 use crate::{
     choices::{Choices, narrow},
     simulation::{Fault, FaultKind, FaultName, Nanos, PartitionShape, Purpose},
-    stores::{StoreName, faulty::Basis},
 };
 
 use super::{Plan, Shape, Time};

@@ -3,11 +3,12 @@
 use std::{collections::BTreeMap, io};
 
 use serde::Deserialize;
-use sibcheck_checkers::{Claim, outside};
+use sibcheck_base::outside;
+use sibcheck_checkers_core::Claim;
+use sibcheck_stores::StoreName;
 
 use crate::{
     simulation::FaultKind,
-    stores::StoreName,
     workloads::{Act, Dialect, Workload, with_workload},
 };
 
@@ -387,7 +388,8 @@ mod tests {
 
     use super::super::{SeededChoices, Shape, generate};
     use super::*;
-    use crate::{stores::StoreName, workloads::siblings};
+    use crate::workloads::siblings;
+    use sibcheck_stores::StoreName;
 
     fn text() -> String {
         let shape = Shape::new(StoreName::Dotted);

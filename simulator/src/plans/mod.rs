@@ -44,15 +44,13 @@ use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use sibcheck_checkers::{
-    Claim, Invariant, Outcome, Promise,
-    names::{as_text, variants},
-};
+use sibcheck_base::names::{as_text, variants};
+use sibcheck_checkers_core::{Claim, Invariant, Outcome, Promise};
+use sibcheck_stores::{Key, StoreName, faulty::Basis};
 use strum::{IntoStaticStr, VariantArray};
 
 use crate::{
     simulation::{Fault, Nanos, NetworkPlan},
-    stores::{Key, StoreName, faulty::Basis},
     workloads::{Dialect, Topology, WorkloadName},
 };
 

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use sibcheck_checkers::sorting::Order;
+use sibcheck_base::sorting::Order;
 
 use super::{Plan, Shape, Step, Time, faults, file::MOST_KEYS, generate};
 use crate::{

@@ -3,11 +3,11 @@
 use std::{fmt, time::Duration};
 
 use serde::{Deserialize, Serialize};
-use sibcheck_checkers::Claim;
+use sibcheck_checkers_core::Claim;
+use sibcheck_stores::{StoreName, faulty::Flaw};
 
 use crate::{
     simulation::{Distribution, FaultName, Nanos},
-    stores::{StoreName, faulty::Flaw},
     workloads::{
         Dialect, Topology, Wording as _, Workload, WorkloadName, with_words, with_workload,
     },

@@ -5,9 +5,10 @@
 //! seeds, six have a prescribed behaviour each and two are free; in stores that forget tombstones, these two
 //! have many deletes. The stratum follows from the run's own seed, so the seed alone repeats the run.
 
+use sibcheck_stores::StoreName;
+
 use crate::{
     simulation::{Latency, Nanos, NetworkPlan},
-    stores::StoreName,
     workloads::{Drawing, Habit, Workload, with_words, with_workload},
 };
 

@@ -3,11 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
+use sibcheck_stores::Key;
 
-use crate::{
-    stores::Key,
-    workloads::{Wording as _, Workload, with_words, with_workload},
-};
+use crate::workloads::{Wording as _, Workload, with_words, with_workload};
 
 use super::Plan;
 
@@ -86,7 +84,8 @@ mod tests {
     use serde_json::json;
 
     use super::super::{SeededChoices, Shape, generate};
-    use crate::{stores::StoreName, workloads::siblings::Act};
+    use crate::workloads::siblings::Act;
+    use sibcheck_stores::StoreName;
 
     #[test]
     fn what_is_not_used_is_dropped_and_the_rest_keeps_its_meaning() {

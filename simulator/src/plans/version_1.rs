@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use compact_str::format_compact;
 use serde::Deserialize;
 use serde_json::Value as Json;
-use sibcheck_checkers::Claim;
+use sibcheck_checkers_core::Claim;
+use sibcheck_stores::StoreName;
 
 use crate::{
     simulation::{Fault, Nanos, NetworkPlan},
-    stores::StoreName,
     workloads::{
         Dialect,
         siblings::{self, ContextChoice},

@@ -492,7 +492,8 @@ impl Deck {
 mod tests {
     use super::super::{SeededChoices, Shape, generate};
     use super::*;
-    use crate::{stores::StoreName, workloads::Dialect};
+    use crate::workloads::Dialect;
+    use sibcheck_stores::StoreName;
 
     #[test]
     fn the_members_of_a_kind_all_differ_and_are_of_their_table() {

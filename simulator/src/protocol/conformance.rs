@@ -15,9 +15,8 @@
 //! matches any text. `STORE none` marks a case in a dialect that no store of this project speaks.
 
 use serde_json::Value as Json;
-use sibcheck_checkers::outside::Outside;
-
-use crate::stores::StoreName;
+use sibcheck_base::outside::Outside;
+use sibcheck_stores::StoreName;
 
 use super::Difference;
 

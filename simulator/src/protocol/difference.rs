@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, fmt};
 
 use serde_json::Value as Json;
-use sibcheck_checkers::outside::Outside;
+use sibcheck_base::outside::Outside;
 use similar::{
     DiffTag,
     algorithms::{Capture, Replace, lcs},

@@ -4,8 +4,7 @@
 use std::fmt;
 
 use serde_json::{Map, Value as Json, json};
-
-use crate::clocks::Actor;
+use sibcheck_clocks::Actor;
 
 /// A workload of Maelstrom's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

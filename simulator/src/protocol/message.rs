@@ -1,7 +1,7 @@
 //! Envelopes: one JSON object a line.
 
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers::outside::Outside;
+use sibcheck_base::outside::Outside;
 
 use super::ErrorCode;
 

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers::outside::Outside;
+use sibcheck_base::outside::Outside;
 
 use super::object;
 

@@ -1,12 +1,12 @@
 //! Runs on the built-in stores.
 
-use sibcheck_checkers::{History, calls, registers};
+use sibcheck_checkers_core::{History, calls, registers};
+use sibcheck_stores::{StoreName, raft::Raft};
 
 use super::{Recorded, Run, drive, drive_traced};
 use crate::{
     nodes::InProcess,
     plans::Plan,
-    stores::{StoreName, raft::Raft},
     with_store,
     workloads::{Calls, Registers, Siblings, siblings::TaggedValue},
 };

@@ -9,7 +9,7 @@
 //! Snapshots of messages in flight are stored in reusable slots. O(nodes) per message; nothing is
 //! stored when there is only one node.
 
-use super::time::Nanos;
+use sibcheck_base::time::Nanos;
 
 /// The slot with the row that a message carries, or [`Snapshot::NONE`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,10 +3,8 @@
 use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
-use sibcheck_checkers::names::variants;
+use sibcheck_base::{names::variants, random::Random, time::Nanos};
 use strum::{IntoStaticStr, VariantArray};
-
-use super::{random::Random, time::Nanos};
 
 /// The distribution of a message's latency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

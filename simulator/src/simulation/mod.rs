@@ -6,11 +6,6 @@
 //! at the same time come in the order in which they were scheduled, and randomness is seeded by
 //! purpose.
 
-#[cfg_attr(
-    not(all(target_os = "linux", target_arch = "x86_64")),
-    expect(dead_code, reason = "no program is asked to wait for a time there")
-)]
-mod clock;
 mod faults;
 mod knowledge;
 mod latency;
@@ -19,25 +14,22 @@ mod moments;
 mod nemesis;
 mod network;
 mod queue;
-mod random;
-mod storage;
-mod time;
 mod trace;
 
 use std::collections::VecDeque;
 
-pub use clock::NodeClock;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use clock::{ClockKind, Reading, Run, SECOND};
-pub use faults::{Death, Fault, FaultKind, FaultName, LeaderFault, Moment, PartitionShape};
+pub use faults::{Death, Fault, FaultKind, LeaderFault, Moment, PartitionShape};
 pub use latency::{Distribution, Latency, UnknownDistribution};
 pub use leader::Leadership;
 pub use nemesis::{AffectedMessage, FaultRecord};
 pub use network::{Link, NetworkPlan, Traffic};
-pub(crate) use random::mixed;
-pub use random::{Purpose, Random};
-pub use storage::Disk;
-pub use time::Nanos;
+pub use sibcheck_base::{
+    disk::Disk,
+    fault_name::FaultName,
+    node_clock::{ClockKind, NodeClock, Reading, Run, SECOND},
+    random::{Purpose, Random},
+    time::Nanos,
+};
 pub use trace::{Fate, Happening, Traced};
 
 use self::{

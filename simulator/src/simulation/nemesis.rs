@@ -12,10 +12,11 @@
 //!
 //! Each effect costs O(faults); without effects there is no cost.
 
+use sibcheck_base::time::Nanos;
+
 use super::{
-    Address,
-    faults::{Death, Fault, FaultKind, FaultName, LeaderFault, Moment},
-    time::Nanos,
+    Address, FaultName,
+    faults::{Death, Fault, FaultKind, LeaderFault, Moment},
 };
 
 /// The effects of one fault of a plan in a run.

@@ -6,15 +6,12 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-
-use super::{
-    Address,
-    faults::FaultKind,
-    latency::Latency,
-    nemesis::Epoch,
+use sibcheck_base::{
     random::{Purpose, Random, mixed},
     time::Nanos,
 };
+
+use super::{Address, faults::FaultKind, latency::Latency, nemesis::Epoch};
 
 /// The network of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,9 +2,8 @@
 
 use std::{cmp::Reverse, collections::BinaryHeap};
 
+use sibcheck_base::time::Nanos;
 use slab::Slab;
-
-use super::time::Nanos;
 
 /// Entries ordered by time, then by the order in which they were pushed. The heap holds indices into
 /// `items`, so that reordering it moves little data.

@@ -1,6 +1,8 @@
 //! The message trace: the events of a run's messages and nodes, in order.
 
-use super::{Address, Death, time::Nanos};
+use sibcheck_base::time::Nanos;
+
+use super::{Address, Death};
 
 /// Something that happened, and when.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -11,11 +11,8 @@ use serde::{
     de::{self, Visitor, value::MapAccessDeserializer},
 };
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers::{
-    Claim,
-    calls::Model,
-    outside::{self, Outside},
-};
+use sibcheck_base::outside::{self, Outside};
+use sibcheck_checkers_core::{Claim, calls::Model};
 
 use super::{
     Act, Wording as _, Words, Workload, WorkloadName, calls,

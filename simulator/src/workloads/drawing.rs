@@ -1,6 +1,6 @@
 //! How the acts of clients are drawn for a plan.
 
-use sibcheck_checkers::Claim;
+use sibcheck_checkers_core::Claim;
 
 use super::{Values, Workload};
 use crate::choices::Choices;

@@ -2,11 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
+use sibcheck_stores::Change;
 
-use crate::{
-    protocol::{Placeholder, Template},
-    stores::Change,
-};
+use crate::protocol::{Placeholder, Template};
 
 use super::DialectError;
 

@@ -40,12 +40,14 @@ use std::fmt::Debug;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwned};
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     Claim, Invariant, Object,
     history::{Actions, Header, History, Name, OpId, Operation, Status},
 };
+use sibcheck_clocks::Actor;
+use sibcheck_stores::Key;
 
-use crate::{clocks::Actor, simulation::Nanos, stores::Key};
+use crate::simulation::Nanos;
 
 /// What clients may do with a store, and everything that depends on it.
 pub trait Workload: Copy + Debug + 'static {

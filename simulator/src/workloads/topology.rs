@@ -3,7 +3,7 @@
 use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
-use sibcheck_checkers::names::variants;
+use sibcheck_base::names::variants;
 use strum::{IntoStaticStr, VariantArray};
 
 /// Which nodes are neighbours.

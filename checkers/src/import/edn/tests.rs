@@ -13,7 +13,7 @@ fn read(text: &str) -> Result<Json, Fault> {
     }
     match error.or(reader.flaw) {
         Some(error) => Err(error.fault(1, text.as_bytes())),
-        None => Ok(crate::raw_json::Raw(&out).to_json()),
+        None => Ok(sibcheck_checkers_core::raw_json::Raw(&out).to_json()),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Computes which operations must and may follow which others, as fixed points.
 
 use super::{Relation, Set, clocks::below, naive::Naive};
-use sibcheck_checkers::history::Status;
+use sibcheck_checkers_core::history::Status;
 
 impl Naive<'_> {
     pub(super) fn relate(&mut self) {

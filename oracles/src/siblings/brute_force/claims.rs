@@ -1,7 +1,7 @@
 //! Checks session guarantees, quorums and causality by comparing every operation with every other.
 
 use super::{Relation, Set, naive::Naive};
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     history::{History, Status},
     verdict::Invariant,
 };

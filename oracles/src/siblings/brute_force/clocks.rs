@@ -1,7 +1,7 @@
 //! Checks reported clocks and dots, entry by entry and pair by pair.
 
 use super::naive::Naive;
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     history::{ReportedClock, Version},
     verdict::Invariant,
 };

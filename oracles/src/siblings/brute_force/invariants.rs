@@ -5,7 +5,7 @@ use super::{
     clocks::{at_most, same_version},
     naive::Naive,
 };
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     history::{Sibling, Status},
     verdict::Invariant,
 };

@@ -377,7 +377,7 @@ pub fn shrink(
 mod tests {
     use super::super::{SeededChoices, Shape, generate};
     use super::*;
-    use crate::stores::StoreName;
+    use sibcheck_stores::StoreName;
 
     fn plan() -> Plan {
         let shape = Shape::new(StoreName::Dotted);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers::sorting::Order;
+use sibcheck_base::sorting::Order;
 
 use super::super::{Act, Plan};
 use super::script::{Line, Script};

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use sibcheck_checkers::sorting::Order;
+use sibcheck_base::sorting::Order;
 
 use crate::simulation::{Latency, Nanos, Random};
 
@@ -277,7 +277,7 @@ impl Script {
 mod tests {
     use super::super::super::{SeededChoices, Shape, generate};
     use super::*;
-    use crate::stores::StoreName;
+    use sibcheck_stores::StoreName;
 
     fn script(seed: u64) -> Script {
         let shape = Shape::new(StoreName::Dotted);

@@ -6,7 +6,7 @@
 //! random numbers come from the seed of the plan's network, so the same plan always gets the same
 //! changes.
 
-use sibcheck_checkers::sorting::Order;
+use sibcheck_base::sorting::Order;
 
 use crate::simulation::{FaultKind, Purpose};
 

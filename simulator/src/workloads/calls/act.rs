@@ -1,7 +1,7 @@
 //! What a client does in one step, and how likely each request is.
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
-use sibcheck_checkers::{Claim, calls::Call};
+use sibcheck_checkers_core::{Claim, calls::Call};
 
 use super::{Calls, Spec, Words, spec};
 use crate::{

@@ -1,7 +1,7 @@
 //! `broadcast`: messages spread to all nodes. Each node is told first who its neighbours are.
 
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers_core::calls::Call;
 
 use super::{RequestWords, Spec, value};
 use crate::workloads::Topology;

@@ -3,17 +3,15 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     Claim, Invariant,
     calls::{Action, Call, History, Model, Tables, judge},
     history::{self, Clock, Data, Header, Status},
 };
+use sibcheck_stores::Key;
 
 use super::{Act, Ask, Calls, Moment, spec};
-use crate::{
-    stores::Key,
-    workloads::{self, Begun, RunSetup},
-};
+use crate::workloads::{self, Begun, RunSetup};
 
 /// One operation, as it is recorded.
 type Operation = history::Operation<Action>;

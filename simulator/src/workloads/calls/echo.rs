@@ -1,7 +1,7 @@
 //! `echo`: a node sends back what it gets.
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers_core::calls::Call;
 
 use super::{Moment, RequestWords, Spec};
 

@@ -1,7 +1,7 @@
 //! `kafka`: logs of messages. Clients append to them, poll them from where they were, and commit how far they came.
 
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers_core::calls::Call;
 
 use super::{Moment, RequestWords, Spec};
 

@@ -2,7 +2,7 @@
 //! transactions, and the transactions that are a task of those who build a store.
 //!
 //! Each has one file here (a `Spec`): its requests with their fields, how often clients make them, and what they ask.
-//! What must hold is in a file of `sibcheck_checkers::calls`. Everything else is in this folder, once for all of them.
+//! What must hold is in a file of `sibcheck_checkers_core::calls`. Everything else is in this folder, once for all of them.
 
 mod act;
 mod broadcast;
@@ -28,13 +28,13 @@ use std::collections::BTreeMap;
 
 use compact_str::format_compact;
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     Claim,
     calls::{ANSWERED, Action, Call, ELSEWHERE, Model, RETURNED},
 };
+use sibcheck_stores::Key;
 
 use super::{Script, Topology, Workload};
-use crate::stores::Key;
 
 /// The workloads whose clients only ask and get an answer.
 #[derive(Clone, Copy, Debug)]

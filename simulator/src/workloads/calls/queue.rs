@@ -1,7 +1,7 @@
 //! `queue`: what clients put in, they take out again. Maelstrom has no such workload, so only a file can name its words.
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers_core::calls::Call;
 
 use super::{RequestWords, Spec};
 

@@ -1,14 +1,14 @@
 //! Turns requests into messages, and answers into what is recorded.
 
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     calls::{Call, Model, has_results},
-    import::make_numbers_exact,
+    numbers::make_numbers_exact,
 };
+use sibcheck_clocks::Actor;
 
 use super::{Ask, Calls, Description, Reply, Words, kafka, spec};
 use crate::{
-    clocks::Actor,
     protocol::ErrorCode,
     workloads::{self, Request},
 };

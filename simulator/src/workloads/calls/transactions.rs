@@ -1,10 +1,10 @@
 //! `transactions`: each reads and writes several keys at once, and takes effect whole or not at all.
 
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers_core::calls::Call;
+use sibcheck_stores::Key;
 
 use super::{Moment, RequestWords, Spec};
-use crate::stores::Key;
 
 const ASKS: &[super::FieldWords] = &[(
     "operations",

@@ -1,7 +1,7 @@
 //! `unique-ids`: nodes give out ids, each once.
 
 use serde_json::json;
-use sibcheck_checkers::calls::Call;
+use sibcheck_checkers_core::calls::Call;
 
 use super::{RequestWords, Spec};
 

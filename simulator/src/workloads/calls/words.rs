@@ -2,18 +2,16 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     Claim,
     calls::{Call, Model},
 };
+use sibcheck_clocks::Actor;
+use sibcheck_stores::Key;
 
 use super::{Act, Calls, Description, RequestWords, broadcast::neighbours, spec};
-use crate::{
-    clocks::Actor,
-    stores::Key,
-    workloads::{
-        DialectError, Field, MemberWords, Topology, Wording, Workload, glossary::answer_to,
-    },
+use crate::workloads::{
+    DialectError, Field, MemberWords, Topology, Wording, Workload, glossary::answer_to,
 };
 
 /// The words of a workload.

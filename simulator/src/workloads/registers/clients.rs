@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     history::{self, Header, OpId, Status},
-    import::make_numbers_exact,
+    numbers::make_numbers_exact,
     registers::history::{Action, Clock, Interner, Tables, Time, ValueId},
 };
 

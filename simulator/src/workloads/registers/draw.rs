@@ -1,6 +1,6 @@
 //! How likely each act on registers is in one plan.
 
-use sibcheck_checkers::Claim;
+use sibcheck_checkers_core::Claim;
 
 use super::{Act, Expectation, Registers, Wording};
 use crate::{

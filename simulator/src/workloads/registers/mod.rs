@@ -19,16 +19,16 @@ pub use words::{CasWords, KeyForm, ReadWords, Wording, WriteWords};
 
 use compact_str::format_compact;
 use serde_json::Value as Json;
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     Claim,
     registers::{CLAIMS, history::Action, situations},
 };
+use sibcheck_stores::Key;
 
 use super::{Script, Workload};
-use crate::stores::Key;
 
 /// The content of a client's request.
-pub use crate::stores::RegisterAct as Ask;
+pub use sibcheck_stores::RegisterAct as Ask;
 
 /// How clients speak to certain nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -13,8 +13,9 @@
 //! time-out, is none, whatever it names.
 
 use serde_json::{Map, Value as Json};
+use sibcheck_clocks::Actor;
 
-use crate::{clocks::Actor, protocol::ErrorCode, workloads::Elsewhere};
+use crate::{protocol::ErrorCode, workloads::Elsewhere};
 
 /// Parts of words for a node that decides for the others.
 const LEADS: [&str; 5] = ["leader", "primary", "master", "redirect", "coordinator"];

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json};
+use sibcheck_clocks::Actor;
 
 use super::{Ask, Behaviour, Registers, Reply, Wording, WriteWords, redirect};
 use crate::{
-    clocks::Actor,
     protocol::{ErrorCode, Numbers, is_one_of, there},
     workloads::{self, Request},
 };

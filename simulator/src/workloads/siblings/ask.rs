@@ -7,12 +7,12 @@ use std::{
 
 use serde::{Serialize, Serializer};
 use serde_json::Value as Json;
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     ObjectModel,
     history::{Read, Tombstones, Version},
 };
-
-use crate::{clocks::VectorClock, stores::MaybeTombstone};
+use sibcheck_clocks::VectorClock;
+use sibcheck_stores::MaybeTombstone;
 
 /// A value or a tombstone, with a tag by which the harness tells equal values apart.
 ///

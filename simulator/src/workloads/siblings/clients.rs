@@ -8,17 +8,17 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
-use sibcheck_checkers::{
-    history::{self, Action, Data, Header, OpId, Read, Status, Value, Write},
-    sorting::Order,
+use sibcheck_base::sorting::Order;
+use sibcheck_checkers_core::history::{
+    self, Action, Data, Header, OpId, Read, Status, Value, Write,
 };
+use sibcheck_clocks::VectorClock;
 
 use super::{
     Act, Ask, ClientBehaviour, Context, ContextChoice, RecordedValues, Reply, Reports, Siblings,
     TaggedValue,
 };
 use crate::{
-    clocks::VectorClock,
     simulation::Nanos,
     workloads::{self, Begun, Call, Heard, RunSetup},
 };

@@ -24,10 +24,10 @@ pub(crate) use reports::{Reports, reported};
 
 use compact_str::format_compact;
 use serde_json::Value as Json;
-use sibcheck_checkers::{Claim, Situation, history::Action};
+use sibcheck_checkers_core::{Claim, Situation, history::Action};
+use sibcheck_stores::Key;
 
 use super::{Script, Workload};
-use crate::stores::Key;
 
 /// The workload of sibling stores.
 #[derive(Clone, Copy, Debug)]

@@ -1,15 +1,13 @@
 //! Converts what sibling stores report into the form of histories.
 
 use serde_json::Value as Json;
-use sibcheck_checkers::history::{
+use sibcheck_checkers_core::history::{
     ClockPool, Data, ReportedClock, Sibling as RecordedSibling, Value, Version as RecordedVersion,
 };
+use sibcheck_clocks::VectorClock;
+use sibcheck_stores::{Stamp, Version};
 
 use super::TaggedValue;
-use crate::{
-    clocks::VectorClock,
-    stores::{Stamp, Version},
-};
 
 /// The values of a plan in the form of histories.
 #[derive(Debug)]
@@ -81,7 +79,7 @@ impl Reports {
 
     pub(crate) fn sibling<S: Stamp>(
         &mut self,
-        sibling: &crate::stores::Sibling<TaggedValue, S>,
+        sibling: &sibcheck_stores::Sibling<TaggedValue, S>,
         values: &RecordedValues,
     ) -> RecordedSibling {
         RecordedSibling {

@@ -8,19 +8,19 @@ use std::collections::BTreeMap;
 
 use compact_str::format_compact;
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers::{
+use sibcheck_checkers_core::{
     ObjectModel,
     history::{Name, Version},
 };
+use sibcheck_clocks::{Actor, ClockForm, VectorClock};
+use sibcheck_stores::Key;
 
 use super::{
     Ask, ClientBehaviour, Context, Contexts, Reply, Siblings, TaggedValue, Wording, reported,
     speech::{Asking, Heard, Listener, deleted},
 };
 use crate::{
-    clocks::{Actor, ClockForm, VectorClock},
     protocol::{Filling, Numbers},
-    stores::Key,
     workloads::{self, Request},
 };
 

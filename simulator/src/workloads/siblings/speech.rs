@@ -1,13 +1,11 @@
 //! Parses the answers of sibling stores.
 
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers::history::{Data, Read, Sibling, Value, Version};
+use sibcheck_checkers_core::history::{Data, Read, Sibling, Value, Version};
+use sibcheck_clocks::{Actor, ClockForm, Dot, DottedVersionVector, VectorClock};
 
 use super::{Context, Contexts, Reply, Wording, WriteWords, reported};
-use crate::{
-    clocks::{Actor, ClockForm, Dot, DottedVersionVector, VectorClock},
-    protocol::{ErrorCode, Pointer, is_one_of, kind, there},
-};
+use crate::protocol::{ErrorCode, Pointer, is_one_of, kind, there};
 
 /// What a request asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,11 +5,11 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
-use sibcheck_checkers::{Claim, Invariant, history::Tombstones};
+use sibcheck_checkers_core::{Claim, Invariant, history::Tombstones};
+use sibcheck_clocks::ClockForm;
 
 use super::{Act, custom, glossary};
 use crate::{
-    clocks::ClockForm,
     protocol::{ErrorCode, Filling, Numbers, Placeholder, Pointer, StatusWords, Template},
     workloads::{self, DialectError, Field, MemberWords, glossary::answer_to},
 };

@@ -1,0 +1,338 @@
+//! Reads and writes the users' files: reads are bounded, and writes are atomic.
+//!
+//! Files that are read as a whole have a size limit for each kind, so that an endless device or a wrong name
+//! cannot fill the memory. Files that are written get their name only after all of their content is on disk,
+//! so a full disk or a crash leaves no file that looks complete.
+
+use std::{
+    fs::{self, File, OpenOptions},
+    io::{self, BufWriter, ErrorKind, Read, Seek, SeekFrom, Write},
+    path::{Path, PathBuf},
+};
+
+/// The kind of a file that is read as a whole.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// The description of a dialect.
+    Dialect,
+    /// The list of programs for saved plans.
+    Programs,
+    /// A conformance case.
+    Case,
+    /// A plan.
+    Plan,
+    /// The input of a fuzz target.
+    FuzzInput,
+    /// A report in JSON.
+    Report,
+}
+
+impl Kind {
+    /// The size limit in bytes, far above any realistic file.
+    pub const fn most_bytes(self) -> u64 {
+        match self {
+            Self::Dialect | Self::Programs => 1 << 20,
+            Self::Case | Self::FuzzInput => 16 << 20,
+            Self::Plan | Self::Report => 256 << 20,
+        }
+    }
+
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Dialect => "the description of a dialect",
+            Self::Programs => "a list of programs",
+            Self::Case => "a conformance case",
+            Self::Plan => "a plan",
+            Self::FuzzInput => "the input of a fuzz target",
+            Self::Report => "a report",
+        }
+    }
+}
+
+/// Reads a whole file. O(length), which is bounded.
+///
+/// # Errors
+///
+/// When the file cannot be read, or exceeds the size limit of its kind, which the message then names.
+pub fn read(path: &Path, kind: Kind) -> io::Result<Vec<u8>> {
+    read_whole(File::open(path)?, kind)
+}
+
+/// Reads an input to its end, up to the size limit of its kind.
+///
+/// # Errors
+///
+/// As [`read`].
+pub fn read_whole(input: impl Read, kind: Kind) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    let most = kind.most_bytes();
+    input.take(most + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > most {
+        let name = kind.name();
+        let what = format!("it is longer than the {most} bytes that {name} may have");
+        return Err(io::Error::new(ErrorKind::FileTooLarge, what));
+    }
+    Ok(bytes)
+}
+
+/// Reads the last bytes of a file, at most `most`.
+///
+/// # Errors
+///
+/// When it cannot be read.
+pub fn read_end(path: &Path, most: u64) -> io::Result<Vec<u8>> {
+    let mut file = File::open(path)?;
+    let length = file.metadata()?.len();
+    file.seek(SeekFrom::Start(length.saturating_sub(most)))?;
+    let mut bytes = Vec::new();
+    file.take(most).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// Returns whether a file has exactly this content. O(length), or O(1) if the lengths differ.
+///
+/// # Errors
+///
+/// When it cannot be read.
+pub fn holds(path: &Path, content: &[u8]) -> io::Result<bool> {
+    let length = content.len() as u64;
+    if fs::metadata(path)?.len() != length {
+        return Ok(false);
+    }
+    Ok(read_end(path, length)? == content)
+}
+
+/// Writes a file atomically. The content first goes into a temporary file in the same folder. If writing
+/// fails, the temporary file is removed and an existing file stays unchanged. Devices and pipes are written
+/// directly.
+///
+/// # Errors
+///
+/// When `write` or the machine fails.
+pub fn write(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+    // For a symbolic link, the file that it points to is replaced.
+    let path = &fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
+    if fs::metadata(path).is_ok_and(|there| !there.is_file()) {
+        let mut writer = buffered(OpenOptions::new().write(true).open(path)?);
+        write(&mut writer)?;
+        return writer.flush();
+    }
+    let unfinished = Unfinished::beside(path);
+    let mut writer = buffered(File::create(&unfinished.0)?);
+    write(&mut writer)?;
+    writer.flush()?;
+    writer.get_ref().sync_all()?;
+    drop(writer);
+    fs::rename(&unfinished.0, path)
+}
+
+fn buffered(file: File) -> BufWriter<File> {
+    BufWriter::with_capacity(1 << 16, file)
+}
+
+/// A temporary file that is removed unless it was renamed.
+struct Unfinished(PathBuf);
+
+impl Unfinished {
+    fn beside(path: &Path) -> Self {
+        let mut name = std::ffi::OsString::from(".");
+        name.push(path.file_name().unwrap_or_default());
+        name.push(format!(".{}.part", std::process::id()));
+        Self(path.with_file_name(name))
+    }
+}
+
+impl Drop for Unfinished {
+    fn drop(&mut self) {
+        let _ = fs::remove_file(&self.0);
+    }
+}
+
+/// A temporary folder. It is removed with its content when this value is dropped.
+#[derive(Debug)]
+pub struct Temporary(PathBuf);
+
+impl Temporary {
+    /// A folder for this process in the system's temporary folder. It is created when first used.
+    pub fn of_process(what: &str) -> Self {
+        let pid = std::process::id();
+        Self(std::env::temp_dir().join(format!("sibcheck-{what}-{pid}")))
+    }
+
+    /// The path of the folder.
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+}
+
+impl Drop for Temporary {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0);
+    }
+}
+
+/// Removes a folder when this value is dropped, if the folder is empty and did not exist before.
+#[derive(Debug)]
+pub struct IfEmpty(Option<PathBuf>);
+
+impl IfEmpty {
+    /// Notes whether the folder exists already.
+    pub fn goes(folder: &Path) -> Self {
+        Self((!folder.exists()).then(|| folder.to_owned()))
+    }
+}
+
+impl Drop for IfEmpty {
+    fn drop(&mut self) {
+        if let Some(folder) = &self.0 {
+            // This fails if the folder is not empty.
+            let _ = fs::remove_dir(folder);
+        }
+    }
+}
+
+/// How often a folder is made again that another process has removed.
+const ATTEMPTS: usize = 100;
+
+/// Creates a folder and writes into it. Another process that ends at this moment may remove the folder as
+/// [its own](IfEmpty) while it is still empty; then both are done again.
+///
+/// # Errors
+///
+/// When the folder cannot be created, or `write` fails.
+pub fn in_folder(folder: &Path, mut write: impl FnMut() -> io::Result<()>) -> io::Result<()> {
+    let mut attempt = || make(folder).and_then(|()| write());
+    for _ in 1..ATTEMPTS {
+        match attempt() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            done => return done,
+        }
+    }
+    attempt()
+}
+
+/// Creates a folder. The error is `NotFound` if the folder was there, and was removed before that could be seen.
+fn make(folder: &Path) -> io::Result<()> {
+    let is_in_the_way = || fs::metadata(folder).is_ok_and(|found| !found.is_dir());
+    fs::create_dir_all(folder).map_err(|error| match error.kind() {
+        io::ErrorKind::AlreadyExists if !is_in_the_way() => io::ErrorKind::NotFound.into(),
+        _ => error,
+    })
+}
+
+/// Removes a folder with all that is in it, if it exists.
+pub fn remove_folder(folder: &Path) -> io::Result<()> {
+    match fs::remove_dir_all(folder) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Checks that files can be written into a folder, which need not exist yet. Leaves nothing behind.
+///
+/// # Errors
+///
+/// When the path is a file, or the folder cannot be created or written to.
+pub fn can_hold_files(folder: &Path) -> io::Result<()> {
+    let missing: Vec<&Path> = folder
+        .ancestors()
+        .take_while(|part| !part.as_os_str().is_empty() && !part.exists())
+        .collect();
+    let tried = in_folder(folder, || {
+        let probe = Unfinished::beside(&folder.join("probe"));
+        fs::write(&probe.0, b"probe")
+    });
+    for made in missing {
+        let _ = fs::remove_dir(made);
+    }
+    tried
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn folder(name: &str) -> Temporary {
+        let folder = Temporary::of_process(&format!("files-{name}"));
+        fs::create_dir_all(folder.path()).unwrap();
+        folder
+    }
+
+    fn inside(folder: &Path) -> Vec<String> {
+        let entries = fs::read_dir(folder).unwrap();
+        let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
+        names.collect()
+    }
+
+    #[test]
+    fn what_has_no_end_is_not_read_to_it() {
+        let zero = Path::new("/dev/zero");
+        if !zero.exists() {
+            return;
+        }
+        let error = read(zero, Kind::Dialect).unwrap_err().to_string();
+        assert!(error.contains("1048576 bytes"), "{error}");
+    }
+
+    #[test]
+    fn a_file_is_written_whole_or_not_at_all() {
+        let folder = folder("whole");
+        let path = folder.path().join("file");
+        write(&path, |out| out.write_all(b"first")).unwrap();
+        assert_eq!(fs::read(&path).unwrap(), b"first");
+        let full = || io::Error::from(ErrorKind::StorageFull);
+        let failed = write(&path, |out| {
+            out.write_all(&vec![b'x'; 1 << 17])?;
+            Err(full())
+        });
+        assert_eq!(failed.unwrap_err().kind(), ErrorKind::StorageFull);
+        assert_eq!(fs::read(&path).unwrap(), b"first");
+        assert_eq!(inside(folder.path()), ["file"]);
+        let none = write(&folder.path().join("none"), |_| Err(full()));
+        assert!(none.is_err());
+        assert_eq!(inside(folder.path()), ["file"]);
+        assert!(holds(&path, b"first").unwrap());
+        assert!(!holds(&path, b"fir").unwrap() && !holds(&path, b"fIrst").unwrap());
+        assert_eq!(read_end(&path, 3).unwrap(), b"rst");
+    }
+
+    #[test]
+    fn what_is_full_is_told_of_devices_too() {
+        let full = Path::new("/dev/full");
+        if !full.exists() {
+            return;
+        }
+        let failed = write(full, |out| out.write_all(b"text")).unwrap_err();
+        assert_eq!(failed.kind(), ErrorKind::StorageFull);
+        assert!(full.exists());
+    }
+
+    #[test]
+    fn a_folder_that_others_remove_is_made_again() {
+        let folder = folder("shared");
+        let shared = folder.path().join("results");
+        std::thread::scope(|scope| {
+            for _ in 0..4 {
+                scope.spawn(|| {
+                    for _ in 0..500 {
+                        let _gone = IfEmpty(Some(shared.clone()));
+                        can_hold_files(&shared).unwrap();
+                    }
+                });
+            }
+        });
+    }
+
+    #[test]
+    fn a_folder_is_tried_and_nothing_is_left() {
+        let folder = folder("tried");
+        let deep = folder.path().join("a/b");
+        can_hold_files(&deep).unwrap();
+        assert_eq!(inside(folder.path()), [""; 0]);
+        let file = folder.path().join("file");
+        fs::write(&file, "").unwrap();
+        assert!(can_hold_files(&file).is_err());
+        assert!(can_hold_files(&file.join("below")).is_err());
+        assert_eq!(inside(folder.path()), ["file"]);
+    }
+}

@@ -1,0 +1,133 @@
+//! Interruption of this process, by Ctrl-C or SIGTERM.
+//!
+//! An [`Interrupt`] is a flag that all long tasks check: campaigns between runs, shrinking between
+//! tries, and the process layer whenever it waits for a program. Findings so far are still
+//! reported.
+
+use std::{
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicU8, AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use crate::stopwatch::Stopwatch;
+
+/// A signal that asks this process to end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EndSignal {
+    /// SIGINT: Ctrl-C.
+    Interrupt,
+    /// SIGTERM: what service managers and CI send.
+    Terminate,
+}
+
+impl EndSignal {
+    /// Its number on every Unix.
+    pub const fn number(self) -> u8 {
+        match self {
+            Self::Interrupt => 2,
+            Self::Terminate => 15,
+        }
+    }
+
+    /// Its name.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Interrupt => "SIGINT",
+            Self::Terminate => "SIGTERM",
+        }
+    }
+}
+
+/// Whether this process was asked to end, or its present task to end at some time. Clones share one state.
+#[derive(Clone, Debug, Default)]
+pub struct Interrupt(Arc<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    signal: AtomicU8,
+    /// The present task must end at this time, in nanoseconds since [`epoch`]; 0 for none.
+    deadline: AtomicU64,
+}
+
+/// The beginning of this process's deadlines.
+fn epoch() -> Stopwatch {
+    static EPOCH: OnceLock<Stopwatch> = OnceLock::new();
+    *EPOCH.get_or_init(Stopwatch::start)
+}
+
+impl Interrupt {
+    /// Records the signal, unless an earlier one was recorded.
+    pub fn raise(&self, signal: EndSignal) {
+        let signals = &self.0.signal;
+        let _ = signals.compare_exchange(0, signal.number(), Ordering::Relaxed, Ordering::Relaxed);
+    }
+
+    /// Does a task that must end after this time: whatever waits for a program then gives up. Tasks are not
+    /// nested.
+    pub fn within<T>(&self, limit: Duration, task: impl FnOnce() -> T) -> T {
+        let deadline = (epoch().elapsed() + limit).as_nanos();
+        let deadline = u64::try_from(deadline).unwrap_or(u64::MAX).max(1);
+        self.0.deadline.store(deadline, Ordering::Relaxed);
+        let done = task();
+        self.0.deadline.store(0, Ordering::Relaxed);
+        done
+    }
+
+    /// Does a task that [`Interrupt::cancel`] may end early.
+    #[doc(hidden)]
+    pub fn cancellable<T>(&self, task: impl FnOnce() -> T) -> T {
+        let deadline = self.0.deadline.load(Ordering::Relaxed);
+        let done = task();
+        self.0.deadline.store(deadline, Ordering::Relaxed);
+        done
+    }
+
+    /// Ends the present task of [`Interrupt::cancellable`].
+    #[doc(hidden)]
+    pub fn cancel(&self) {
+        self.0.deadline.store(1, Ordering::Relaxed);
+    }
+
+    /// The first signal, if there was one.
+    pub fn signal(&self) -> Option<EndSignal> {
+        let number = self.0.signal.load(Ordering::Relaxed);
+        [EndSignal::Interrupt, EndSignal::Terminate]
+            .into_iter()
+            .find(|signal| signal.number() == number)
+    }
+
+    /// Whether there was a signal, or the time of the present task is over.
+    pub fn is_raised(&self) -> bool {
+        let deadline = self.0.deadline.load(Ordering::Relaxed);
+        self.0.signal.load(Ordering::Relaxed) != 0
+            || deadline != 0 && epoch().elapsed().as_nanos() >= u128::from(deadline)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_signal_counts_and_clones_see_it() {
+        let interrupt = Interrupt::default();
+        let clone = interrupt.clone();
+        assert_eq!(clone.signal(), None);
+        interrupt.raise(EndSignal::Terminate);
+        interrupt.raise(EndSignal::Interrupt);
+        assert!(clone.is_raised());
+        assert_eq!(clone.signal(), Some(EndSignal::Terminate));
+    }
+
+    #[test]
+    fn a_task_whose_time_is_over_is_to_end_and_the_next_one_is_not() {
+        let interrupt = Interrupt::default();
+        let clone = interrupt.clone();
+        assert!(interrupt.within(Duration::ZERO, || clone.is_raised()));
+        assert!(!interrupt.within(Duration::from_hours(1), || clone.is_raised()));
+        assert!(!clone.is_raised() && clone.signal().is_none());
+    }
+}

@@ -1,0 +1,106 @@
+//! The replacement for the tracer on other systems and processors.
+
+use std::{io, path::Path, process::Command};
+
+use sibcheck_base::node_clock::NodeClock;
+
+use super::{Leaks, Tracing};
+
+/// A type without values, since no program can be traced here.
+#[derive(Debug)]
+pub(crate) enum Tracer {}
+
+/// The command for the program itself, which is not traced.
+pub(crate) fn command(program: &Path) -> Command {
+    Command::new(program)
+}
+
+/// The numbers of calls are not known here.
+pub(crate) const fn waits_for_ever(_: u32, _: [u64; 6]) -> bool {
+    false
+}
+
+impl Tracer {
+    pub(crate) fn seize(_: u32, _: Tracing, _: &Path, _: &Path) -> io::Result<Self> {
+        Err(io::Error::new(
+            io::ErrorKind::Unsupported,
+            "the clocks of programs can be taken over on Linux on x86-64 only, and with the feature virtual-time",
+        ))
+    }
+
+    pub(crate) fn now(&self) -> u64 {
+        match *self {}
+    }
+
+    pub(crate) fn pass_to(&mut self, _: u64) {
+        match *self {}
+    }
+
+    pub(crate) fn set_clock(&mut self, _: NodeClock) {
+        match *self {}
+    }
+
+    pub(crate) fn clock_was_used(&mut self) -> bool {
+        match *self {}
+    }
+
+    pub(crate) fn status(&self) -> Option<i32> {
+        match *self {}
+    }
+
+    pub(crate) fn crash_at_file_operation(&mut self, _: Option<u32>) {
+        match *self {}
+    }
+
+    pub(crate) fn polls_constantly(&self) -> bool {
+        match *self {}
+    }
+
+    pub(crate) fn has_crashed(&self) -> bool {
+        match *self {}
+    }
+
+    pub(crate) fn lose_power(&mut self, _: bool) -> io::Result<Option<u64>> {
+        match *self {}
+    }
+
+    pub(crate) fn leaks(&self) -> &Leaks {
+        match *self {}
+    }
+
+    pub(crate) fn take_births(&mut self) -> Vec<(u32, u32)> {
+        match *self {}
+    }
+
+    pub(crate) fn is_held(&self, _: u32) -> bool {
+        match *self {}
+    }
+
+    pub(crate) fn rested(&mut self) {
+        match *self {}
+    }
+
+    pub(crate) fn kill(&self) {
+        match *self {}
+    }
+
+    pub(crate) fn is_over(&self) -> bool {
+        match *self {}
+    }
+
+    pub(crate) fn creep(&mut self, _: u64) -> io::Result<()> {
+        match *self {}
+    }
+
+    pub(crate) fn due(&self) -> Option<u64> {
+        match *self {}
+    }
+
+    pub(crate) fn fire(&mut self) -> io::Result<bool> {
+        match *self {}
+    }
+
+    pub(crate) fn pump(&mut self) -> io::Result<bool> {
+        match *self {}
+    }
+}

@@ -1,0 +1,68 @@
+//! Turns invalid output and errors of processes into failures of nodes.
+
+use sibcheck_process::ExternalError;
+
+use super::{FailureKind, NodeFailure, STDOUT_IS_FOR_MESSAGES, deviations::cut, intake::Garbage};
+
+/// An invalid line of a node's output.
+pub(super) struct BadLine<'a> {
+    pub(super) node: &'a str,
+    /// The line's number in the node's output, from 1.
+    pub(super) number: u64,
+    /// Continues the phrase "line 7 of its output".
+    pub(super) what: &'a str,
+    pub(super) text: &'a str,
+    pub(super) expected: &'a str,
+    pub(super) remedy: &'a str,
+}
+
+/// A failure that quotes a line of the node's output, with what was expected and the remedy.
+pub(super) fn of_line(line: &BadLine<'_>) -> NodeFailure {
+    let BadLine {
+        node,
+        number,
+        what,
+        text,
+        expected,
+        remedy,
+    } = line;
+    let shown = cut(text);
+    let message = format!(
+        "node {node}: line {number} of its output {what}\n  got       {shown}\n  expected  \
+         {expected}\n  remedy    {remedy}"
+    );
+    NodeFailure::with_message(FailureKind::Output, message, None)
+}
+
+/// The failure of a probed node that wrote something other than a message.
+pub(super) fn no_message(node: &str, garbage: &Garbage) -> NodeFailure {
+    of_line(&BadLine {
+        node,
+        number: garbage.number,
+        what: &format!("is not a message: {}", garbage.why),
+        text: &garbage.text,
+        expected: "one JSON object on each line",
+        remedy: STDOUT_IS_FOR_MESSAGES,
+    })
+}
+
+/// The failure of a process, whose error already contains the node and the remedy.
+pub(super) fn of_process(error: &ExternalError) -> NodeFailure {
+    let kind = match error {
+        ExternalError::Died { .. } | ExternalError::Closed { .. } => FailureKind::Death,
+        ExternalError::Storm { .. } => FailureKind::Output,
+        ExternalError::Interrupted { .. } => FailureKind::Interrupted,
+        ExternalError::NoProgram { .. }
+        | ExternalError::NotFound { .. }
+        | ExternalError::NotExecutable { .. }
+        | ExternalError::Folder { .. }
+        | ExternalError::Spawn { .. }
+        | ExternalError::Create { .. }
+        | ExternalError::System { .. } => FailureKind::Start,
+    };
+    let log = match error {
+        ExternalError::Died { stderr_file, .. } => Some(stderr_file.clone()),
+        _ => None,
+    };
+    NodeFailure::with_message(kind, error.to_string(), log)
+}

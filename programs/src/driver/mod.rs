@@ -1,0 +1,571 @@
+//! Nodes that are outside programs, run in lockstep with virtual time or in real time.
+//!
+//! The harness is the network, so it also controls time: it writes a message to a program's stdin and lets
+//! the program run until it is idle; the program's output becomes new messages at the same virtual time.
+//! Nothing sleeps, and a program without timers or randomness of its own behaves the same in every run.
+//!
+//! In real time (`Time::Real`) the same network delays messages by the real clock, and reads the programs'
+//! output continuously. This is for programs that are driven by their own timers, that never become idle,
+//! or whose idleness cannot be observed.
+
+mod conversation;
+mod demands;
+mod deviations;
+mod disk;
+mod envelope;
+mod failures;
+mod intake;
+mod lifecycle;
+mod lull;
+mod member;
+mod names;
+mod pace;
+mod probes;
+mod program;
+mod responses;
+mod routing;
+mod silence;
+mod speech;
+mod startup;
+mod storm;
+mod timers;
+mod virtual_time;
+mod waiting;
+mod wire;
+
+pub use conversation::converse;
+pub use deviations::{Deviation, Tolerated};
+pub use names::{BadNames, NodeNames};
+pub use probes::{
+    Followers, NotJudged, NotTaken, Survey, Trials, Undetected, UnknownRequest, Vocabulary,
+};
+#[expect(deprecated, reason = "they stay for those who use them")]
+pub use probes::{detect, kinds_not_taken};
+pub use program::Program;
+pub use sibcheck_campaign::{FailureKind, NodeFailure};
+pub use timers::{Alone, PERIODS, left_alone};
+pub use wire::Wire;
+
+use std::{
+    collections::BTreeMap,
+    path::PathBuf,
+    time::{Duration, Instant},
+};
+
+use compact_str::CompactString;
+use serde::de::IgnoredAny;
+use serde_json::{Value as Json, json};
+use sibcheck_base::time::nanos;
+use sibcheck_campaign::{SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS};
+use sibcheck_clocks::Actor;
+use sibcheck_process::{ExternalError, Idle, Leaks, Process, await_any, now};
+use sibcheck_simulator::{
+    nodes::{Grace, Nodes, Output},
+    plans::{Plan, Time},
+    simulation::{Address, Death, Nanos},
+    workloads::{Request, Speaker, Topology, Wording as _, Workload},
+};
+use sibcheck_stores::Change;
+
+use crate::{big_integers::to_text, services::Services};
+
+use demands::Demands;
+use envelope::MessageIds;
+use lull::Lull;
+use member::{Member, Starting};
+use pace::Pace;
+use storm::StormDetector;
+use virtual_time::VirtualTime;
+
+/// A request that a client has sent.
+struct Asked<Q> {
+    client: u32,
+    /// Its `msg_id`.
+    number: u64,
+    question: Q,
+    /// The node that received it, once it was delivered.
+    node: Option<u32>,
+    answered: bool,
+    /// The client has already waited in vain, or the node has died: no more waiting.
+    waited: bool,
+    /// It was sent before, so several answers may come.
+    again: bool,
+}
+
+/// The nodes of one run.
+pub struct External<'p, W: Workload> {
+    program: &'p Program,
+    tolerated: &'p Tolerated,
+    words: &'p W::Words,
+    names: Vec<Actor>,
+    /// The nodes, in the order of their names.
+    members: Vec<Member>,
+    /// The number of nodes until they are started, then 0.
+    unstarted: u32,
+    speaker: W::Speaker<'p>,
+    folder: PathBuf,
+    /// The requests by id.
+    asked: BTreeMap<u32, Asked<<W::Speaker<'p> as Speaker<'p, W>>::Question>>,
+    /// The requests of each client by their `msg_id`, which counts from 1 for each client as in Maelstrom.
+    numbered: BTreeMap<u32, Vec<u32>>,
+    /// The clients by name.
+    clients: BTreeMap<CompactString, u32>,
+    /// The unanswered requests of each client.
+    open: BTreeMap<u32, Vec<u32>>,
+    failure: Option<NodeFailure>,
+    demands: Demands,
+    /// The number of gossip rounds granted since the faults ended.
+    rounds: u32,
+    lull: Lull,
+    storm: StormDetector,
+    ids: MessageIds,
+    hurried: bool,
+    /// The time after which clients make no more requests.
+    pub(crate) time_limit: Option<Nanos>,
+    /// When the run began in real time, and whether the time limit has passed in real time first.
+    began: Instant,
+    is_too_slow: bool,
+    time: Pace,
+    /// Nodes that died at a file operation since the last [`Nodes::take_fallen`], and the number of their files
+    /// that were set back.
+    crashed: Vec<(u32, Option<u64>)>,
+    /// Whether nodes receive all messages of one time before they are allowed to become idle.
+    together: bool,
+    /// Who is beside whom.
+    topology: Topology,
+    /// The services that nodes may ask.
+    services: Services,
+    /// The number of requests to join or to leave.
+    membership_requests: u64,
+    /// The number of messages delivered to nodes, from clients and from nodes.
+    pub delivered: u64,
+    /// How many messages of each type nodes have sent to each other.
+    pub sent: BTreeMap<String, u64>,
+    /// The first error that a client got, other than that a key is absent.
+    pub first_error: Option<String>,
+}
+
+/// The least real time that the clients of a run with a time limit get.
+const MIN_REAL_TIME_LIMIT: Duration = Duration::from_secs(30);
+
+/// The sender of `init`.
+const INITIATOR: &str = "c0";
+
+/// The sender of requests to join or to leave.
+const OPERATOR: &str = "operator";
+
+/// The remedy for a line that is not a message.
+const STDOUT_IS_FOR_MESSAGES: &str =
+    "write nothing but messages to stdout, one JSON object a line; logs belong on stderr";
+
+impl<'p, W: Workload> External<'p, W> {
+    /// The nodes of a plan's run, not yet started, with the dialect's words. Their folders are below
+    /// `folder`.
+    pub fn new(
+        program: &'p Program,
+        words: &'p W::Words,
+        tolerated: &'p Tolerated,
+        plan: &'p Plan,
+        folder: PathBuf,
+    ) -> Self {
+        let nodes = plan.nodes;
+        let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
+        let values = (!plan.numbered_values).then_some(plan.values.as_slice());
+        Self {
+            program,
+            tolerated,
+            words,
+            speaker: W::Speaker::new(words, &names, plan.clients.len(), values),
+            names,
+            members: (0..nodes).map(|_| Member::default()).collect(),
+            unstarted: nodes,
+            folder,
+            asked: BTreeMap::new(),
+            numbered: BTreeMap::new(),
+            clients: BTreeMap::new(),
+            open: BTreeMap::new(),
+            failure: None,
+            demands: Demands::of(plan, W::AGREES_FIRST),
+            rounds: 0,
+            lull: Lull::default(),
+            storm: StormDetector::new(nodes),
+            ids: MessageIds::new(&program.dialect, false),
+            hurried: false,
+            time_limit: None,
+            began: now(),
+            is_too_slow: false,
+            time: Pace::of(plan),
+            crashed: Vec::new(),
+            together: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
+            topology: plan.topology,
+            services: Services::new(plan.network.seed),
+            membership_requests: 0,
+            delivered: 0,
+            sent: BTreeMap::new(),
+            first_error: None,
+        }
+    }
+
+    /// The first failure of a node, if any.
+    pub fn failure(&self) -> Option<&NodeFailure> {
+        self.failure.as_ref()
+    }
+
+    /// True when a node has sent a clock or a context that cannot be interpreted.
+    pub fn heard_opaque(&self) -> bool {
+        self.speaker.heard_opaque()
+    }
+
+    /// The parts of the nodes' behaviour that could not be bound to virtual time.
+    pub fn leaks(&self) -> Option<&Leaks> {
+        self.time.simulated().map(VirtualTime::leaks)
+    }
+
+    /// Grants fewer gossip rounds to nodes that do not converge, for callers that try many plans.
+    pub fn hurry(&mut self) {
+        self.hurried = true;
+    }
+
+    /// Stops the clients if their time limit has passed in real time but not in virtual time. Under Maelstrom, too, a slow
+    /// program gets fewer requests.
+    fn stop_if_too_slow(&mut self) {
+        if let (Some(limit), Some(time)) = (self.time_limit, self.time.simulated())
+            && time.get() < limit
+            && now() - self.began > Duration::from_nanos(limit.0).max(MIN_REAL_TIME_LIMIT)
+        {
+            (self.time_limit, self.is_too_slow) = (Some(time.get()), true);
+        }
+    }
+
+    fn fail(&mut self, kind: FailureKind, node: u32, what: &str, remedy: &str) {
+        let failure = NodeFailure::new(kind, self.names[node as usize].as_str(), what, remedy);
+        self.failure.get_or_insert(failure);
+    }
+
+    fn fail_process(&mut self, error: &ExternalError) {
+        self.failure.get_or_insert(failures::of_process(error));
+    }
+}
+
+impl<W: Workload> Nodes<W> for External<'_, W> {
+    type Message = Wire;
+
+    fn start(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+        // All nodes start together when the first one is asked to.
+        let first = std::mem::replace(&mut self.unstarted, 0);
+        let nodes = if first > 0 { 0..first } else { node..node + 1 };
+        if self.members[node as usize].process.is_none()
+            && self.failure.is_none()
+            && let Err(error) = self.launch(&nodes)
+        {
+            self.fail_process(&error);
+        }
+        out.append(&mut self.members[node as usize].outbox);
+    }
+
+    fn request(&mut self, request: Request<W>) -> Wire {
+        self.stop_if_too_slow();
+        let (mut body, question) = self.speaker.ask(&request);
+        let client = request.identity;
+        let numbered = self.numbered.entry(client).or_default();
+        numbered.push(request.id);
+        let number = numbered.len() as u64;
+        body.insert("msg_id".into(), number.into());
+        self.clients.insert(request.client.as_str().into(), client);
+        let asked = Asked {
+            client,
+            number,
+            question,
+            node: None,
+            answered: false,
+            waited: false,
+            again: self.asked.contains_key(&request.id),
+        };
+        self.asked.insert(request.id, asked);
+        let to = &self.names[request.node as usize];
+        let message = json!({"src": request.client, "dest": to, "body": body});
+        Wire::Request {
+            request: request.id,
+            line: to_text(&message).into(),
+        }
+    }
+
+    fn request_id(&self, message: &Wire) -> Option<u32> {
+        match message {
+            Wire::Request { request, .. } => Some(*request),
+            Wire::Line(_) | Wire::Service { .. } | Wire::Answer { .. } => None,
+        }
+    }
+
+    fn reply(&mut self, _client: u32, message: Wire) -> Option<(u32, W::Reply)> {
+        let Wire::Answer {
+            node,
+            request,
+            body,
+        } = message
+        else {
+            return None;
+        };
+        let question = &self.asked.get(&request)?.question;
+        match self.speaker.understand(question, &body) {
+            Ok(reply) => Some((request, reply)),
+            Err(why) => {
+                self.fail_response(node, request, &body, &why);
+                None
+            }
+        }
+    }
+
+    fn deliver(&mut self, node: u32, _from: Address, message: Wire, out: &mut Vec<Output<Wire>>) {
+        let line = match message {
+            Wire::Line(line) => {
+                if !self.time.is_real() && self.storm.delivered(node, &line) {
+                    return self.fail_storm(node);
+                }
+                line
+            }
+            Wire::Service { service, body } => {
+                let asker = self.names[node as usize].as_str();
+                let answer = self.services.answer(service, asker, &body).into();
+                self.storm.not_from_peer(&answer);
+                out.push(Output::Send(Address::Node(node), Wire::Line(answer)));
+                return;
+            }
+            Wire::Request { request, line } => {
+                self.storm.request(node);
+                if let Some(asked) = self.asked.get_mut(&request) {
+                    asked.node = Some(node);
+                    self.open.entry(asked.client).or_default().push(request);
+                    self.members[node as usize].talked = false;
+                }
+                line
+            }
+            Wire::Answer { .. } => return,
+        };
+        if let Some(starting) = &mut self.members[node as usize].starting {
+            starting.held.push(line);
+            return;
+        }
+        self.hand_over(node, &line, out);
+    }
+
+    fn are_busy(&self) -> bool {
+        self.members.iter().any(|member| member.handed)
+    }
+
+    fn rest(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+        if std::mem::take(&mut self.members[node as usize].handed)
+            && self.members[node as usize].process.is_some()
+        {
+            self.tell_time(node);
+            let Some(process) = self.members[node as usize].process.as_mut() else {
+                return;
+            };
+            let mut lines = Vec::new();
+            let settled = process.settle(&mut lines);
+            self.take_in(node, &lines, settled, out);
+        }
+    }
+
+    fn timer(&mut self, _: u32, _: u32, _: &mut Vec<Output<Wire>>) {}
+
+    fn die(&mut self, node: u32, death: Death) -> Option<u64> {
+        self.end(node, death)
+    }
+
+    fn back_up(&mut self, node: u32) {
+        self.copy_disk(node);
+    }
+
+    fn doom(&mut self, node: u32, at: Option<(u32, Death)>) -> bool {
+        self.let_die_at(node, at)
+    }
+
+    fn take_fallen(&mut self) -> Vec<(u32, Option<u64>)> {
+        std::mem::take(&mut self.crashed)
+    }
+
+    fn stop(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+        if let Some(mut process) = self.members[node as usize].process.take() {
+            let mut lines = Vec::new();
+            let ended = process.stop(lifecycle::GRACE, &mut lines);
+            if ended.killed {
+                self.note_staying(process.name());
+            }
+            self.route_written(node, &lines, true, out);
+        }
+        self.forget(node);
+    }
+
+    fn pause(&mut self, node: u32) {
+        self.members[node as usize].paused = true;
+        if let Some(process) = self.members[node as usize].process.as_mut()
+            && let Err(error) = process.pause()
+        {
+            self.fail_process(&error);
+        }
+    }
+
+    fn resume(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+        self.members[node as usize].paused = false;
+        self.tell_time(node);
+        let Some(process) = self.members[node as usize].process.as_mut() else {
+            return;
+        };
+        let mut lines = Vec::new();
+        let result = match process.resume() {
+            Ok(()) if !self.time.is_real() => process.settle(&mut lines),
+            Ok(()) => Ok(Idle::Reached),
+            Err(error) => Err(error),
+        };
+        self.take_in(node, &lines, result, out);
+    }
+
+    fn shown(&self, message: &Wire) -> String {
+        match message {
+            // Unchanged, if it is JSON on one line.
+            Wire::Line(line) | Wire::Request { line, .. } => {
+                match serde_json::from_str::<IgnoredAny>(line) {
+                    Ok(_) => line.trim().to_owned(),
+                    Err(_) => Json::from(line.as_ref()).to_string(),
+                }
+            }
+            Wire::Service { service, body } => to_text(&json!({"dest": service, "body": **body})),
+            Wire::Answer { node, body, .. } => {
+                let from = Json::from(self.names[*node as usize].as_str());
+                format!(
+                    r#"{{"src":{from},"body":{}}}"#,
+                    to_text(&Json::Object((**body).clone()))
+                )
+            }
+        }
+    }
+
+    fn wall_time(&self) -> Option<Nanos> {
+        let began = self.time.began()?;
+        Some(Nanos(nanos(now().duration_since(began))))
+    }
+
+    fn time_limit(&self) -> Option<Nanos> {
+        self.storm.clients_stopped().or(self.time_limit)
+    }
+
+    fn begin(&mut self) {
+        self.time.begin();
+    }
+
+    fn change_clock(&mut self, node: u32, jump_ns: i64, drift_ppm: i32) {
+        if let Some(time) = self.time.simulated_mut() {
+            let clock = time.change_clock(node, jump_ns, drift_ppm);
+            self.tell_time(node);
+            if let Some(process) = &mut self.members[node as usize].process {
+                process.set_clock(clock);
+            }
+        }
+    }
+
+    fn change_members(&mut self, node: u32, change: Change, out: &mut Vec<Output<Wire>>) {
+        let Some(words) = self.words.members() else {
+            return;
+        };
+        self.membership_requests += 1;
+        let mut body = words.body(change);
+        body.insert("msg_id".into(), self.membership_requests.into());
+        let message = json!({"src": OPERATOR, "dest": self.names[node as usize], "body": body});
+        let line = message.to_string().into();
+        self.storm.not_from_peer(&line);
+        // The operator is local to the node: there is no network between them.
+        self.deliver(node, Address::Node(node), Wire::Line(line), out);
+    }
+
+    fn clock_was_used(&mut self, node: u32) -> bool {
+        let process = self.members[node as usize].process.as_mut();
+        process.is_some_and(Process::clock_was_used)
+    }
+
+    fn set_time(&mut self, now: Nanos) {
+        self.storm.set_time(now);
+        if let Some(time) = self.time.simulated_mut() {
+            time.set(now);
+        }
+    }
+
+    fn time(&self) -> Option<Nanos> {
+        self.time.simulated().map(VirtualTime::get)
+    }
+
+    fn due(&self) -> Option<(Nanos, u32)> {
+        let time = self.time.simulated()?;
+        let nodes = (0..).zip(self.members.iter().map(|member| &member.process));
+        let due = nodes.filter_map(|(node, process)| Some((process.as_ref()?.due()?, node)));
+        // Nodes that are due at the same time act in the order of their positions.
+        let (at, node) = due.min()?;
+        Some((time.since_begin(at), node))
+    }
+
+    fn fire(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+        self.tell_time(node);
+        let Some(process) = self.members[node as usize].process.as_mut() else {
+            return;
+        };
+        let mut lines = Vec::new();
+        let settled = process.fire().and_then(|()| process.settle(&mut lines));
+        self.storm.timer(node);
+        self.take_in(node, &lines, settled, out);
+    }
+
+    fn listen(&mut self, up_to: Nanos) -> Vec<(u32, Output<Wire>)> {
+        let deadline = now() + Duration::from_nanos(up_to.0);
+        let mut all = Vec::new();
+        loop {
+            self.collect(&mut all);
+            let left = deadline.saturating_duration_since(now());
+            if !all.is_empty() || left.is_zero() || self.failed() {
+                return all;
+            }
+            let awaited: Vec<&Process> = member::processes(&self.members).collect();
+            await_any(&awaited, left);
+        }
+    }
+
+    fn name(&self, node: u32) -> Actor {
+        self.names[node as usize].clone()
+    }
+
+    fn behaviour(&self) -> W::Behaviour {
+        self.speaker.behaviour()
+    }
+
+    /// Only those that arose: most programs use no service.
+    fn situations(&self) -> Vec<(&'static str, u64)> {
+        let mut situations = vec![(SERVICE_REQUESTS, self.services.requests())];
+        situations.extend(self.services.stale_answers());
+        situations.push((
+            THROTTLED_RUNS,
+            self.storm.clients_stopped().is_some().into(),
+        ));
+        situations.push((SLOW_RUNS, self.is_too_slow.into()));
+        situations.retain(|(_, count)| *count > 0);
+        situations
+    }
+
+    fn used_services(&self) -> bool {
+        self.services.requests() > 0
+    }
+
+    fn failed(&self) -> bool {
+        self.failure.is_some()
+    }
+
+    fn live_in_real_time(&self) -> bool {
+        true
+    }
+
+    fn await_answer(&mut self, request: u32) -> Vec<(u32, Output<Wire>)> {
+        self.wait_for_response(request)
+    }
+
+    fn await_timers(&mut self, changed: bool) -> Option<Grace<Wire>> {
+        self.wait_for_gossip(changed)
+    }
+}

@@ -1,0 +1,67 @@
+//! The three kinds of time in which nodes can run.
+
+use std::time::Instant;
+
+use sibcheck_process::now;
+use sibcheck_simulator::plans::{Plan, Time};
+
+use super::virtual_time::VirtualTime;
+
+/// The kind of time of a run, with what it keeps.
+pub(super) enum Pace {
+    /// Nodes run until they are idle; their clocks are the machine's.
+    Lockstep,
+    /// Nodes are on simulated clocks.
+    Virtual(VirtualTime),
+    /// Nodes run by themselves. The clients began at this time, unless they have not yet.
+    Real(Option<Instant>),
+}
+
+impl Pace {
+    pub(super) fn of(plan: &Plan) -> Self {
+        match plan.time {
+            Time::Lockstep => Self::Lockstep,
+            Time::Virtual => Self::Virtual(VirtualTime::new(plan)),
+            Time::Real => Self::Real(None),
+        }
+    }
+
+    pub(super) fn is_lockstep(&self) -> bool {
+        matches!(self, Self::Lockstep)
+    }
+
+    pub(super) fn is_real(&self) -> bool {
+        matches!(self, Self::Real(_))
+    }
+
+    /// When the clients began, if the run takes place in real time.
+    pub(super) fn began(&self) -> Option<Instant> {
+        match self {
+            Self::Real(began) => *began,
+            _ => None,
+        }
+    }
+
+    /// Notes that the clients begin now.
+    pub(super) fn begin(&mut self) {
+        match self {
+            Self::Lockstep => {}
+            Self::Virtual(time) => time.begin(),
+            Self::Real(began) => *began = Some(now()),
+        }
+    }
+
+    pub(super) fn simulated(&self) -> Option<&VirtualTime> {
+        match self {
+            Self::Virtual(time) => Some(time),
+            _ => None,
+        }
+    }
+
+    pub(super) fn simulated_mut(&mut self) -> Option<&mut VirtualTime> {
+        match self {
+            Self::Virtual(time) => Some(time),
+            _ => None,
+        }
+    }
+}

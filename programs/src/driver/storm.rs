@@ -1,0 +1,115 @@
+//! Detects a message storm: messages between nodes that keep causing more messages.
+//!
+//! The usual causes are a node that forwards a value every time it receives it, and two nodes that answer each other's
+//! responses. Such a run would take hours to reach its limit of events. Two measures show it:
+//!
+//! - **Hops.** A message that a node sends while it handles another is one hop further from the request or timer that
+//!   started the chain. Few messages of a correct program are many hops away.
+//! - **Rate.** Some runtimes, such as Go's, start every handler from a timer, which hides the chain. Then the number of
+//!   messages in a second has to do, with a much higher limit.
+//!
+//! Heavy traffic alone proves nothing, since a wasteful program may still be right. So when a limit is exceeded the
+//! clients stop, and only traffic that exceeds it again is a storm.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use sibcheck_simulator::simulation::Nanos;
+
+/// From this hop on a message counts as relayed. An exchange of digest, values and acknowledgements stays below.
+const RELAYED_FROM: u32 = 4;
+
+/// The number of relayed messages that any run allows.
+const BASE_RELAYED: u64 = 1_500;
+
+/// The number of messages that any run allows in one window.
+const BASE_RATE: u64 = 15_000;
+
+/// How many more messages each request allows for each pair of nodes, by either measure.
+const PER_REQUEST_AND_PAIR: u64 = 4;
+
+/// The shortest window. It ends at the first request or timer after this time.
+const WINDOW: Nanos = Nanos::from_millis(1_000);
+
+/// Counts the messages between nodes.
+#[derive(Debug, Default)]
+pub(super) struct StormDetector {
+    pairs: u64,
+    requests: u64,
+    /// The number of messages that timers have sent.
+    from_timers: u64,
+    /// For each node, the hop of the message that it is handling: 0 for a request, `None` for a timer.
+    handling: Vec<Option<u32>>,
+    /// The hop of each message by the address of its text, as [`Wire`](super::Wire) has no room for it.
+    hops: BTreeMap<usize, u32>,
+    relayed: u64,
+    now: Nanos,
+    window_start: Nanos,
+    in_window: u64,
+    clients_stopped: Option<Nanos>,
+}
+
+impl StormDetector {
+    pub(super) fn new(nodes: u32) -> Self {
+        Self {
+            pairs: u64::from(nodes).pow(2),
+            handling: vec![None; nodes as usize],
+            ..Self::default()
+        }
+    }
+
+    pub(super) const fn set_time(&mut self, now: Nanos) {
+        self.now = now;
+    }
+
+    /// Notes that a node receives a client's request.
+    pub(super) fn request(&mut self, node: u32) {
+        self.requests += 1;
+        self.timer(node);
+        self.handling[node as usize] = Some(0);
+    }
+
+    /// Notes that what a node does next is caused by no message of a peer.
+    pub(super) fn timer(&mut self, node: u32) {
+        self.handling[node as usize] = None;
+        if self.now.since(self.window_start) >= WINDOW {
+            (self.window_start, self.in_window) = (self.now, 0);
+        }
+    }
+
+    /// Notes that a node sends a message to a peer.
+    pub(super) fn sent(&mut self, node: u32, line: &Arc<str>) {
+        let cause = self.handling[node as usize];
+        self.from_timers += u64::from(cause.is_none());
+        let hop = cause.unwrap_or(0).saturating_add(1);
+        self.hops.insert(line.as_ptr().addr(), hop);
+    }
+
+    /// Notes a message that no peer has sent, such as the response of a service. It starts a new chain.
+    pub(super) fn not_from_peer(&mut self, line: &Arc<str>) {
+        self.hops.remove(&line.as_ptr().addr());
+    }
+
+    /// Notes that a node receives a message. Returns true if it is part of a storm.
+    pub(super) fn delivered(&mut self, node: u32, line: &Arc<str>) -> bool {
+        let hop = self.hops.get(&line.as_ptr().addr()).copied();
+        self.handling[node as usize] = hop;
+        let Some(hop) = hop else {
+            return false;
+        };
+        self.relayed += u64::from(hop >= RELAYED_FROM);
+        self.in_window += 1;
+        let for_requests = PER_REQUEST_AND_PAIR * self.pairs * self.requests;
+        if self.relayed <= BASE_RELAYED + for_requests + self.pairs * self.from_timers
+            && self.in_window <= BASE_RATE + for_requests
+        {
+            return false;
+        }
+        (self.window_start, self.in_window, self.relayed) = (self.now, 0, 0);
+        self.clients_stopped.replace(self.now).is_some()
+    }
+
+    /// The time after which clients must make no more requests, if traffic was that heavy.
+    pub(super) const fn clients_stopped(&self) -> Option<Nanos> {
+        self.clients_stopped
+    }
+}

@@ -1,0 +1,39 @@
+//! Prints the messages and the nodes' stderr after each run, on request.
+
+use sibcheck_base::outside;
+
+/// What is printed of each run of a campaign.
+#[derive(Clone, Copy, Debug)]
+pub struct Logging {
+    /// Whether that is what nodes write to stderr.
+    #[doc(hidden)]
+    pub stderr: bool,
+    /// The events of the trace, such as `sent`.
+    #[doc(hidden)]
+    pub events: &'static [&'static str],
+    /// Prints a line.
+    #[doc(hidden)]
+    pub print: fn(&str),
+}
+
+impl Logging {
+    /// Prints the chosen parts of a run.
+    pub(super) fn log(self, trace: &str, logs: &[(String, Vec<u8>)]) {
+        let events: Vec<String> = self
+            .events
+            .iter()
+            .map(|event| format!(r#","event":"{event}""#))
+            .collect();
+        for line in trace.lines() {
+            let after_time = line.trim_start_matches(|letter| letter != ',');
+            if events.iter().any(|event| after_time.starts_with(event)) {
+                (self.print)(&outside::json_text(line));
+            }
+        }
+        for (node, log) in logs.iter().filter(|_| self.stderr) {
+            for line in String::from_utf8_lossy(log).lines() {
+                (self.print)(&format!("{node}: {}", outside::Outside(line)));
+            }
+        }
+    }
+}

@@ -1,0 +1,422 @@
+//! An external program under test: single runs, each with new processes in their own folders; campaigns on a
+//! ladder of faults; and the repetition and shrinking of findings.
+//!
+//! A store's own tests can use it in the same way as the command line:
+//!
+//! ```no_run
+//! use sibcheck::{
+//!     interrupt::Interrupt,
+//!     nodes::external::Program,
+//!     plans::Shape,
+//!     program_under_test::{ProgramCampaign, ProgramUnderTest, Wanted, ladder, settle_time},
+//!     workloads::Dialect,
+//! };
+//!
+//! let argv = vec!["target/debug/my-node".to_owned()];
+//! let mut program = Program::new(argv, Dialect::LinKv, std::env::temp_dir().join("my-node"));
+//! let mut shape = Shape::of_program(Dialect::LinKv, 1);
+//! settle_time(&mut program, None, &mut shape).expect("none of these faults needs virtual time");
+//! let subject = ProgramUnderTest::new(program);
+//! let rungs = ladder(&Wanted::All, &shape.faults, false);
+//! let mut campaign = ProgramCampaign::new(&subject, shape, rungs, 42);
+//! let found = campaign.run(&Interrupt::default(), |_, _| {}).expect("the machine refused");
+//! assert!(found.is_none(), "repeat it with {}", found.expect("just seen").command);
+//! assert!(campaign.tally.runs(sibcheck_checkers_core::Outcome::Valid) > 0);
+//! ```
+
+mod logging;
+mod run_size;
+mod time;
+
+pub use logging::Logging;
+pub use run_size::size_runs;
+pub use sibcheck_campaign::{
+    Again, Effort, FirstSighting, Observed, Purpose, Repeats, Rung, Wanted, had_no_effect, ladder,
+    look_again, without_ladder,
+};
+pub use time::{NeedsVirtualTime, settle_time};
+
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use sibcheck_base::{files::remove_folder, outside};
+use sibcheck_campaign::{CampaignOn, RunError, Subject, add_counts, judged};
+use sibcheck_checkers_core::Outcome;
+use sibcheck_process::{self as process, Leaks};
+use sibcheck_simulator::{
+    plans::{Plan, Schedule, SeededChoices, Shape},
+    runner, with_words,
+    workloads::{Dialect, Wording as _, Workload},
+};
+
+use crate::driver::{Deviation, External, FailureKind, NodeFailure, Program, Tolerated};
+
+/// A program under test and what its runs have shown.
+#[derive(Debug)]
+pub struct ProgramUnderTest {
+    program: Program,
+    /// Its command line as the user gave it.
+    command_line: String,
+    /// Its dialect as the user gave it.
+    named: String,
+    /// The number of the next run.
+    next: AtomicU64,
+    shown: Mutex<Shown>,
+    schedule: Schedule,
+    logging: Option<Logging>,
+}
+
+/// What runs of a program have shown apart from their verdicts.
+#[derive(Debug, Default)]
+pub struct Shown {
+    tolerated: Tolerated,
+    /// The number of messages that were delivered to nodes.
+    delivered: u64,
+    /// How many messages of each type nodes have sent to each other.
+    sent: BTreeMap<String, u64>,
+    heard_opaque: bool,
+    /// The first error that a client got.
+    first_error: Option<String>,
+    /// What could not be kept in virtual time.
+    leaks: Leaks,
+    /// Why plans are run in real time.
+    real_time_because: Option<String>,
+}
+
+impl Shown {
+    /// The part that the next runs may rely on.
+    fn known(&self) -> Self {
+        Self {
+            tolerated: self.tolerated.known(),
+            real_time_because: self.real_time_because.clone(),
+            ..Self::default()
+        }
+    }
+
+    /// Adds what another run has shown.
+    fn absorb(&mut self, run: Self) {
+        self.tolerated.absorb(&run.tolerated);
+        self.delivered += run.delivered;
+        add_counts(&mut self.sent, &run.sent);
+        self.heard_opaque |= run.heard_opaque;
+        self.first_error = self.first_error.take().or(run.first_error);
+        self.leaks.add(&run.leaks);
+        self.real_time_because = self.real_time_because.take().or(run.real_time_because);
+    }
+}
+
+/// Many runs of a program.
+pub type ProgramCampaign<'a> = CampaignOn<'a, ProgramUnderTest>;
+
+impl ProgramUnderTest {
+    /// A program without any runs yet.
+    pub fn new(program: Program) -> Self {
+        let command_line = shell_words::join(&program.argv);
+        let named = program.dialect.to_string();
+        Self::named(program, command_line, named)
+    }
+
+    /// Does the same as [`ProgramUnderTest::new`], with the command line and the dialect to use in commands
+    /// that repeat a run.
+    pub fn named(program: Program, command_line: String, dialect: String) -> Self {
+        let real_time_because = (!process::supported())
+            .then(|| "this system does not show whether a program is at rest".to_owned());
+        Self {
+            program,
+            command_line,
+            named: dialect,
+            next: AtomicU64::new(1),
+            shown: Mutex::new(Shown {
+                real_time_because,
+                ..Shown::default()
+            }),
+            schedule: Schedule::default(),
+            logging: None,
+        }
+    }
+
+    /// Sets how the plans of its campaigns are drawn, and what is printed of their runs.
+    #[doc(hidden)]
+    pub fn configure(&mut self, schedule: Schedule, logging: Option<Logging>) {
+        (self.schedule, self.logging) = (schedule, logging);
+    }
+
+    /// Its command line.
+    pub fn command_line(&self) -> &str {
+        &self.command_line
+    }
+
+    /// The beginning of a command that checks the program, without seed and bounds.
+    pub fn command(&self) -> String {
+        let (bin, dialect) = (shell_words::quote(&self.command_line), &self.named);
+        format!("sibcheck check --bin {bin} --dialect {dialect}")
+    }
+
+    /// The flags for node names, strictness and the schedule, each after a space.
+    pub fn flags(&self) -> String {
+        let strict = if self.program.strict { " --strict" } else { "" };
+        self.program.names.flag() + strict + &self.schedule.flags()
+    }
+
+    /// Reads what all runs so far have shown.
+    fn shown<T>(&self, look: impl FnOnce(&Shown) -> T) -> T {
+        look(&self.shown.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Why plans for virtual time run in real time: the program never becomes idle, or this system cannot
+    /// show whether it is idle.
+    pub fn real_time_because(&self) -> Option<String> {
+        self.shown(|shown| shown.real_time_because.clone())
+    }
+
+    /// Lets all runs take place in real time, since the program was seen to be busy all the time.
+    pub fn expect_real_time(&self) {
+        let mut shown = self.shown.lock().unwrap_or_else(PoisonError::into_inner);
+        let why = || "the program does something in every moment".to_owned();
+        shown.real_time_because.get_or_insert_with(why);
+    }
+
+    /// What could not be kept in virtual time in any run.
+    pub fn leaks(&self) -> Leaks {
+        self.shown(|shown| shown.leaks.clone())
+    }
+
+    /// The deviations that were tolerated in all runs: each kind with its count and its first instance.
+    pub fn tolerated(&self) -> Vec<(Deviation, u64, String)> {
+        self.shown(|shown| shown.tolerated.iter().collect())
+    }
+
+    /// Whether the folders of its nodes have links to what is in the working folder of this process, since they do
+    /// not start without.
+    pub fn has_links(&self) -> bool {
+        self.program.has_links()
+    }
+
+    /// The dialect of the program.
+    pub fn dialect(&self) -> &Dialect {
+        &self.program.dialect
+    }
+
+    /// What was not exercised with this number of nodes because the dialect cannot express it, one sentence
+    /// each.
+    pub fn not_exercised(&self, nodes: u32) -> Vec<String> {
+        let opaque = self.shown(|shown| shown.heard_opaque);
+        with_words!(self.program.dialect.words(), W, words => words.not_exercised(nodes, opaque))
+    }
+
+    /// The number of messages that were delivered to nodes in all runs.
+    pub fn delivered(&self) -> u64 {
+        self.shown(|shown| shown.delivered)
+    }
+
+    /// The first error that a client got in any run.
+    pub fn first_error(&self) -> Option<String> {
+        self.shown(|shown| shown.first_error.clone())
+    }
+
+    /// How many messages of each type its nodes have sent to each other in all runs.
+    pub fn sent(&self) -> BTreeMap<String, u64> {
+        self.shown(|shown| shown.sent.clone())
+    }
+
+    /// Runs a plan with new processes and judges the history. If a node fails, the history ends there.
+    ///
+    /// # Errors
+    ///
+    /// When a folder could not be created or removed, or this process was asked to end.
+    pub fn run(&self, plan: &Plan, purpose: Purpose) -> Result<Observed, RunError> {
+        Subject::run(self, plan, purpose)
+    }
+
+    /// Runs a plan once, without changing to real time.
+    fn run_once(
+        &self,
+        plan: &Plan,
+        purpose: Purpose,
+        number: u64,
+        shown: &mut Shown,
+    ) -> Result<Observed, RunError> {
+        let observed = self.run_there(plan, purpose, number, shown)?;
+        let has_died = |observed: &Result<Observed, RunError>| {
+            observed.as_ref().is_ok_and(|observed| {
+                let failure = observed.failure.as_ref().map(NodeFailure::kind);
+                failure == Some(FailureKind::Death) && observed.judged.run.steps.is_empty()
+            })
+        };
+        let again = || self.run_there(plan, purpose, number, shown);
+        self.program.or_with_links(Ok(observed), has_died, again)
+    }
+
+    /// Runs a plan in the folder in which the program is known to start.
+    fn run_there(
+        &self,
+        plan: &Plan,
+        purpose: Purpose,
+        number: u64,
+        shown: &mut Shown,
+    ) -> Result<Observed, RunError> {
+        let folder = self.program.folder.join(format!("run-{number}"));
+        let words = self.program.dialect.words();
+        with_words!(words, W, words => self.run_as::<W>(words, plan, purpose, (folder, shown)))
+    }
+
+    fn run_as<W: Workload>(
+        &self,
+        words: &W::Words,
+        plan: &Plan,
+        purpose: Purpose,
+        (folder, shown): (PathBuf, &mut Shown),
+    ) -> Result<Observed, RunError> {
+        // A process that was killed may have left it, or a run whose nodes died at their start. Nodes must not find old data.
+        remove_folder(&folder).map_err(|error| refused("remove", &folder, &error))?;
+        fs::create_dir_all(&folder).map_err(|error| refused("create", &folder, &error))?;
+        let mut nodes: External<'_, W> =
+            External::new(&self.program, words, &shown.tolerated, plan, folder.clone());
+        match purpose {
+            Purpose::Search => nodes.time_limit = self.schedule.steady_for,
+            Purpose::Shrink => nodes.hurry(),
+            Purpose::Repeat => {}
+        }
+        let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
+        let history = &recorded.history;
+        nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
+        nodes.finish();
+        shown.delivered += nodes.delivered;
+        add_counts(&mut shown.sent, &nodes.sent);
+        shown.heard_opaque |= nodes.heard_opaque();
+        shown.first_error = shown.first_error.take().or(nodes.first_error.take());
+        if let Some(found) = nodes.leaks() {
+            shown.leaks.add(found);
+        }
+        let failure = nodes.failure().cloned();
+        recorded.run.machine_was_busy = failure
+            .as_ref()
+            .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
+        let failure = failure.filter(|_| !recorded.run.machine_was_busy);
+        let kind = failure.as_ref().map(NodeFailure::kind);
+        // The trace needs the names of the history.
+        let names = (
+            recorded.history.clients.clone(),
+            recorded.history.nodes.clone(),
+        );
+        let judged = judged(plan, recorded)?;
+        let found = judged.told.outcome() == Outcome::Violated || kind.is_some();
+        let logging = self.logging.filter(|_| purpose == Purpose::Search);
+        let kept = found || purpose == Purpose::Repeat || logging.is_some();
+        let (trace, logs) = if kept {
+            (trace.text((&names.0, &names.1), &nodes), nodes.logs())
+        } else {
+            (String::new(), Vec::new())
+        };
+        if let Some(logging) = logging {
+            logging.log(&trace, &logs);
+        }
+        // Ends the processes before their folders are removed.
+        drop(nodes);
+        let own_fault = kind
+            .is_some_and(|kind| kind != FailureKind::Restless && kind != FailureKind::Interrupted);
+        let stays = purpose == Purpose::Search && own_fault;
+        if !stays {
+            fs::remove_dir_all(&folder).map_err(|error| refused("remove", &folder, &error))?;
+        }
+        if kind == Some(FailureKind::Interrupted) {
+            return Err(RunError::Interrupted);
+        }
+        Ok(Observed {
+            judged,
+            trace,
+            logs,
+            failure: failure.map(|failure| {
+                if stays {
+                    failure
+                } else {
+                    failure.without_place()
+                }
+            }),
+        })
+    }
+}
+
+impl Subject for ProgramUnderTest {
+    type Shown = Shown;
+    const IS_DETERMINISTIC: bool = false;
+    const IN_A_ROW: u64 = 1;
+
+    fn name(&self) -> String {
+        "program".to_owned()
+    }
+
+    fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
+        let (command, flags, nodes) = (self.command(), shape.flags(), self.flags());
+        format!("{command} --seed {seed} --runs 1 --no-ladder{flags}{nodes}")
+    }
+
+    fn plan(&self, seed: u64, shape: &Shape) -> Plan {
+        let origin = self.command_of_run(seed, shape);
+        self.schedule
+            .generate(shape, &mut SeededChoices::new(seed), origin)
+    }
+
+    fn next_run(&self) -> u64 {
+        self.next.fetch_add(1, Ordering::Relaxed)
+    }
+
+    fn known(&self) -> Shown {
+        self.shown(Shown::known)
+    }
+
+    fn learn(&self, run: Shown) {
+        let mut shown = self.shown.lock().unwrap_or_else(PoisonError::into_inner);
+        shown.absorb(run);
+    }
+
+    fn attempt(
+        &self,
+        plan: &Plan,
+        purpose: Purpose,
+        number: u64,
+        known: &Shown,
+    ) -> Result<(Observed, Shown), RunError> {
+        let mut shown = known.known();
+        if shown.real_time_because.is_none() {
+            let observed = self.run_once(plan, purpose, number, &mut shown)?;
+            let restless = observed.failure.as_ref();
+            match restless.and_then(NodeFailure::why_restless) {
+                Some(why) => shown.real_time_because = Some(why.to_owned()),
+                None => return Ok((observed, shown)),
+            }
+        }
+        let observed = self.run_once(&plan.in_real_time(), purpose, number, &mut shown)?;
+        Ok((observed, shown))
+    }
+
+    fn was_in_real_time(shown: &Shown) -> bool {
+        shown.real_time_because.is_some()
+    }
+
+    /// Shrinking does not wait for timers, so the program may seem to have none. The next wait has its full length.
+    fn end_of_shrinking(&self) {
+        self.shown(|shown| shown.tolerated.expect_timers());
+    }
+}
+
+impl Drop for ProgramUnderTest {
+    fn drop(&mut self) {
+        // This fails if something was kept in the folder, which is intended.
+        let _ = fs::remove_dir(&self.program.folder);
+    }
+}
+
+fn refused(what: &str, folder: &Path, error: &io::Error) -> RunError {
+    RunError::Machine(format!(
+        "failed to {what} {}: {error}",
+        outside::path(folder)
+    ))
+}

@@ -1,0 +1,56 @@
+//! Saved cases of the corpus, and the results of judging them.
+
+use std::{fmt, path::PathBuf, sync::Arc};
+
+use sibcheck_checkers::{AnyJudged, Outcome};
+
+/// The kind of a file in the corpus.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// A plan to be run.
+    Plan,
+    /// A recorded history to be judged.
+    History,
+    /// Scripted input and output of a node.
+    Conformance,
+    /// Input of the fuzz target of this name.
+    Fuzz(&'static str),
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(match self {
+            Self::Plan => "plan",
+            Self::History => "history",
+            Self::Conformance => "conformance",
+            Self::Fuzz(target) => target,
+        })
+    }
+}
+
+/// A file of the corpus.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CaseFile {
+    /// Where it is.
+    pub path: PathBuf,
+    /// What it is.
+    pub kind: Kind,
+}
+
+/// The result of judging a file.
+#[derive(Clone, Debug)]
+pub struct Judged {
+    /// The verdict that the file expects. `None` when it names none; then a valid outcome is
+    /// expected.
+    pub expected: Option<String>,
+    /// The actual verdict.
+    pub found: String,
+    /// The outcome, whatever was expected.
+    pub outcome: Outcome,
+    /// True when the verdict is the expected one.
+    pub as_expected: bool,
+    /// The history and the verdict on it, for plans and histories.
+    pub evidence: Option<Arc<dyn AnyJudged>>,
+    /// The trace of a plan's run that violated something, as `check` saves it; else empty.
+    pub trace: String,
+}

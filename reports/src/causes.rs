@@ -1,0 +1,24 @@
+//! Names likely causes of a violation that the run shows and its history does not.
+
+use crate::words::count;
+use sibcheck_programs::services::{STALE_LWW_KV, STALE_SEQ_KV};
+use sibcheck_simulator::runner::{RETRIED_WRITES, Run};
+
+/// A sentence for each likely cause that arose in the run of a proof.
+pub fn causes(run: &Run) -> impl Iterator<Item = String> {
+    run.situations.iter().filter_map(|&(situation, times)| match situation {
+        STALE_SEQ_KV => Some(format!(
+            "seq-kv returned an old value to {} in this run. It may, until the same node changes some key.",
+            count(times, "request")
+        )),
+        STALE_LWW_KV => Some(format!(
+            "lww-kv returned an old value to {} in this run. It may at any time, even to a cas.",
+            count(times, "request")
+        )),
+        RETRIED_WRITES => Some(format!(
+            "clients sent {} twice in this run, after a timeout. A store has to apply each only once.",
+            count(times, "write")
+        )),
+        _ => None,
+    })
+}

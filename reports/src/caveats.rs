@@ -1,0 +1,97 @@
+//! Caveats of a VALID verdict: too few runs, or important situations that never occurred.
+
+use crate::words::count;
+use sibcheck_checkers::Outcome;
+use sibcheck_simulator::{
+    plans::fewest_runs,
+    simulation::FaultName,
+    with_words, with_workload,
+    workloads::{Wording as _, Workload},
+};
+
+use super::{Checked, ProgramFigures};
+
+/// Why a VALID verdict is weaker than it seems, in a few words each. Empty for other outcomes.
+pub(super) fn caveats(checked: &Checked) -> Vec<String> {
+    let (shape, tally) = (&checked.shape, &checked.tally);
+    if tally.outcome() != Outcome::Valid {
+        return Vec::new();
+    }
+    let mut caveats = few_runs(checked);
+    if checked
+        .program
+        .as_ref()
+        .is_some_and(|program| program.replicates)
+    {
+        caveats.push("replication was not tested on a single node: add --nodes 3".to_owned());
+    }
+    let coverage = checked.coverage();
+    if coverage.is_silent() && !coverage.needs_no_messages() && checked.outcome() == Outcome::Valid
+    {
+        caveats.push("the nodes exchanged no message through sibcheck".to_owned());
+    }
+    if shape.conditions.big_values.is_some() && tally.writes.failed > 0 {
+        let refused = tally.writes.failed;
+        caveats.push(format!(
+            "{refused} writes were refused, perhaps all with big values"
+        ));
+    }
+    let mut wanted = match &shape.program {
+        Some(dialect) => with_words!(dialect.words(), W, words => {
+            let fewer = shape.left_out.has_cas().then(|| words.without_cas());
+            <W as Workload>::wanted(Some(fewer.as_ref().unwrap_or(words)), shape.nodes)
+        }),
+        None => with_workload!(shape.workload(), W => W::wanted(None, shape.nodes)),
+    };
+    wanted.extend(
+        shape
+            .store
+            .into_iter()
+            .flat_map(|store| store.mechanisms(shape.nodes)),
+    );
+    let missing = wanted
+        .into_iter()
+        .filter(|(situation, _)| tally.situations.count(situation) == 0);
+    caveats.extend(missing.map(|(_, what)| what.to_owned()));
+    let had_partitions = tally
+        .faults
+        .get(&FaultName::Partition)
+        .is_some_and(|count| count.planned > 0);
+    if had_partitions && !coverage.is_silent() && tally.writes_during_partition == 0 {
+        caveats.push("nothing was written during a partition".to_owned());
+    }
+    caveats
+}
+
+/// How many rungs have few runs on purpose, see [`ProgramCampaign`](sibcheck_programs::program_under_test::ProgramCampaign).
+fn lower_rungs(checked: &Checked, program: &ProgramFigures) -> usize {
+    match checked.shape.recovery {
+        Some(_) => program.rungs.len().saturating_sub(1),
+        None => 0,
+    }
+}
+
+/// Says if there were too few runs to cover every stratum.
+fn few_runs(checked: &Checked) -> Vec<String> {
+    let few = |runs: u64| (1..fewest_runs(checked.shape.groups)).contains(&runs);
+    match &checked.program {
+        None => {
+            let runs = checked.tally.outcomes.values().sum();
+            let told = few(runs).then(|| format!("only {}", count(runs, "run")));
+            told.into_iter().collect()
+        }
+        Some(program) => program
+            .rungs
+            .iter()
+            .skip(lower_rungs(checked, program))
+            .filter(|rung| few(rung.held))
+            .map(|rung| {
+                format!(
+                    "only {} on the rung of {}",
+                    count(rung.held, "run"),
+                    rung.name
+                )
+            })
+            .collect(),
+    }
+}

@@ -1,0 +1,357 @@
+//! The results of `sibcheck check`, from which its reports are made.
+
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+
+use serde::{Deserialize, Serialize};
+use sibcheck_base::interrupt::EndSignal;
+use sibcheck_campaign::{Coverage, Gap, JudgedRun, Limits, Shard, Tally};
+use sibcheck_checkers::{
+    Claim, Invariant, Object, Outcome, Promise, history::Fault, names::as_text, outside::Outside,
+};
+use sibcheck_process::Leaks;
+use sibcheck_programs::{
+    driver::{Deviation, FailureKind, NodeFailure, NotTaken, UnknownRequest},
+    program_under_test::{Repeats, Rung},
+};
+use sibcheck_simulator::{
+    plans::{Shape, Shrunk, Time},
+    simulation::FaultName,
+    with_workload,
+    workloads::{Dialect, Workload},
+};
+use sibcheck_stores::StoreName;
+
+use crate::exit::Exit;
+
+/// The version of the JSON reports' schema.
+pub const SCHEMA_VERSION: u32 = 2;
+
+/// The results of `sibcheck check`.
+#[derive(Debug)]
+pub struct Report {
+    /// The seed of the first run.
+    pub seed: u64,
+    /// The command line that repeats all runs.
+    pub command: String,
+    /// How many threads there were.
+    pub threads: usize,
+    /// The results for each store.
+    pub checked: Vec<Checked>,
+    /// The signal that interrupted the command, if any.
+    pub interrupted: Option<EndSignal>,
+    /// Which part of the campaign this is.
+    pub shard: Shard,
+}
+
+impl Report {
+    /// How the process should exit.
+    pub fn exit(&self) -> Exit {
+        let interrupted = self.interrupted.map(Exit::Interrupted);
+        self.checked
+            .iter()
+            .map(Checked::exit)
+            .chain(interrupted)
+            .fold(Exit::Holds, Exit::and)
+    }
+
+    /// The name of one result: the store, or the program's command line, with the dialect if several were checked.
+    pub(super) fn name_of(&self, checked: &Checked) -> String {
+        let Some(program) = &checked.program else {
+            return checked.subject();
+        };
+        let command_line = Outside(&program.command_line);
+        match self.checked.len() {
+            1 => command_line.to_string(),
+            _ => format!("{command_line} (dialect {})", Outside(&program.dialect)),
+        }
+    }
+}
+
+/// The results for one store or program.
+#[derive(Debug)]
+pub struct Checked {
+    /// The store in this process, or `None` for a program.
+    pub store: Option<StoreName>,
+    /// The bounds of the plans.
+    pub shape: Shape,
+    /// The planned number of runs.
+    pub runs: u64,
+    /// Statistics over the runs.
+    pub tally: Tally,
+    /// How long the campaign took, without shrinking.
+    pub elapsed: Duration,
+    /// If the first run was to be saved: its folder, or why saving failed.
+    pub saved_first: Option<Result<PathBuf, String>>,
+    /// Figures about an external program.
+    pub program: Option<ProgramFigures>,
+    /// The first violation.
+    pub proof: Option<Proof>,
+    /// The faults that the command line names.
+    pub asked: Vec<FaultName>,
+    /// What the program may cost.
+    pub limits: Limits,
+}
+
+impl Checked {
+    /// The name of the store, or `program`.
+    pub fn subject(&self) -> String {
+        let store = self.store.map(|store| store.to_string());
+        store.unwrap_or_else(|| "program".to_owned())
+    }
+
+    /// The invariants for this kind of object, each with how often there was something to test.
+    pub fn tested(&self) -> impl Iterator<Item = (Invariant, u64)> {
+        let promise = Promise {
+            claim: self.shape.claim,
+            replica_monotonic: self.shape.replica_monotonic,
+        };
+        let all = with_workload!(self.shape.workload(), W => {
+            <<W as Workload>::Object as Object>::tested(promise)
+        });
+        let times = |invariant: &Invariant| (*invariant, self.tally.exercised.count(*invariant));
+        all.iter().map(times)
+    }
+
+    /// Why the store promises the claim, if that follows from its quorums.
+    pub fn claim_because(&self) -> Option<String> {
+        let (store, nodes, claim) = (self.store?, self.shape.nodes, self.shape.claim);
+        let because = store.claim_because(nodes)?;
+        if claim == store.claim(nodes) {
+            return Some(because);
+        }
+        let loses_disks = self.shape.faults.iter().any(|fault| fault.loses_disks());
+        (loses_disks && claim == Claim::Eventual)
+            .then(|| "the node in which quorums overlap may lose its disk".to_owned())
+    }
+
+    /// The number of runs before it was interrupted, if it was.
+    pub fn interrupted_after(&self, report: &Report) -> Option<u64> {
+        let done = self.tally.outcomes.values().sum();
+        let cut_short = done < self.runs && self.proof.is_none();
+        (report.interrupted.is_some() && cut_short).then_some(done)
+    }
+
+    /// Whether a node or the machine failed before anything was violated.
+    pub fn failed(&self) -> bool {
+        let node_failed = self.proof.as_ref().is_some_and(Proof::is_of_a_failure);
+        let program = self.program.as_ref();
+        node_failed || program.is_some_and(|program| program.refused.is_some())
+    }
+
+    /// The verdict on the whole check. A violation always counts. If something that was requested was not
+    /// exercised, the outcome is never valid.
+    pub fn outcome(&self) -> Outcome {
+        let outcome = self.tally.outcome();
+        if outcome == Outcome::Valid && !self.untested().is_empty() {
+            return Outcome::Unknown;
+        }
+        outcome
+    }
+
+    /// What the runs have exercised. Faults are not demanded of an interrupted check, which is reported separately.
+    pub(super) fn coverage(&self) -> Coverage<'_> {
+        let finished = self.tally.outcomes.values().sum::<u64>() >= self.runs;
+        Coverage {
+            shape: &self.shape,
+            tally: &self.tally,
+            levels: self.program.as_ref().map_or(&[], |program| &program.rungs),
+            faults: if finished && self.program.is_none() {
+                &self.asked
+            } else {
+                &[]
+            },
+        }
+    }
+
+    /// What was requested but not exercised, one sentence each.
+    pub fn untested(&self) -> Vec<String> {
+        self.coverage().gaps().iter().map(Gap::to_string).collect()
+    }
+
+    /// Advice on how to exercise what is still untested.
+    pub fn advice(&self) -> Option<String> {
+        let more = self.shape.operations.saturating_mul(20).max(2_000);
+        let program = self.program.as_ref();
+        let time = program.map(|program| program.time);
+        let gaps = self.coverage().gaps();
+        let first = gaps.first()?;
+        if let Some(error) = program.and_then(|program| program.first_error.as_ref())
+            && matches!(first, Gap::Writes | Gap::Reads)
+        {
+            let all = match (self.tally.writes.ok, self.tally.reads.ok) {
+                (0, 0) => "request",
+                (0, _) => "write",
+                _ => "read",
+            };
+            return Some(format!(
+                "it refused every {all}, the first with {}",
+                Outside(error)
+            ));
+        }
+        if gaps.contains(&Gap::BigValues) {
+            return Some("smaller values: --big-values with another number".to_owned());
+        }
+        let only_clock =
+            |gap: &Gap| matches!(gap, Gap::Faults(_, faults) if *faults == [FaultName::Clock]);
+        if gaps.iter().all(only_clock) {
+            return Some("if the store reads no clock, leave clock out of --faults".to_owned());
+        }
+        let timers = format!(
+            "if the nodes speak to each other by timers, those do not run in lockstep, and faults are over before any \
+             fires: --time virtual, or --time real --ops {more}"
+        );
+        let outside = "if the nodes replicate over sockets or files of their own, send that through stdout, or check what \
+                       reaches them: --faults pause,crash";
+        Some(match (first, time) {
+            (Gap::Messages, Some(Time::Lockstep)) => format!("{outside}; {timers}"),
+            (Gap::Messages, _) => outside.to_owned(),
+            (_, Some(Time::Lockstep)) => timers,
+            (_, Some(Time::Virtual)) => format!("more runs, or longer ones: --ops {more}"),
+            (_, Some(Time::Real)) => format!("runs that last longer: --ops {more}"),
+            (_, None) => format!("more runs: --runs {}", (self.runs * 20).max(200)),
+        })
+    }
+
+    /// What costs more than it may, a sentence each.
+    pub fn exceeded(&self) -> Vec<String> {
+        if self.limits.are_none() || self.proof.is_some() {
+            return Vec::new();
+        }
+        let mut exceeded = self.limits.exceeded(self.tally.efficiency());
+        exceeded.extend(self.limits.unavailable(&self.tally));
+        exceeded
+    }
+
+    pub(super) fn exit(&self) -> Exit {
+        let over = if self.exceeded().is_empty() {
+            Exit::Holds
+        } else {
+            Exit::Violation
+        };
+        let failed = match &self.proof {
+            Some(proof) if proof.lacks_a_service() => Exit::Usage,
+            Some(proof) if proof.is_of_a_failure() => Exit::Node,
+            _ if self.failed() => Exit::Machine,
+            _ => Exit::Holds,
+        };
+        failed.and(self.outcome().into()).and(over)
+    }
+
+    /// The number of client operations simulated and checked per second.
+    pub fn speed(&self) -> f64 {
+        #[expect(clippy::cast_precision_loss, reason = "a figure for people")]
+        let operations = self.tally.operations as f64;
+        operations / self.elapsed.as_secs_f64().max(1e-9)
+    }
+}
+
+/// What a report says about an external program.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ProgramFigures {
+    /// Its command line.
+    pub command_line: String,
+    /// The flag for the names of its nodes, empty for the default names.
+    pub names_flag: String,
+    /// Its dialect.
+    pub dialect: Dialect,
+    /// The kind of time in which it ran.
+    #[serde(with = "as_text")]
+    pub time: Time,
+    /// Why the program's clock could not be replaced, if that was tried.
+    pub clock_refused: Option<String>,
+    /// What could not be kept in virtual time.
+    pub leaks: Leaks,
+    /// Why it ran in real time although virtual time was requested.
+    pub real_time_because: Option<String>,
+    /// Why this number of nodes was chosen, if none was given.
+    pub nodes_because: Option<String>,
+    /// The rungs of the ladder, with their results.
+    pub rungs: Vec<Rung>,
+    /// The number of messages that were delivered to it.
+    pub messages: u64,
+    /// How many messages of each type its nodes have sent to each other.
+    pub sent: BTreeMap<String, u64>,
+    /// The first error that it gave to a client.
+    pub first_error: Option<String>,
+    /// The kinds of keys and values that it does not accept, which were therefore left out.
+    pub not_taken: Vec<NotTaken>,
+    /// Whether the folders of its nodes have links to what is in the working folder of this process, since they do
+    /// not start without.
+    pub links: bool,
+    /// The request that it does not know, which was therefore left out.
+    pub unknown_request: Option<UnknownRequest>,
+    /// Whether it was checked on one node by default, although its nodes talk to each other if there are more.
+    pub replicates: bool,
+    /// What was not exercised because the dialect cannot express it, one sentence each.
+    pub not_exercised: Vec<String>,
+    /// The deviations from the protocol that were tolerated.
+    pub tolerated: Vec<Oddity>,
+    /// The error of the operating system that ended the check, if any.
+    pub refused: Option<String>,
+}
+
+/// A deviation of a program from the protocol that was tolerated.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Oddity {
+    /// The kind of deviation.
+    pub deviation: Deviation,
+    /// How often.
+    pub count: u64,
+    /// The first instance: node, line number, and the line.
+    pub first: String,
+}
+
+/// A violation or the failure of a node, with everything that is needed to repeat it.
+#[derive(Clone, Debug)]
+pub struct Proof {
+    /// The seed of the failing run.
+    pub seed: u64,
+    /// The command line that repeats only this run.
+    pub command: String,
+    /// How many operations the failing plan had.
+    pub original: usize,
+    /// The shrunk plan.
+    pub shrunk: Shrunk,
+    /// The run of the shrunk plan, and its verdict.
+    pub judged: JudgedRun,
+    /// The trace of its messages, as it is saved.
+    pub trace: String,
+    /// The folder in which the proof is saved, or why saving failed.
+    pub saved: Result<PathBuf, String>,
+    /// How a node failed in that run, if one did.
+    pub failure: Option<NodeFailure>,
+    /// How often the shrunk plan failed again, unless every run was the same.
+    pub repeats: Option<Repeats>,
+    /// Further notes, such as how a node failed in a repeated run.
+    pub notes: Vec<String>,
+}
+
+impl Proof {
+    /// Whether it proves the failure of a node and no violation.
+    pub fn is_of_a_failure(&self) -> bool {
+        self.failure.is_some() && self.judged.told.outcome() != Outcome::Violated
+    }
+}
+
+impl Proof {
+    /// Whether a node failed only because it needs a service that does not exist here.
+    pub(super) fn lacks_a_service(&self) -> bool {
+        let failure = self.failure.as_ref();
+        self.is_of_a_failure()
+            && failure.is_some_and(|failure| failure.kind() == FailureKind::Service)
+    }
+
+    /// Whether no fault can have affected anything in the run that proves it.
+    pub fn is_faultless(&self) -> bool {
+        let mut faults = self.judged.told.faults().iter();
+        !faults.any(Fault::may_have_affected)
+    }
+}
+
+/// Every situation with its count, including those caused by the network and by faults.
+pub(super) fn situations(tally: &Tally) -> impl Iterator<Item = (&'static str, u64)> {
+    tally.situations.iter().chain([
+        ("writes during a partition", tally.writes_during_partition),
+        ("messages delivered twice", tally.traffic.duplicated),
+    ])
+}

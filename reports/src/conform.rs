@@ -1,0 +1,194 @@
+//! The results of `sibcheck conform`: of the demands on every store, and of conformance cases.
+
+use serde_json::Value as Json;
+use sibcheck_campaign::JudgedRun;
+use sibcheck_checkers::{Outcome, history::Name};
+use sibcheck_simulator::{
+    plans::{Demand, Denied},
+    protocol::{Compared, Difference},
+};
+
+use crate::exit::Exit;
+
+/// The results of `sibcheck conform`.
+#[derive(Debug, Default)]
+pub struct Report {
+    /// The dialect that was tested, or `None` if cases were given.
+    pub dialect: Option<String>,
+    /// The number of nodes, or 0 if cases were given.
+    pub nodes: u32,
+    /// The demands or cases, in order.
+    pub cases: Vec<Conformed>,
+    /// Differences from the published samples that are allowed, one sentence each.
+    pub notes: Vec<String>,
+    /// Whether a node failed only because it needs a service that does not exist here.
+    pub service_missing: bool,
+    /// Whether a node failed only because other programs kept it from running.
+    pub machine_was_busy: bool,
+}
+
+/// A demand or a case, and its result.
+#[derive(Debug)]
+pub struct Conformed {
+    /// The demand, the name of a sample, or the path of a file.
+    pub name: String,
+    /// The result.
+    pub result: CaseResult,
+}
+
+/// The result of a demand or a case.
+#[derive(Debug)]
+pub enum CaseResult {
+    /// A demand's operations were run and judged.
+    Run(Box<Ran>),
+    /// The lines of a case were compared with those expected.
+    Lines(Difference),
+    /// The node failed in this way.
+    Failed(String),
+}
+
+/// The run of a demand.
+#[derive(Debug)]
+pub struct Ran {
+    pub(super) judged: JudgedRun,
+    denied: Option<Denied>,
+    /// The number of refused writes, and the number of all writes.
+    pub(super) refused: (usize, usize),
+    /// The messages between clients and nodes: sender, recipient and body.
+    pub(super) said: Vec<(String, String, Json)>,
+    /// The number of messages between nodes.
+    among_nodes: usize,
+}
+
+impl Ran {
+    /// The run of a demand, with its message trace.
+    pub fn new(demand: &Demand, judged: JudgedRun, trace: &str) -> Self {
+        let told = &*judged.told;
+        Self {
+            denied: demand.denied(told),
+            refused: Demand::refused(told),
+            said: trace.lines().filter_map(said).collect(),
+            among_nodes: trace
+                .lines()
+                .filter(|line| is_among_nodes(line, told.nodes()))
+                .count(),
+            judged,
+        }
+    }
+
+    pub(super) fn is_met(&self) -> bool {
+        self.denied.is_none() && self.judged.told.outcome() != Outcome::Violated
+    }
+
+    /// Why the demand is not met.
+    pub(super) fn fault(&self) -> String {
+        let violations = self.judged.told.violations();
+        let (op, what) = match (self.denied, violations.first()) {
+            (None, Some(violation)) => return violation.invariant.to_string(),
+            (None, None) => return String::new(),
+            (Some(Denied::Refused(op)), _) => (op, "was refused"),
+            (Some(Denied::Unanswered(op)), _) => (op, "got no answer that tells what happened"),
+        };
+        let told = self.judged.told.told(&[op]);
+        let told = told.first().map_or("", |step| step.text.as_str());
+        format!("an operation {what}: {told}")
+    }
+}
+
+/// Parses a line of the trace. Returns the message if it was delivered from or to a client.
+fn said(line: &str) -> Option<(String, String, Json)> {
+    let mut event: Json = serde_json::from_str(line).ok()?;
+    let text = |field: &str| Some(event.get(field)?.as_str()?.to_owned());
+    let (from, to) = (text("from")?, text("to")?);
+    let mut message = event.get_mut("message")?.take();
+    let of_client = message.get("dest").is_none() || from.starts_with('c');
+    let body = message.get_mut("body")?.take();
+    (event["event"] == "delivered" && of_client).then_some((from, to, body))
+}
+
+/// Whether a line of the trace is about a message from one node to another.
+fn is_among_nodes(line: &str, nodes: &[Name]) -> bool {
+    let event: Json = serde_json::from_str(line).unwrap_or_default();
+    let is_node = |field: &str| {
+        let mut nodes = nodes.iter();
+        nodes.any(|node| event[field] == node.as_str())
+    };
+    event["event"] == "sent" && is_node("from") && is_node("to")
+}
+
+impl CaseResult {
+    pub(super) fn is_met(&self) -> bool {
+        match self {
+            Self::Run(ran) => ran.is_met(),
+            Self::Lines(difference) => difference.is_none(),
+            Self::Failed(_) => false,
+        }
+    }
+}
+
+impl Report {
+    /// Whether all demands and cases are met.
+    pub fn is_met(&self) -> bool {
+        self.cases.iter().all(|case| case.result.is_met())
+    }
+
+    /// A likely reason why demands fail on several nodes: none of them ever sent a message to another.
+    /// Returns the number of nodes in that case.
+    pub(super) fn silent_nodes(&self) -> Option<u32> {
+        let runs = self.cases.iter().filter_map(|case| match &case.result {
+            CaseResult::Run(ran) => Some(ran),
+            CaseResult::Lines(_) | CaseResult::Failed(_) => None,
+        });
+        let among_nodes: usize = runs.map(|ran| ran.among_nodes).sum();
+        (self.nodes > 1 && among_nodes == 0 && !self.is_met()).then_some(self.nodes)
+    }
+
+    /// How the process should exit.
+    pub fn exit(&self) -> Exit {
+        let exits = self.cases.iter().map(|case| match &case.result {
+            result if result.is_met() => Exit::Holds,
+            CaseResult::Failed(_) if self.service_missing => Exit::Usage,
+            CaseResult::Failed(_) if self.machine_was_busy => Exit::Inconclusive,
+            CaseResult::Failed(_) => Exit::Node,
+            CaseResult::Run(_) | CaseResult::Lines(_) => Exit::Violation,
+        });
+        exits.fold(Exit::Holds, Exit::and)
+    }
+
+    /// Adds notes about differences from a published sample.
+    pub fn note(&mut self, sample: &str, result: &CaseResult) {
+        let difference = match result {
+            CaseResult::Lines(difference) if !difference.is_none() => difference,
+            CaseResult::Failed(how) => {
+                let how = how.lines().next().unwrap_or_default();
+                return self.notes.push(format!("{sample}: {how}"));
+            }
+            CaseResult::Lines(_) | CaseResult::Run(_) => return,
+        };
+        let mut pointers: Vec<String> = Vec::new();
+        for (_, lines) in &difference.destinations {
+            for line in lines {
+                match line {
+                    Compared::Other { fields, .. } => {
+                        pointers.extend(fields.iter().map(|field| field.pointer.clone()));
+                    }
+                    Compared::Missing(_) => pointers.push("a line that did not come".to_owned()),
+                    Compared::Unexpected(_) => pointers.push("a line more".to_owned()),
+                    Compared::Same(_) => {}
+                }
+            }
+        }
+        pointers.sort();
+        pointers.dedup();
+        self.notes
+            .push(format!("{sample}: {}", pointers.join(", ")));
+    }
+}
+
+/// The explanation for [`Report::silent_nodes`].
+pub(super) fn silence(nodes: u32) -> String {
+    format!(
+        "the cause may be that no node sent a message to its peers, though there were {nodes} nodes \
+         and init names them all: what one is told cannot reach the others"
+    )
+}

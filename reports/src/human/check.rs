@@ -1,0 +1,408 @@
+//! The report of `sibcheck check`, in short or with every count and sentence.
+//!
+//! The configuration comes first and the findings last, since the end of the output is what users see when a
+//! command has ended. Stores without a violation come before those with one.
+
+use std::{
+    fmt::{self, Write},
+    time::Duration,
+};
+
+use sibcheck_campaign::{SLOW_RUNS, THROTTLED_RUNS};
+use sibcheck_checkers::{
+    Outcome,
+    outside::{Outside, OutsideLines},
+    sorting::Order,
+};
+use sibcheck_programs::{
+    driver::{NotTaken, UnknownRequest},
+    program_under_test::Rung,
+};
+use sibcheck_simulator::plans::{Kind, Shape, Time};
+
+use crate::{Checked, ProgramFigures, Proof, Report, caveats::caveats, writer::Canvas};
+
+use super::{
+    diagram::write_picture,
+    figures,
+    proof::write_proof,
+    text::{BOLD, color, count, height, row, thousands, verdict_word, wrapped},
+};
+
+/// The number of lines of a usual terminal.
+const SCREEN: usize = 24;
+
+pub(super) fn write_check(
+    out: &mut String,
+    report: &Report,
+    verbose: bool,
+    (canvas, width): (Option<Canvas>, usize),
+) -> fmt::Result {
+    writeln!(out, "seed {}", report.seed)?;
+    let programs = report.checked.iter().flat_map(|checked| &checked.program);
+    let dialects: Vec<&str> = programs.map(|program| program.dialect.name()).collect();
+    if dialects.len() > 1 {
+        let text = format!("dialects checked: {}", dialects.join(", "));
+        writeln!(out, "{}", wrapped(&text, "", "  ", width))?;
+    }
+    let mut checked: Vec<&Checked> = report.checked.iter().collect();
+    checked.order_by_key(|checked| checked.proof.is_some() || checked.failed());
+    // A saved proof has a command of its own that runs it again.
+    let mut proved = checked.iter().filter_map(|checked| checked.proof.as_ref());
+    let last = match proved.next_back() {
+        Some(proof) if proof.saved.is_ok() => None,
+        Some(proof) => Some(&proof.command),
+        None => Some(&report.command),
+    };
+    let last = last.map(|command| format!("repeat with: {}", Outside(command)));
+    let height_of_last = last.as_ref().map_or(0, |last| height(last, width));
+    let room = (!verbose).then(|| SCREEN.saturating_sub(height_of_last));
+    for checked in &checked {
+        writeln!(out)?;
+        write_checked(out, checked, report, room, (canvas, width))?;
+    }
+    let told = |checked: &&Checked| checked.interrupted_after(report).is_some();
+    if let Some(signal) = report.interrupted
+        && !checked.iter().any(told)
+    {
+        let name = signal.name();
+        writeln!(
+            out,
+            "\ninterrupted by {name}: not all that was asked for was done"
+        )?;
+    }
+    last.map_or(Ok(()), |last| writeln!(out, "{last}"))
+}
+
+/// The line with the subject and its verdict.
+fn write_headline(out: &mut String, checked: &Checked, report: &Report) -> fmt::Result {
+    let outcome = checked.outcome();
+    write!(
+        out,
+        "{BOLD}{}{BOLD:#}: {} (claim {}",
+        checked.subject(),
+        if checked.failed() {
+            format!("{red}FAILED{red:#}", red = color(Outcome::Violated))
+        } else if outcome == Outcome::Valid && !checked.exceeded().is_empty() {
+            let unavailable = checked.limits.unavailable(&checked.tally).is_some();
+            let word = if unavailable {
+                "UNAVAILABLE"
+            } else {
+                "TOO COSTLY"
+            };
+            format!("{red}{word}{red:#}", red = color(Outcome::Violated))
+        } else {
+            verdict_word(outcome)
+        },
+        checked.shape.claim
+    )?;
+    let inconclusive = checked.tally.runs(Outcome::Unknown);
+    if inconclusive > 0 {
+        let runs = count(checked.tally.outcomes.values().sum(), "run");
+        write!(out, ", {} of {runs} inconclusive", thousands(inconclusive))?;
+    }
+    if let Some(after) = checked.interrupted_after(report) {
+        let runs = count(checked.runs, "run");
+        write!(out, ", interrupted after {} of {runs}", thousands(after))?;
+    }
+    writeln!(out, ")")
+}
+
+fn write_checked(
+    out: &mut String,
+    checked: &Checked,
+    report: &Report,
+    room: Option<usize>,
+    (canvas, width): (Option<Canvas>, usize),
+) -> fmt::Result {
+    let verbose = room.is_none();
+    let shape = &checked.shape;
+    write_headline(out, checked, report)?;
+    if let Some(because) = checked.claim_because() {
+        let because = format!("{}, since {because}", shape.claim);
+        writeln!(out, "{}", row("claim", &because, width))?;
+    }
+    if checked.proof.is_none() {
+        for untested in checked.untested() {
+            writeln!(out, "{}", row("not tested", &untested, width))?;
+        }
+        if let Some(advice) = checked.advice() {
+            writeln!(out, "{}", row("instead", &advice, width))?;
+        }
+    }
+    if let Some(program) = &checked.program {
+        let proof = checked.proof.as_ref();
+        let faultless = proof.is_some_and(Proof::is_faultless);
+        write_program(out, program, (checked, faultless, verbose), width)?;
+    }
+    if !checked.tally.outcomes.is_empty() {
+        if verbose {
+            figures::write_all(out, checked, report.threads, width)?;
+        } else {
+            figures::write_brief(out, checked, width)?;
+        }
+    }
+    let caveats = caveats(checked);
+    if !caveats.is_empty() {
+        writeln!(out, "{}", row("but", &caveats.join("; "), width))?;
+    }
+    let program = checked.program.as_ref();
+    if let Some(refused) = program.and_then(|program| program.refused.as_ref()) {
+        writeln!(out, "  {}", refused.replace('\n', "\n  "))?;
+    }
+    match &checked.proof {
+        Some(proof) => {
+            writeln!(out)?;
+            write_picture(out, &*proof.judged.told, &proof.trace, canvas)?;
+            write_proof(out, proof, checked.program.as_ref(), room, width)
+        }
+        None => Ok(()),
+    }
+}
+
+/// The results of an external program, rung by rung.
+fn write_program(
+    out: &mut String,
+    program: &ProgramFigures,
+    (checked, faultless, verbose): (&Checked, bool, bool),
+    width: usize,
+) -> fmt::Result {
+    writeln!(
+        out,
+        "  program     {} (dialect {})",
+        Outside(&program.command_line),
+        program.dialect
+    )?;
+    if let Some(because) = &program.nodes_because {
+        writeln!(out, "{}", row("nodes", because, width))?;
+    }
+    if checked.shape.conditions.mixes_contexts {
+        let contexts = "some writes carry the context of another key (--mix-contexts)";
+        writeln!(out, "{}", row("contexts", contexts, width))?;
+    }
+    if program.links {
+        let folders = "each node's has links to what is in this one, since the program does not start without";
+        writeln!(out, "{}", row("folders", folders, width))?;
+    }
+    write_time(out, program, &checked.shape, width)?;
+    for rung in &program.rungs {
+        writeln!(out, "    {:<22}{}", rung.name, rung_result(rung))?;
+    }
+    let coverage = checked.coverage();
+    if checked.proof.is_none()
+        && coverage.needs_no_messages()
+        && program.rungs.iter().any(|rung| coverage.is_dormant(rung))
+    {
+        let text = "faults between nodes had nothing to act on: the nodes sent no messages to each other, and need none";
+        writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
+    }
+    if let Some(text) = first_failure(&program.rungs, faultless) {
+        writeln!(out, "{}", wrapped(&text, "    ", "      ", width))?;
+    }
+    if checked.proof.is_some()
+        && !checked.failed()
+        && coverage.is_silent()
+        && !coverage.needs_no_messages()
+    {
+        let text = "the nodes sent no messages to each other; if the program is meant for one node, use --nodes 1";
+        writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
+    }
+    for situation in [THROTTLED_RUNS, SLOW_RUNS] {
+        if let runs @ 1.. = checked.tally.situations.count(situation) {
+            writeln!(
+                out,
+                "{}",
+                row("shortened", &format!("{situation}: {runs}"), width)
+            )?;
+        }
+    }
+    for oddity in &program.tolerated {
+        let (count, name) = (thousands(oddity.count), oddity.deviation.name());
+        let remedy = oddity.deviation.remedy();
+        let text = format!("tolerated   {count} {name} ({}): {remedy}", oddity.first);
+        writeln!(out, "{}", wrapped(&text, "  ", "              ", width))?;
+    }
+    if let Some(UnknownRequest { request, how }) = &program.unknown_request {
+        let text = format!("{} ({how}): it was checked without that", Outside(request));
+        writeln!(out, "{}", row("not known", &text, width))?;
+    }
+    // If a node fails on every request, all kinds of values seem not to be accepted, and only the failure is
+    // worth reporting.
+    let tried_in_vain = program.not_taken.len() == Kind::ALL.len() && checked.failed();
+    if !program.not_taken.is_empty() && !tried_in_vain {
+        let not_taken = kinds_not_taken(&program.not_taken);
+        writeln!(out, "{}", row("not taken", &not_taken, width))?;
+    }
+    if !verbose {
+        let left_out = program.not_exercised.iter();
+        // The reason after the colon is left out.
+        let left_out = left_out.filter_map(|left_out| left_out.split(": ").next());
+        let left_out = left_out.collect::<Vec<_>>().join("; ");
+        return match left_out.as_str() {
+            "" => Ok(()),
+            left_out => writeln!(out, "{}", row("left out", left_out, width)),
+        };
+    }
+    writeln!(out, "  not exercised by this dialect")?;
+    for left_out in &program.not_exercised {
+        writeln!(out, "{}", wrapped(left_out, "    ", "      ", width))?;
+    }
+    Ok(())
+}
+
+/// The kind of time in which a program ran, and what did not follow it.
+fn write_time(
+    out: &mut String,
+    program: &ProgramFigures,
+    shape: &Shape,
+    width: usize,
+) -> fmt::Result {
+    match (&program.real_time_because, program.time) {
+        (Some(why), _) => {
+            writeln!(
+                out,
+                "  time        real instead of virtual: {}",
+                OutsideLines(why).to_string().replace('\n', "\n  ")
+            )?;
+        }
+        (None, Time::Real) => writeln!(out, "  time        real")?,
+        (None, Time::Virtual) => writeln!(out, "{}", row("time", &virtual_time(shape), width))?,
+        (None, Time::Lockstep) => {}
+    }
+    for text in notes_on_time(program) {
+        writeln!(
+            out,
+            "{}",
+            wrapped(&text, "              ", "              ", width)
+        )?;
+    }
+    Ok(())
+}
+
+/// Virtual time in words, with what was measured of the program's timers.
+fn virtual_time(shape: &Shape) -> String {
+    let period = shape.period.map(|period| {
+        let period = Duration::from_nanos(period.0);
+        format!(", which fire every {period:?} or so")
+    });
+    let recovery = shape.recovery.map(|recovery| {
+        let recovery = Duration::from_nanos(recovery.0);
+        format!("; if one node fails, the others go on after {recovery:?} or so")
+    });
+    let agrees = if shape.agrees_first {
+        "; a node hears from others before it answers"
+    } else {
+        ""
+    };
+    format!(
+        "virtual, for the program's timers, too{}{}{agrees}; its threads share one processor",
+        period.unwrap_or_default(),
+        recovery.unwrap_or_default()
+    )
+}
+
+/// Notes on what does not follow the kind of time in the report.
+fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
+    let mut notes = Vec::new();
+    if let Some(why) = &program.clock_refused {
+        notes.push(format!(
+            "whether the program has timers is not known, as its clock cannot be taken over: {}",
+            Outside(why)
+        ));
+    }
+    if !program.leaks.calls.is_empty() {
+        let calls: Vec<&str> = program.leaks.calls.iter().copied().collect();
+        notes.push(format!(
+            "not held to it: {}; runs may not repeat",
+            calls.join(", ")
+        ));
+    }
+    notes.extend(program.leaks.storage.iter().map(|why| {
+        format!(
+            "losses of power took nothing from some node, as it is not known what of its files is on storage: {}",
+            Outside(why)
+        )
+    }));
+    if program.leaks.crept > 0 {
+        let crept = Duration::from_nanos(program.leaks.crept);
+        notes.push(format!(
+            "it computed for long, up to {crept:.1?}, which its clock went on by: runs may not repeat"
+        ));
+    }
+    notes
+}
+
+/// The rung on which a program first failed. `faultless` is true if the shrunk plan fails without any fault.
+fn first_failure(rungs: &[Rung], faultless: bool) -> Option<String> {
+    let first = rungs.iter().position(|rung| rung.failed)?;
+    let name = rungs[first].name;
+    let below: Vec<_> = rungs[..first].iter().map(|rung| rung.name).collect();
+    let faultless = faultless && !rungs[first].bursts;
+    Some(match (below.join(", "), faultless) {
+        (below, _) if below.is_empty() => format!("first failed on the lowest rung, {name}"),
+        (_, true) => format!("found with {name}, but it takes no fault: what is left has none"),
+        (below, false) => format!("first failed with {name}; it held below, with {below}"),
+    })
+}
+
+/// Each kind with the program's reaction. Kinds with the same reaction are listed together.
+fn kinds_not_taken(not_taken: &[NotTaken]) -> String {
+    let mut reactions: Vec<(String, &str)> = Vec::new();
+    for NotTaken { kind, how } in not_taken {
+        match reactions.last_mut() {
+            Some((kinds, same)) if *same == how => {
+                // Writing to a string cannot fail.
+                let _ = write!(kinds, ", {kind}");
+            }
+            _ => reactions.push((kind.to_string(), how)),
+        }
+    }
+    let reactions = reactions
+        .iter()
+        .map(|(kinds, how)| format!("{kinds} ({how})"));
+    reactions.collect::<Vec<_>>().join(", ")
+}
+
+/// The result of a rung. Runs that held, inconclusive ones, and those in which the rung's faults affected
+/// nothing are counted separately.
+fn rung_result(rung: &Rung) -> String {
+    if rung.failed {
+        return format!("failed in run {}", rung.done() + 1);
+    }
+    let mut results = Vec::new();
+    if rung.held > 0 {
+        results.push(format!("held in {}", count(rung.held, "run")));
+    }
+    if rung.inconclusive > 0 {
+        results.push(format!("inconclusive in {}", thousands(rung.inconclusive)));
+    }
+    if rung.not_exercised > 0 {
+        results.push(format!(
+            "not exercised in {}",
+            thousands(rung.not_exercised)
+        ));
+    }
+    if results.is_empty() {
+        return "not reached".to_owned();
+    }
+    results.join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_fault_is_named_only_if_it_takes_one() {
+        let rung = |name, failed| Rung {
+            failed,
+            ..Rung::new(name, Vec::new(), Vec::new())
+        };
+        let rungs = [rung("no faults", false), rung("partitions", true)];
+        let told = |rungs: &[Rung], faultless| first_failure(rungs, faultless).unwrap_or_default();
+        assert!(told(&rungs, false).starts_with("first failed with partitions; it held below"));
+        assert!(told(&rungs, true).starts_with("found with partitions, but it takes no fault"));
+        assert!(told(&rungs[1..], true).starts_with("first failed on the lowest rung"));
+        assert_eq!(first_failure(&rungs[..1], false), None);
+    }
+}

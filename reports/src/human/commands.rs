@@ -1,0 +1,44 @@
+//! The results of commands as text.
+
+use super::{check, conform, replay, verify};
+use crate::writer::{Canvas, Page, ReportContent, Writer};
+
+/// The writer of reports as text.
+pub(crate) struct Human {
+    pub(crate) page: Page,
+    /// The room for diagrams, if they are wanted.
+    pub(crate) canvas: Option<Canvas>,
+}
+
+impl Writer for Human {
+    fn draw(&mut self, canvas: Canvas) {
+        self.canvas = Some(canvas);
+    }
+
+    fn add(&mut self, content: ReportContent<'_>) -> String {
+        let (Page { width, verbose }, canvas) = (self.page, self.canvas);
+        let mut text = String::new();
+        // Writing to a string cannot fail.
+        let _ = match content {
+            ReportContent::Check(report) => {
+                check::write_check(&mut text, report, verbose, (canvas, width))
+            }
+            ReportContent::Conform(report) => {
+                conform::write_conform(&mut text, report, width.max(20))
+            }
+            ReportContent::Replay(replayed) => {
+                replay::write_replay(&mut text, &replayed.judged, (canvas, width))
+            }
+            ReportContent::Verify(verified, remarks) => {
+                verify::write_verified(&mut text, (verified, remarks), canvas, width)
+            }
+            // This is written to standard error instead.
+            ReportContent::Failure(_) => Ok(()),
+        };
+        text
+    }
+
+    fn end(&mut self) -> String {
+        String::new()
+    }
+}

@@ -1,0 +1,153 @@
+//! Writes the proof of a finding as text.
+
+use std::fmt::{self, Write};
+
+use sibcheck_checkers::{
+    Outcome,
+    history::OpId,
+    outside::{self, Outside, OutsideLines},
+};
+use sibcheck_programs::program_under_test::Repeats;
+use sibcheck_simulator::plans::Time;
+
+use crate::{ProgramFigures, Proof};
+
+use super::judged::{Others, headline, steps};
+use super::text::{count, first_lines, height, indented, verdict_word, wrapped};
+
+/// The proof of a finding: what is wrong, the operations that show it, and where it is saved. If
+/// `room` is given and there are few operations, the proof fits this many lines, if necessary by
+/// shortening long paragraphs. `None` writes everything.
+pub(super) fn write_proof(
+    out: &mut String,
+    proof: &Proof,
+    program: Option<&ProgramFigures>,
+    room: Option<usize>,
+    width: usize,
+) -> fmt::Result {
+    let violations = proof.judged.told.violations();
+    let Some((first, others)) = violations.split_first() else {
+        write_failure(out, proof, width)?;
+        return write_origin(out, proof, program, width);
+    };
+    let word = verdict_word(Outcome::Violated);
+    // The colour is added after wrapping, since it takes no columns.
+    let title = wrapped(&format!("VIOLATED: {}", headline(first)), "", "  ", width);
+    let title = title.replacen("VIOLATED", &word, 1);
+    let steps = steps(first, width);
+    let mut end = String::new();
+    let how = if room.is_some() {
+        Others::Names
+    } else {
+        Others::Sentences
+    };
+    how.write(&mut end, others, width)?;
+    if let Some(failure) = &proof.failure {
+        writeln!(
+            end,
+            "{}",
+            indented(&format!("then {}", OutsideLines(failure)), "  ")
+        )?;
+    }
+    write_origin(&mut end, proof, program, width)?;
+    let height_of = |text: &str| height(text, width);
+    let fits = |lines: usize, room: usize| {
+        let paragraphs = std::iter::once(&title).chain(&steps);
+        let heights = paragraphs.map(|text| height_of(&first_lines(text, lines, width)));
+        heights.sum::<usize>() + height_of(&end) <= room
+    };
+    let lines = room.and_then(|room| (2..8).rev().find(|lines| fits(*lines, room)));
+    let lines = lines.unwrap_or(if room.is_some() { 2 } else { usize::MAX });
+    for paragraph in std::iter::once(&title).chain(&steps) {
+        writeln!(out, "{}", first_lines(paragraph, lines, width))?;
+    }
+    out.push_str(&end);
+    Ok(())
+}
+
+/// Writes how a node failed, and after which operations.
+fn write_failure(out: &mut String, proof: &Proof, width: usize) -> fmt::Result {
+    /// The number of last operations shown; the saved history has all of them.
+    const SHOWN: usize = 10;
+    if let Some(failure) = &proof.failure {
+        writeln!(
+            out,
+            "{}",
+            indented(&OutsideLines(failure).to_string(), "  ")
+        )?;
+    }
+    let judged = &proof.judged.told;
+    let begun: Vec<OpId> = OpId::all(judged.operations()).collect();
+    let last = &begun[begun.len().saturating_sub(SHOWN)..];
+    let all = begun.len();
+    if all == 0 {
+        return writeln!(out, "  it failed before the first operation");
+    }
+    let of_which = if all > SHOWN {
+        format!(", of which the last {SHOWN}")
+    } else {
+        String::new()
+    };
+    let operations = count(all as u64, "operation");
+    writeln!(out, "  it failed after {operations}{of_which}:")?;
+    for (number, step) in (all - last.len() + 1..).zip(judged.told(last)) {
+        let text = format!("{number}. {}", step.text);
+        writeln!(out, "{}", wrapped(&text, "    ", "       ", width))?;
+    }
+    Ok(())
+}
+
+/// Writes what the proof was shrunk from, and where it is saved.
+fn write_origin(
+    out: &mut String,
+    proof: &Proof,
+    program: Option<&ProgramFigures>,
+    width: usize,
+) -> fmt::Result {
+    for note in &proof.notes {
+        let note = OutsideLines(note).to_string();
+        let told = if note.contains('\n') {
+            indented(&note, "  ")
+        } else {
+            wrapped(&note, "  ", "    ", width)
+        };
+        writeln!(out, "{told}")?;
+    }
+    if proof.shrunk.tries > 0 {
+        writeln!(
+            out,
+            "  shrunk from {} to {} in {}",
+            count(proof.original as u64, "operation"),
+            proof.shrunk.plan.operations(),
+            count(proof.shrunk.tries, "run")
+        )?;
+    }
+    if let Some(Repeats { failed, runs }) = proof.repeats {
+        let why = match program.map(|program| program.time) {
+            Some(Time::Real) => "in real time no two runs are alike",
+            _ => "timers, threads or randomness of its own",
+        };
+        let what = format!("failed again {failed} of {runs} times: {why}");
+        writeln!(out, "{}", wrapped(&what, "  ", "    ", width))?;
+    }
+    match &proof.saved {
+        Ok(folder) => {
+            let saved = outside::path(folder);
+            writeln!(
+                out,
+                "  report.html, plan, history, trace and verdict saved in {saved}"
+            )?;
+            let bin = program.map_or_else(String::new, |program| {
+                let bin = shell_words::quote(&program.command_line);
+                format!(" --bin {bin}{}", program.names_flag)
+            });
+            let plan = folder.join("plan.json");
+            let command = format!(
+                "sibcheck replay{bin} {}",
+                shell_words::quote(&plan.to_string_lossy())
+            );
+            writeln!(out, "  run it again: {}", Outside(command))
+        }
+        Err(why) => writeln!(out, "  not saved: {}", Outside(why)),
+    }
+}

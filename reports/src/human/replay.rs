@@ -1,0 +1,68 @@
+//! The report of `sibcheck replay`.
+
+use std::fmt::{self, Write};
+
+use sibcheck_checkers::{
+    Outcome,
+    outside::{self, Outside},
+};
+
+use crate::{
+    cases::{CaseFile, Judged},
+    writer::Canvas,
+};
+
+use super::{
+    diagram::write_picture,
+    judged::{Others, write_unknown, write_violations},
+    text::{color, count},
+};
+
+/// Writes a table of judged cases, and how many got the expected verdict. The evidence is shown for
+/// the others, and for a single case.
+pub(super) fn write_replay(
+    out: &mut String,
+    cases: &[(CaseFile, Judged)],
+    (canvas, width): (Option<Canvas>, usize),
+) -> fmt::Result {
+    let path = |case: &CaseFile| outside::path(&case.path).to_string();
+    let widest = cases
+        .iter()
+        .map(|(case, _)| path(case).chars().count())
+        .max();
+    let widest = widest.unwrap_or(0);
+    for (case, judged) in cases {
+        let (outcome, mark) = match (&judged.expected, judged.as_expected) {
+            (_, true) => (Outcome::Valid, "ok"),
+            (Some(_), false) => (Outcome::Violated, "FAIL"),
+            (None, false) => (judged.outcome, "BAD"),
+        };
+        let style = color(outcome);
+        let (kind, path, found) = (case.kind, path(case), Outside(&judged.found));
+        write!(
+            out,
+            "{style}{mark:4}{style:#}  {kind:<15}  {path:<widest$}  {found}"
+        )?;
+        match &judged.expected {
+            Some(expected) if !judged.as_expected => {
+                writeln!(out, "; expected: {}", Outside(expected))?;
+            }
+            _ => writeln!(out)?,
+        }
+        if let Some(evidence) = &judged.evidence
+            && (!judged.as_expected || cases.len() == 1)
+        {
+            if cases.len() == 1 {
+                write_picture(out, &**evidence, &judged.trace, canvas)?;
+            }
+            write_violations(out, &**evidence, Others::Sentences, width)?;
+            write_unknown(out, &**evidence, width)?;
+        }
+    }
+    let good = cases
+        .iter()
+        .filter(|(_, judged)| judged.as_expected)
+        .count();
+    let cases = count(cases.len() as u64, "case");
+    writeln!(out, "{cases} judged, {good} as expected")
+}

@@ -1,0 +1,67 @@
+//! The report of `sibcheck verify` on a file: the proof, what could not be tested, and how the file
+//! was read.
+
+use std::fmt::{self, Write};
+
+use sibcheck_checkers::{import::Remark, outside};
+
+use crate::{
+    verified::{Found, Judgement, Verified},
+    writer::Canvas,
+};
+
+use super::{
+    diagram::write_picture,
+    judged::write_judged,
+    strongest::{write_claims, write_strongest},
+    text::wrapped,
+};
+
+pub(super) fn write_verified(
+    out: &mut String,
+    (verified, remarks): (&Verified, &[Remark]),
+    canvas: Option<Canvas>,
+    width: usize,
+) -> fmt::Result {
+    let Ok(judgement) = &verified.judgement else {
+        // The error is reported on standard error.
+        return Ok(());
+    };
+    if !verified.alone {
+        write!(out, "{}: ", outside::path(&verified.file))?;
+    }
+    write_judgement(out, judgement, canvas, width)?;
+    let Some(source) = &judgement.source else {
+        return Ok(());
+    };
+    writeln!(out, "  read as {}", source.format)?;
+    for Remark { label, text, .. } in source.remarks(remarks) {
+        writeln!(
+            out,
+            "{}",
+            wrapped(&format!("{label}: {text}"), "    ", "      ", width)
+        )?;
+    }
+    Ok(())
+}
+
+fn write_judgement(
+    out: &mut String,
+    judgement: &Judgement,
+    canvas: Option<Canvas>,
+    width: usize,
+) -> fmt::Result {
+    match &judgement.found {
+        Found::Judged(judged) => {
+            let mut picture = String::new();
+            write_picture(&mut picture, &**judged, "", canvas)?;
+            write_judged(out, &**judged, &picture, width)?;
+        }
+        Found::Strongest { history, strongest } => {
+            write_strongest(out, history, strongest, width)?;
+        }
+        Found::ByClaim { history, verdicts } => write_claims(out, history, verdicts, width)?,
+        Found::CallsByClaim { history, verdicts } => write_claims(out, history, verdicts, width)?,
+    }
+    Ok(())
+}

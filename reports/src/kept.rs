@@ -1,0 +1,41 @@
+//! Names the weaker claims that a history keeps although it violates its own.
+
+use sibcheck_checkers::{AnyJudged, Claim};
+
+/// One sentence on the weaker claims that a history keeps, if any are known. `which` names the history.
+pub fn kept(judged: &dyn AnyJudged, which: &str) -> Option<String> {
+    sentence(&judged.keeps(), which)
+}
+
+/// The same for the claims that both the first run with a finding and its shrunk run keep. Shrinking may turn a finding
+/// into a graver one.
+pub fn kept_by_both(first: &dyn AnyJudged, shrunk: &dyn AnyJudged) -> Option<String> {
+    let (first, shrunk) = (first.keeps(), shrunk.keeps());
+    let holds = |claim: Claim| {
+        let implied = |kept: &Vec<(Claim, &str)>| kept.iter().any(|(kept, _)| kept.implies(claim));
+        implied(&first) && implied(&shrunk)
+    };
+    let mut claims: Vec<(Claim, &str)> = Vec::new();
+    for kept in first
+        .iter()
+        .chain(&shrunk)
+        .filter(|(claim, _)| holds(*claim))
+    {
+        if !claims.iter().any(|(listed, _)| listed.implies(kept.0)) {
+            claims.push(*kept);
+        }
+    }
+    sentence(&claims, "the run that showed this first")
+}
+
+fn sentence(claims: &[(Claim, &str)], which: &str) -> Option<String> {
+    let (first, _) = claims.first()?;
+    let told = claims.iter();
+    let told: Vec<String> = told
+        .map(|(claim, summary)| format!("{claim} ({summary})"))
+        .collect();
+    Some(format!(
+        "{which} keeps a weaker claim: {}; to check for it: --claim {first}",
+        told.join(" and ")
+    ))
+}

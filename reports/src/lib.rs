@@ -1,0 +1,61 @@
+//! Reports on campaigns and verdicts, for people and for programs.
+//!
+//! Commands return their results as values, and [`FORMATS`] has the formats in which these are written. The
+//! formats only render and decide nothing.
+
+#[cfg(feature = "command-line")]
+pub mod cases;
+#[cfg(feature = "command-line")]
+mod causes;
+#[cfg(feature = "command-line")]
+mod caveats;
+#[cfg(feature = "command-line")]
+mod checked;
+#[cfg(feature = "command-line")]
+pub mod conform;
+#[cfg(feature = "command-line")]
+pub mod exit;
+#[cfg(feature = "command-line")]
+mod format;
+#[cfg(feature = "command-line")]
+mod github;
+mod human;
+#[cfg(feature = "command-line")]
+pub mod json;
+#[cfg(feature = "command-line")]
+mod junit;
+mod kept;
+#[cfg(feature = "command-line")]
+mod markdown;
+#[cfg(feature = "command-line")]
+mod merge;
+pub mod page;
+#[cfg(feature = "command-line")]
+mod part;
+pub mod picture;
+#[cfg(feature = "command-line")]
+mod replayed;
+#[cfg(feature = "command-line")]
+mod summary;
+#[cfg(feature = "command-line")]
+mod verified;
+pub mod words;
+
+#[cfg(feature = "command-line")]
+mod writer;
+
+#[cfg(feature = "command-line")]
+use checked::situations;
+pub use human::verdict;
+pub use kept::kept;
+#[cfg(feature = "command-line")]
+pub use {causes::causes, kept::kept_by_both};
+#[cfg(feature = "command-line")]
+pub use {
+    checked::{Checked, Oddity, ProgramFigures, Proof, Report, SCHEMA_VERSION},
+    format::{FORMATS, Format},
+    merge::{Merged, merge},
+    replayed::Replayed,
+    verified::{Found, Judgement, Source, Verified},
+    writer::{Canvas, Page, ReportContent, Writer},
+};

@@ -1,0 +1,239 @@
+//! Puts the JSON reports on the parts of a check or a replay together. The result is the report on the whole, but for the
+//! time that it took.
+//!
+//! What a report tells is derived from counts, and cannot be added up. So the report on a part has the counts, too
+//! (`part.rs`). Runs after the first finding do not count, as if the parts had been made one after the other.
+
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+
+use serde_json::Value as Json;
+use sibcheck_campaign::{Shard, Tally, add_counts};
+use sibcheck_checkers::{outside, sorting::Order};
+
+use crate::exit::Exit;
+
+use super::{Checked, Oddity, ProgramFigures, Report, json, part::Part};
+
+/// The report on a whole.
+#[derive(Debug)]
+pub struct Merged {
+    /// The report in JSON.
+    pub report: String,
+    /// How the process should exit.
+    pub exit: Exit,
+}
+
+/// A report, and what it says of its part.
+struct Read {
+    path: PathBuf,
+    part: Part,
+    report: Json,
+}
+
+/// Puts the reports on all parts together, in whatever order they come.
+///
+/// # Errors
+///
+/// When a report is not one on a part, or they do not make up one whole.
+pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
+    let read = reports.into_iter().map(|(path, mut report)| {
+        let part = report.get_mut("part").map(Json::take);
+        let part = part.ok_or("it has no \"part\"".to_owned());
+        let part = part.and_then(|part| {
+            serde_json::from_value(part).map_err(|error| outside::said(&error))
+        });
+        match part {
+            Ok(_) if report["interrupted"] == true => Err(format!(
+                "{}: this part was interrupted; run it again",
+                outside::path(&path)
+            )),
+            Ok(part) => Ok(Read { path, part, report }),
+            Err(why) => Err(format!(
+                "{} is no report on a part: {why}; such reports are written by --shard K/N --format json, and read by the \
+                 same version",
+                outside::path(&path)
+            )),
+        }
+    });
+    let mut parts: Vec<Read> = read.collect::<Result<_, _>>()?;
+    parts.order_by_key(|read| read.part.shard.number());
+    are_complete(&parts)?;
+    let Some(first) = parts.first() else {
+        return Err("there is no report".to_owned());
+    };
+    let (report, exit) = match &first.part.command {
+        Some(command) => check(&parts, command),
+        None => replay(&parts),
+    };
+    Ok(Merged {
+        report: json::line(&report),
+        exit,
+    })
+}
+
+/// Refuses parts of different wholes, and parts that are missing or there twice.
+fn are_complete(parts: &[Read]) -> Result<(), String> {
+    let told = |read: &Read| {
+        let command = read.part.command.as_deref().unwrap_or("a replay");
+        format!(
+            "{}: part {} of {command}",
+            outside::path(&read.path),
+            read.part.shard
+        )
+    };
+    let alike = |one: &Read, other: &Read| {
+        let shapes = one.part.checked.iter().zip(&other.part.checked);
+        one.part.shard.of() == other.part.shard.of()
+            && one.part.command == other.part.command
+            && shapes
+                .into_iter()
+                .all(|(one, other)| one.shape == other.shape)
+    };
+    for pair in parts.windows(2) {
+        if let [one, other] = pair
+            && (!alike(one, other) || one.part.shard == other.part.shard)
+        {
+            let [one, other] = [one, other].map(told);
+            return Err(format!(
+                "these two do not belong together:\n  {one}\n  {other}\n  each part has to be made once, by the same \
+                 command but for --shard"
+            ));
+        }
+    }
+    let has = |number: u32| parts.iter().any(|read| read.part.shard.number() == number);
+    let all = parts.first().map_or(0, |read| read.part.shard.of());
+    match (1..=all).find(|number| !has(*number)) {
+        Some(missing) => Err(format!("part {missing}/{all} is missing")),
+        None => Ok(()),
+    }
+}
+
+fn exit(code: u8) -> Exit {
+    Exit::of_code(code).unwrap_or(Exit::Machine)
+}
+
+fn replay(parts: &[Read]) -> (Json, Exit) {
+    let all = |name: &str| -> Json {
+        let lists = parts.iter().filter_map(|read| read.report[name].as_array());
+        lists.flatten().cloned().collect()
+    };
+    let mut report = parts[0].report.clone();
+    if let Some(object) = report.as_object_mut() {
+        object.remove("part");
+    }
+    for name in ["cases", "unreadable"] {
+        report[name] = all(name);
+    }
+    let is_empty = |name: &str| report[name].as_array().is_none_or(Vec::is_empty);
+    let judged = if is_empty("cases") && is_empty("unreadable") {
+        Exit::Inconclusive
+    } else {
+        Exit::Holds
+    };
+    let codes = parts.iter().map(|read| exit(read.part.exit));
+    (report, codes.fold(judged, Exit::and))
+}
+
+fn check(parts: &[Read], command: &str) -> (Json, Exit) {
+    let report = &parts[0].report;
+    let whole = Report {
+        seed: report["seed"].as_u64().unwrap_or(0),
+        command: command.to_owned(),
+        threads: report["threads"]
+            .as_u64()
+            .map_or(1, |threads| usize::try_from(threads).unwrap_or(1)),
+        checked: Vec::new(),
+        interrupted: None,
+        shard: Shard::WHOLE,
+    };
+    let stores = (0..parts[0].part.checked.len()).map(|position| store(parts, position, &whole));
+    let (stores, exits): (Vec<Json>, Vec<Exit>) = stores.unzip();
+    let exit = exits.into_iter().fold(Exit::Holds, Exit::and);
+    (json::check_of(&whole, exit, &stores), exit)
+}
+
+/// The object of a store in the report on the whole.
+fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
+    let told = |read: &Read| read.report["stores"][position].clone();
+    let has_finding = |read: &Read| {
+        let told = told(read);
+        !told["violation"].is_null() || !told["failure"].is_null()
+    };
+    let found = parts.iter().position(has_finding);
+    let end = found.map_or(parts.len(), |found| found + 1);
+    let of = |at: usize| &parts[at].part.checked[position];
+    let first = of(0);
+    let mut checked = Checked {
+        store: first.shape.store,
+        shape: first.shape.clone(),
+        runs: 0,
+        tally: Tally::default(),
+        elapsed: Duration::ZERO,
+        saved_first: None,
+        program: first.program.clone(),
+        proof: None,
+        asked: first.asked.clone(),
+        limits: first.limits,
+    };
+    for at in 0..parts.len() {
+        let part = of(at);
+        checked.runs += part.runs;
+        if at < end {
+            checked.tally.add(&part.tally);
+            checked.elapsed += part.elapsed;
+        }
+        if let (Some(figures), Some(more), true) = (&mut checked.program, &part.program, at > 0) {
+            figures.add(more, at < end);
+        }
+    }
+    let mut object = json::store(&checked, whole);
+    let Some(found) = found else {
+        return (object, checked.exit());
+    };
+    let told = told(&parts[found]);
+    for field in ["violation", "failure", "too_much"] {
+        object[field] = told[field].clone();
+    }
+    if checked.program.is_some() {
+        object["program"]["failure"] = told["program"]["failure"].clone();
+    }
+    (object, exit(of(found).exit))
+}
+
+impl ProgramFigures {
+    /// Adds the figures of a later part; only how many runs it was to have, if they do not count.
+    fn add(&mut self, other: &Self, counts: bool) {
+        for (rung, more) in self.rungs.iter_mut().zip(&other.rungs) {
+            rung.planned += more.planned;
+            if counts {
+                rung.add(more.clone());
+            }
+        }
+        if !counts {
+            return;
+        }
+        self.leaks.add(&other.leaks);
+        self.messages += other.messages;
+        add_counts(&mut self.sent, &other.sent);
+        let text = |one: &mut Option<String>, other: &Option<String>| {
+            *one = one.take().or_else(|| other.clone());
+        };
+        text(&mut self.first_error, &other.first_error);
+        text(&mut self.real_time_because, &other.real_time_because);
+        text(&mut self.refused, &other.refused);
+        self.replicates &= other.replicates;
+        let mut tolerated: BTreeMap<_, Oddity> = BTreeMap::new();
+        for oddity in self
+            .tolerated
+            .drain(..)
+            .chain(other.tolerated.iter().cloned())
+        {
+            let count = oddity.count;
+            let known = tolerated
+                .entry(oddity.deviation)
+                .or_insert(Oddity { count: 0, ..oddity });
+            known.count += count;
+        }
+        self.tolerated = tolerated.into_values().collect();
+    }
+}

@@ -1,0 +1,148 @@
+//! The check as a whole on the page: levels of faults, what was exercised and what was not, and what it cost.
+
+use crate::words::{count, thousands};
+use maud::{Markup, html};
+use sibcheck_checkers::{
+    Outcome,
+    outside::{self, Outside, OutsideLines},
+};
+use sibcheck_programs::program_under_test::Rung;
+use sibcheck_simulator::simulation::FaultName;
+
+use crate::{
+    Checked, Proof,
+    caveats::caveats,
+    human::figures::{answers, messages, runs},
+    situations,
+};
+
+use super::{Part, plot, proof, text, title};
+
+/// A store or program: what was found, and how it was checked.
+pub(super) fn checked(checked: &Checked, at: usize) -> Part {
+    let subject = checked.subject();
+    let proof = checked.proof.as_ref();
+    let sentence = proof.and_then(|proof| title(&*proof.judged.told));
+    let outcome = checked.outcome();
+    let title = sentence.unwrap_or_else(|| match outcome {
+        _ if checked.failed() => format!("{subject}: a node failed"),
+        Outcome::Valid => format!(
+            "{subject} holds: no violation of {} was found",
+            checked.shape.claim
+        ),
+        Outcome::Violated => format!("{subject} is violated"),
+        Outcome::Unknown => format!("{subject}: inconclusive, since not all was exercised"),
+    });
+    Part {
+        title,
+        outcome: Some(outcome),
+        content: html! {
+            @if let Some(proof) = proof { (found(proof, at)) }
+            (whole(checked))
+        },
+    }
+}
+
+fn found(proof: &Proof, at: usize) -> Markup {
+    html! {
+        @if let Some(failure) = &proof.failure { (text(&failure.to_string())) }
+        (proof::judged(&*proof.judged.told, &proof.trace, at))
+        h2 { "See it again" }
+        p {
+            "Shrunk from " (count(proof.original as u64, "operation")) " to " (proof.shrunk.plan.operations()) " in "
+            (count(proof.shrunk.tries, "run")) "."
+            @if let Some(repeats) = proof.repeats { " It failed again " (repeats.failed) " of " (repeats.runs) " times." }
+        }
+        p.command { code { (Outside(&proof.command)) } }
+        @match &proof.saved {
+            Ok(folder) => p { "Plan, history, trace and verdict are in " code { (outside::path(folder)) } "." },
+            Err(why) => p { "It was not saved: " (Outside(why)) },
+        }
+        @for note in &proof.notes { (text(note)) }
+    }
+}
+
+/// The statistics over all runs.
+fn whole(checked: &Checked) -> Markup {
+    let tally = &checked.tally;
+    let caveats = caveats(checked);
+    let efficiency = tally.efficiency();
+    html! {
+        h2 { "The check as a whole: " (checked.subject()) }
+        @if let Some(program) = &checked.program {
+            p.command { code { (Outside(&program.command_line)) } " (dialect " (program.dialect) ")" }
+            (levels(&program.rungs))
+            @if let Some(refused) = &program.refused { pre { (OutsideLines(refused)) } }
+        }
+        table.figures { tbody {
+            tr { th scope="row" { "claim" } td { (checked.shape.claim) } }
+            tr { th scope="row" { "runs" } td { (runs(checked)) } }
+            tr { th scope="row" { "answers" } td { (answers(tally)) } }
+            tr { th scope="row" { "messages" } td { (messages(tally)) } }
+            @if let Some(efficiency) = efficiency {
+                tr { th scope="row" { "costs" } td {
+                    (format!("{:.1}", efficiency.messages)) " messages between nodes for each request"
+                } }
+            }
+            @for untested in checked.untested() { tr.wrong { th scope="row" { "not tested" } td { (untested) } } }
+            @for exceeded in checked.exceeded() { tr.wrong { th scope="row" { "too much" } td { (exceeded) } } }
+            @if let Some(advice) = checked.advice() { tr { th scope="row" { "instead" } td { (advice) } } }
+            @for caveat in &caveats { tr { th scope="row" { "but" } td { (caveat) } } }
+        } }
+        (faults(checked))
+        (plot::answers(&tally.latencies))
+        (plot::delays(&tally.delays))
+        details {
+            summary { "Situations and tests" }
+            (plot::counts("Situations", situations(tally)))
+            (plot::counts("Tests of each invariant", checked.tested().map(|(invariant, times)| (invariant.name(), times))))
+        }
+    }
+}
+
+/// The levels of faults, with what held on each and what was not exercised.
+fn levels(rungs: &[Rung]) -> Markup {
+    html! {
+        table.levels {
+            caption { "Each level adds a kind of fault to those above" }
+            thead { tr {
+                th scope="col" { "Faults" } th scope="col" { "Result" } th scope="col" { "Held" }
+                th scope="col" { "Inconclusive" } th scope="col" { "Not exercised" }
+            } }
+            tbody { @for rung in rungs {
+                @let result = if rung.failed { "✗ failed" } else if rung.held > 0 { "✓ held" } else { "– not tested" };
+                tr class=[rung.failed.then_some("wrong")] {
+                    th scope="row" { (rung.name) }
+                    td { (result) }
+                    td { (thousands(rung.held)) }
+                    td { (thousands(rung.inconclusive)) }
+                    td { (thousands(rung.not_exercised)) }
+                }
+            } }
+        }
+    }
+}
+
+/// The faults by kind: how many were planned, and how many affected something.
+fn faults(checked: &Checked) -> Markup {
+    let faults = &checked.tally.faults;
+    html! {
+        @if !faults.is_empty() {
+            table.levels {
+                caption { "Faults: a fault that affected nothing was not exercised" }
+                thead { tr {
+                    th scope="col" { "Fault" } th scope="col" { "Planned" } th scope="col" { "Exercised" }
+                    th scope="col" { "Messages and records hit" }
+                } }
+                tbody { @for (name, times) in FaultName::ALL.into_iter().filter_map(|name| Some((name, faults.get(&name)?))) {
+                    tr class=[(times.exercised == 0).then_some("wrong")] {
+                        th scope="row" { (name.name()) }
+                        td { (thousands(times.planned)) }
+                        td { (thousands(times.exercised)) }
+                        td { (thousands(times.affected)) }
+                    }
+                } }
+            }
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! The results of commands as parts of a page.
+
+use maud::html;
+use sibcheck_checkers::{
+    Outcome,
+    import::Remark,
+    outside::{self, Outside, OutsideLines},
+    sorting::Order,
+};
+
+use super::{Part, check, document, proof, text, title};
+use crate::{
+    Found, Report, Verified,
+    conform::{self, CaseResult},
+    writer::{ReportContent, Writer},
+};
+
+/// The report as a page.
+#[derive(Default)]
+pub struct HtmlReport {
+    parts: Vec<Part>,
+}
+
+impl Writer for HtmlReport {
+    fn add(&mut self, content: ReportContent<'_>) -> String {
+        match content {
+            ReportContent::Check(report) => self.parts.extend(of_report(report)),
+            ReportContent::Conform(report) => self.parts.push(of_conformance(report)),
+            ReportContent::Replay(replayed) => {
+                for (case, judged) in &replayed.judged {
+                    let content = html! {
+                        p.file { (outside::path(&case.path)) " (" (case.kind) "): " (Outside(&judged.found)) }
+                        @if let Some(evidence) = &judged.evidence {
+                            (proof::judged(&**evidence, &judged.trace, self.parts.len()))
+                        }
+                    };
+                    let path = || outside::path(&case.path).to_string();
+                    let sentence = judged
+                        .evidence
+                        .as_ref()
+                        .and_then(|evidence| title(&**evidence));
+                    self.parts.push(Part {
+                        title: sentence.unwrap_or_else(path),
+                        outcome: Some(judged.outcome),
+                        content,
+                    });
+                }
+                let unreadable = replayed.unreadable.iter();
+                self.parts.extend(unreadable.map(|(path, failure)| Part {
+                    title: outside::path(path).to_string(),
+                    outcome: None,
+                    content: text(&failure.message),
+                }));
+            }
+            ReportContent::Verify(verified, remarks) => {
+                self.parts
+                    .push(of_file(verified, remarks, self.parts.len()))
+            }
+            ReportContent::Failure(failure) => self.parts.push(Part {
+                title: "sibcheck could not finish".to_owned(),
+                outcome: None,
+                content: text(&failure.message),
+            }),
+        }
+        String::new()
+    }
+
+    fn end(&mut self) -> String {
+        document(&std::mem::take(&mut self.parts))
+    }
+}
+
+/// The pages of a check, one for each saved finding: its proof, and the check as a whole.
+pub fn of_findings(report: &Report) -> Vec<(std::path::PathBuf, String)> {
+    let mut pages = Vec::new();
+    for checked in &report.checked {
+        let saved = checked
+            .proof
+            .as_ref()
+            .and_then(|proof| proof.saved.as_ref().ok());
+        if let Some(folder) = saved {
+            pages.push((folder.clone(), document(&[check::checked(checked, 0)])));
+        }
+    }
+    pages
+}
+
+fn of_report(report: &Report) -> Vec<Part> {
+    let mut checked: Vec<_> = report.checked.iter().collect();
+    // What was found comes first: a page is read from the top.
+    checked.order_by_key(|checked| checked.proof.is_none() && !checked.failed());
+    let parts = checked.into_iter().enumerate();
+    let mut parts: Vec<Part> = parts
+        .map(|(at, checked)| check::checked(checked, at))
+        .collect();
+    if let Some(last) = parts.last_mut() {
+        let content = html! {
+            (last.content)
+            p.command { "Repeat it with " code { (Outside(&report.command)) } }
+            @if let Some(signal) = report.interrupted {
+                p { "Interrupted by " (signal.name()) ": not all that was asked for was done." }
+            }
+        };
+        last.content = content;
+    }
+    parts
+}
+
+fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {
+    let file = outside::path(&verified.file).to_string();
+    let judgement = match &verified.judgement {
+        Ok(judgement) => judgement,
+        Err(failure) => {
+            return Part {
+                title: file,
+                outcome: None,
+                content: text(&failure.message),
+            };
+        }
+    };
+    let fault = judgement
+        .source
+        .as_ref()
+        .and_then(|source| source.fault.as_ref());
+    let source = html! {
+        @if let Some(source) = &judgement.source {
+            p { "Read as " (source.format) "." }
+            ul { @for note in source.remarks(remarks) {
+                li { (note.label) ": " (note.text) }
+            } }
+        }
+    };
+    let (title, content) = match &judgement.found {
+        Found::Judged(judged) => (title(&**judged), proof::judged(&**judged, "", at)),
+        Found::Strongest { history, strongest } => {
+            (None, proof::by_claim(history, strongest.by_claim(), at))
+        }
+        Found::ByClaim { history, verdicts } => (None, proof::by_claim(history, verdicts, at)),
+        Found::CallsByClaim { history, verdicts } => (None, proof::by_claim(history, verdicts, at)),
+    };
+    let outcome = judgement.found.outcome();
+    if let Some(fault) = fault.filter(|_| outcome != Outcome::Violated) {
+        return Part {
+            title: "Only a part of the file can be read".to_owned(),
+            outcome: None,
+            content: html! { p.file { (file) } (text(&fault.to_string())) (source) },
+        };
+    }
+    Part {
+        title: title.unwrap_or_else(|| match outcome {
+            Outcome::Valid => "No violation was found".to_owned(),
+            Outcome::Violated => "Some claims fail".to_owned(),
+            Outcome::Unknown => "Inconclusive: not enough was tested".to_owned(),
+        }),
+        outcome: Some(outcome),
+        content: html! { p.file { (file) } (content) (source) },
+    }
+}
+
+fn of_conformance(report: &conform::Report) -> Part {
+    let met = |result: &CaseResult| if result.is_met() { "met" } else { "NOT MET" };
+    let all = report.cases.iter().all(|case| case.result.is_met());
+    Part {
+        title: "Conformance".to_owned(),
+        outcome: Some(if all {
+            Outcome::Valid
+        } else {
+            Outcome::Violated
+        }),
+        content: html! {
+            table { tbody { @for case in &report.cases {
+                tr { th scope="row" { (Outside(&case.name)) } td { (met(&case.result)) } }
+            } } }
+            @for note in &report.notes { p { (OutsideLines(note)) } }
+        },
+    }
+}

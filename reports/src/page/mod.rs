@@ -1,0 +1,135 @@
+//! The report as a page for browsers: one file that needs no network, and shows everything without its script.
+//!
+//! Text from outside cannot become markup, since `maud` escapes whatever is put into a page, nor can it run: the
+//! page's policy allows only the style sheet and the script whose hashes it names.
+
+#[cfg(feature = "command-line")]
+mod check;
+#[cfg(feature = "command-line")]
+mod commands;
+mod diagram;
+mod graph;
+mod layout;
+mod plot;
+mod proof;
+#[cfg(test)]
+mod tests;
+
+#[cfg(feature = "command-line")]
+pub use commands::{HtmlReport, of_findings};
+
+use crate::words::thousands;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+use sibcheck_campaign::{JudgedRun, Observed};
+use sibcheck_checkers::{AnyJudged, Outcome, judged::Violated, outside::OutsideLines};
+
+use crate::picture::Trace;
+
+const STYLE: &str = include_str!("style.css");
+const SCRIPT: &str = include_str!("script.js");
+/// What the page may load and run, with the hashes of its style sheet and script.
+const POLICY: &str = include_str!("policy.txt");
+
+/// A part of a page with its own heading.
+struct Part {
+    title: String,
+    outcome: Option<Outcome>,
+    content: Markup,
+}
+
+/// The page that is saved with a finding: its proof, and the run that shows it.
+pub fn of_run(observed: &Observed) -> String {
+    let judged = &*observed.judged.told;
+    let failure = observed.failure.as_ref().map(ToString::to_string);
+    let content = html! {
+        @if let Some(failure) = &failure { (text(failure)) }
+        (proof::judged(judged, &observed.trace, 0))
+        (run(&observed.judged))
+    };
+    document(&[Part {
+        title: title(judged).unwrap_or_else(|| match failure {
+            Some(_) => "A node failed".to_owned(),
+            None => "This run holds".to_owned(),
+        }),
+        outcome: Some(judged.outcome()),
+        content,
+    }])
+}
+
+/// The sentence of the first violation.
+fn title(judged: &dyn AnyJudged) -> Option<String> {
+    judged.violations().first().map(Violated::sentence)
+}
+
+/// Text of several lines.
+fn text(text: &str) -> Markup {
+    html! { pre { (OutsideLines(text)) } }
+}
+
+/// A whole page.
+fn document(parts: &[Part]) -> String {
+    let first = parts.first().map_or("sibcheck", |part| &part.title);
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta http-equiv="Content-Security-Policy" content=(POLICY.trim());
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                meta name="color-scheme" content="light dark";
+                title { (first) }
+                style { (PreEscaped(STYLE)) }
+            }
+            body {
+                form #tools role="search" hidden {
+                    label { "Search " input #find type="search" placeholder="key, client, node or value"; }
+                    output #found {}
+                    span.zoom {
+                        button type="button" data-zoom="-1" aria-label="Smaller" { "−" }
+                        button type="button" data-zoom="0" aria-label="Fit" { "fit" }
+                        button type="button" data-zoom="1" aria-label="Larger" { "+" }
+                    }
+                }
+                main {
+                    @for (at, part) in parts.iter().enumerate() {
+                        section {
+                            @if let Some(outcome) = part.outcome {
+                                p class={ "outcome " (outcome.name()) } { (outcome.name()) }
+                            }
+                            @if at == 0 { h1 { (part.title) } } @else { h1.next { (part.title) } }
+                            (part.content)
+                        }
+                    }
+                }
+                footer { p { "Made by sibcheck " (env!("CARGO_PKG_VERSION")) ". This file needs no network." } }
+                script { (PreEscaped(SCRIPT)) }
+            }
+        }
+    };
+    page.into_string()
+}
+
+/// The messages of a run, for its pictures.
+fn trace(judged: &dyn AnyJudged, text: &str) -> Trace {
+    Trace::read(text, judged)
+}
+
+/// The messages and faults of one run.
+fn run(judged: &JudgedRun) -> Markup {
+    let traffic = &judged.run.traffic;
+    let fates = [
+        ("sent", traffic.sent),
+        ("between nodes", traffic.between),
+        ("lost", traffic.lost),
+        ("cut off", traffic.cut),
+        ("to dead nodes", traffic.at_dead_node),
+        ("delivered twice", traffic.duplicated),
+        ("out of order", traffic.reordered),
+    ];
+    html! {
+        details {
+            summary { "The messages of this run: " (thousands(traffic.sent)) }
+            (plot::counts("Messages", fates.into_iter()))
+        }
+    }
+}

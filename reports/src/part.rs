@@ -1,0 +1,65 @@
+//! What the JSON report on a part of a check or a replay has besides: the counts from which the rest is derived.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+use sibcheck_campaign::{Limits, Shard, Tally};
+use sibcheck_checkers::names::as_text;
+use sibcheck_simulator::{plans::Shape, simulation::FaultName};
+
+use super::{Checked, ProgramFigures, Replayed, Report};
+
+/// What the report on a part has besides.
+#[derive(Debug, Deserialize)]
+pub(super) struct Part {
+    #[serde(with = "as_text")]
+    pub(super) shard: Shard,
+    /// How the command would have ended.
+    pub(super) exit: u8,
+    /// The command line of the whole; none for a replay.
+    pub(super) command: Option<String>,
+    #[serde(default)]
+    pub(super) checked: Vec<Counted>,
+}
+
+/// The counts of a store or program.
+#[derive(Debug, Deserialize)]
+pub(super) struct Counted {
+    pub(super) shape: Shape,
+    pub(super) runs: u64,
+    pub(super) tally: Tally,
+    pub(super) elapsed: Duration,
+    pub(super) program: Option<ProgramFigures>,
+    pub(super) asked: Vec<FaultName>,
+    pub(super) limits: Limits,
+    pub(super) exit: u8,
+}
+
+/// What the report on a part of a check has besides.
+pub(super) fn of_check(report: &Report) -> Json {
+    let counted = |checked: &Checked| {
+        json!({
+            "shape": checked.shape,
+            "runs": checked.runs,
+            "tally": checked.tally,
+            "elapsed": checked.elapsed,
+            "program": checked.program,
+            "asked": checked.asked,
+            "limits": checked.limits,
+            "exit": checked.exit().code(),
+        })
+    };
+    let flag = report.shard.flag();
+    json!({
+        "shard": report.shard.to_string(),
+        "exit": report.exit().code(),
+        "command": report.command.replace(&flag, ""),
+        "checked": report.checked.iter().map(counted).collect::<Vec<_>>(),
+    })
+}
+
+/// What the report on a part of a replay has besides.
+pub(super) fn of_replay(replayed: &Replayed) -> Json {
+    json!({"shard": replayed.shard.to_string(), "exit": replayed.exit().code()})
+}

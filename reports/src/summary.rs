@@ -1,0 +1,282 @@
+//! The results of a command in short, for the formats that show them beside other things.
+
+use crate::words::{count, thousands, uncoloured};
+use sibcheck_checkers::{
+    AnyJudged, Object, Outcome,
+    by_claim::ByClaim,
+    outside::{Outside, OutsideLines, path},
+    shown,
+};
+
+use crate::exit::Exit;
+
+use super::{Checked, Found, Replayed, Report, Verified, conform, human, writer::ReportContent};
+
+/// The width of proofs in columns.
+const WIDTH: usize = 100;
+
+/// The most lines of a proof. One that was not shrunk may have hundreds.
+const MOST_LINES: usize = 40;
+
+/// How something ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum End {
+    /// It was judged.
+    Judged(Outcome),
+    /// It could not be judged, since a node, the machine or the command line was at fault.
+    Failed,
+}
+
+impl End {
+    pub(super) const fn word(self) -> &'static str {
+        match self {
+            Self::Judged(Outcome::Valid) => "valid",
+            Self::Judged(Outcome::Violated) => "VIOLATED",
+            Self::Judged(Outcome::Unknown) => "inconclusive",
+            Self::Failed => "failed",
+        }
+    }
+}
+
+/// Something that was judged: a store, a program, a file, or a set of cases.
+#[derive(Debug)]
+pub(super) struct Item {
+    pub(super) name: String,
+    pub(super) end: End,
+    /// The result in a line.
+    pub(super) line: String,
+    /// The proof or the reasons, in several lines; may be empty.
+    pub(super) details: String,
+}
+
+/// What a command found.
+pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
+    match content {
+        ReportContent::Check(report) => {
+            let mut items: Vec<Item> = report
+                .checked
+                .iter()
+                .map(|checked| check(checked, report))
+                .collect();
+            items.extend(report.interrupted.map(|signal| Item {
+                name: "all that was asked for".to_owned(),
+                end: End::Judged(Outcome::Unknown),
+                line: format!("interrupted by {}", signal.name()),
+                details: String::new(),
+            }));
+            items
+        }
+        ReportContent::Conform(report) => vec![conform(report)],
+        ReportContent::Replay(replayed) => replay(replayed),
+        ReportContent::Verify(verified, _) => vec![verify(verified)],
+        ReportContent::Failure(failure) => vec![Item {
+            name: "sibcheck".to_owned(),
+            end: End::Failed,
+            line: first_line(&failure.message),
+            details: OutsideLines(&failure.message).to_string(),
+        }],
+    }
+}
+
+/// The verdict with its proof, without colours.
+fn verdict(judged: &dyn AnyJudged) -> String {
+    let text = uncoloured(&human::verdict(judged, WIDTH));
+    let lines = text.lines().count();
+    if lines <= MOST_LINES {
+        return text;
+    }
+    let first: Vec<&str> = text.lines().take(MOST_LINES).collect();
+    format!(
+        "{}\n  and {}\n",
+        first.join("\n"),
+        count((lines - MOST_LINES) as u64, "more line")
+    )
+}
+
+fn first_line(text: &str) -> String {
+    Outside(text.lines().next().unwrap_or_default()).to_string()
+}
+
+/// The first violation in a sentence.
+fn headline(judged: &dyn AnyJudged) -> Option<String> {
+    let violations = judged.violations();
+    let first = violations.first()?;
+    let key = shown::key(first.key.as_str());
+    let of_key = if first.is_of_a_key() {
+        format!(", key {key}")
+    } else {
+        String::new()
+    };
+    Some(format!("{}{of_key}: {}", first.invariant, first.sentence()))
+}
+
+fn check(checked: &Checked, report: &Report) -> Item {
+    let program = checked.program.as_ref();
+    let name = report.name_of(checked);
+    let proof = checked.proof.as_ref();
+    let command = proof.map_or(&report.command, |proof| &proof.command);
+    let repeat = format!("repeat with: {}", Outside(command));
+    let runs: u64 = checked.tally.outcomes.values().sum();
+    let held = format!(
+        "claim {}: {} with {}",
+        checked.shape.claim,
+        count(runs, "run"),
+        count(checked.tally.operations, "operation")
+    );
+    let mut reasons = checked.exceeded();
+    reasons.extend(checked.untested());
+    let refused = program.and_then(|program| program.refused.clone());
+    let failure = proof.and_then(|proof| proof.failure.as_ref());
+    let (end, line, mut details) = match (proof, failure, refused) {
+        (Some(proof), _, _) if !proof.is_of_a_failure() => {
+            let judged = &*proof.judged.told;
+            let line = headline(judged).unwrap_or_default();
+            let text = verdict(judged);
+            (End::Judged(Outcome::Violated), line, text)
+        }
+        (_, Some(failure), _) => {
+            let text = failure.to_string();
+            (
+                End::Failed,
+                first_line(&text),
+                OutsideLines(text).to_string(),
+            )
+        }
+        (_, _, Some(why)) => (End::Failed, first_line(&why), OutsideLines(why).to_string()),
+        _ if !checked.exceeded().is_empty() => (
+            End::Judged(Outcome::Violated),
+            "it costs too much".to_owned(),
+            reasons.join("\n"),
+        ),
+        _ => (End::Judged(checked.outcome()), held, reasons.join("\n")),
+    };
+    if !details.is_empty() && !details.ends_with('\n') {
+        details.push('\n');
+    }
+    details += &repeat;
+    Item {
+        name,
+        end,
+        line,
+        details,
+    }
+}
+
+fn verify(verified: &Verified) -> Item {
+    let name = path(&verified.file).to_string();
+    let judgement = match &verified.judgement {
+        Ok(judgement) => judgement,
+        Err(failure) => {
+            return Item {
+                name,
+                end: End::Failed,
+                line: first_line(&failure.message),
+                details: OutsideLines(&failure.message).to_string(),
+            };
+        }
+    };
+    let source = judgement.source.as_ref();
+    let fault = source.and_then(|source| source.fault.as_ref());
+    if let Some(fault) = fault.filter(|_| judgement.found.outcome() != Outcome::Violated) {
+        let fault = fault.to_string();
+        return Item {
+            name,
+            end: End::Failed,
+            line: first_line(&fault),
+            details: OutsideLines(fault).to_string(),
+        };
+    }
+    let (line, details) = match &judgement.found {
+        Found::Judged(judged) => {
+            let claim = format!("claim {}", judged.promise().claim);
+            let line = headline(&**judged).unwrap_or(claim);
+            (line, verdict(&**judged))
+        }
+        Found::Strongest { strongest, .. } => by_claim(strongest.by_claim()),
+        Found::ByClaim { verdicts, .. } => by_claim(verdicts),
+        Found::CallsByClaim { verdicts, .. } => by_claim(verdicts),
+    };
+    Item {
+        name,
+        end: End::Judged(judgement.found.outcome()),
+        line,
+        details,
+    }
+}
+
+/// The strongest claims that hold, and the verdict on each.
+fn by_claim<A: Object>(verdicts: &ByClaim<A>) -> (String, String) {
+    let holding: Vec<&str> = verdicts
+        .holding()
+        .iter()
+        .map(|verdict| verdict.claim.name())
+        .collect();
+    let line = match holding.as_slice() {
+        [] => "no claim is known to hold".to_owned(),
+        holding => format!("holds: {}", holding.join(", ")),
+    };
+    let each = verdicts.verdicts().iter();
+    let each = each.map(|verdict| format!("{}: {}", verdict.claim, verdict.outcome.name()));
+    (line, each.collect::<Vec<_>>().join("\n"))
+}
+
+/// An item for each case that is not as expected, and one for all others.
+fn replay(replayed: &Replayed) -> Vec<Item> {
+    let (kept, broken): (Vec<_>, Vec<_>) = replayed
+        .judged
+        .iter()
+        .partition(|(_, judged)| judged.as_expected);
+    let of_case = broken.into_iter().map(|(case, judged)| {
+        let expected = judged.expected.as_ref();
+        let expected = expected.map_or_else(String::new, |what| format!("; expected: {what}"));
+        let evidence = judged.evidence.as_deref();
+        Item {
+            name: path(&case.path).to_string(),
+            end: End::Judged(match (&judged.expected, judged.outcome) {
+                (None, Outcome::Unknown) => Outcome::Unknown,
+                _ => Outcome::Violated,
+            }),
+            line: first_line(&format!("{}{expected}", judged.found)),
+            details: evidence.map_or_else(String::new, verdict),
+        }
+    });
+    let unreadable = replayed.unreadable.iter().map(|(file, failure)| Item {
+        name: path(file).to_string(),
+        end: End::Failed,
+        line: first_line(&failure.message),
+        details: String::new(),
+    });
+    let kept = (!kept.is_empty()).then(|| Item {
+        name: "saved cases".to_owned(),
+        end: End::Judged(Outcome::Valid),
+        line: format!("{} as expected", thousands(kept.len() as u64)),
+        details: String::new(),
+    });
+    of_case.chain(unreadable).chain(kept).collect()
+}
+
+fn conform(report: &conform::Report) -> Item {
+    let dialect = report.dialect.as_deref().unwrap_or("given cases");
+    let unmet: Vec<String> = report
+        .cases
+        .iter()
+        .filter(|case| !case.result.is_met())
+        .map(|case| Outside(&case.name).to_string())
+        .collect();
+    let (all, failed) = (report.cases.len() as u64, unmet.len() as u64);
+    Item {
+        name: format!("conform {}", Outside(dialect)),
+        end: match (report.exit(), failed) {
+            (Exit::Holds, _) => End::Judged(Outcome::Valid),
+            (Exit::Violation, _) => End::Judged(Outcome::Violated),
+            (Exit::Inconclusive, _) => End::Judged(Outcome::Unknown),
+            _ => End::Failed,
+        },
+        line: format!(
+            "{} of {} met",
+            thousands(all - failed),
+            count(all, "demand")
+        ),
+        details: unmet.join("\n"),
+    }
+}

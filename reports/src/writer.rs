@@ -1,0 +1,53 @@
+//! The interface between commands and the formats of reports.
+
+use sibcheck_checkers::import::Remark;
+
+use crate::exit::Failure;
+
+use super::{Replayed, Report, Verified, conform};
+
+/// The content of a report: the result of a command.
+#[derive(Clone, Copy, Debug)]
+pub enum ReportContent<'a> {
+    /// The results of `sibcheck check`.
+    Check(&'a Report),
+    /// The results of `sibcheck conform`.
+    Conform(&'a conform::Report),
+    /// The results of `sibcheck replay`.
+    Replay(&'a Replayed),
+    /// The result of `sibcheck verify` for one file, with remarks on how it was read.
+    Verify(&'a Verified, &'a [Remark]),
+    /// Why a command failed.
+    Failure(&'a Failure),
+}
+
+/// A report that is being written.
+pub trait Writer {
+    /// Allows diagrams in the text. Formats without any ignore it.
+    fn draw(&mut self, _canvas: Canvas) {}
+
+    /// Adds content to the report, and returns the part of the text that is to be printed
+    /// immediately.
+    fn add(&mut self, content: ReportContent<'_>) -> String;
+
+    /// Returns the rest of the text, after all content was added.
+    fn end(&mut self) -> String;
+}
+
+/// The room for diagrams made of letters and signs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Canvas {
+    /// The width in columns.
+    pub columns: usize,
+    /// Whether the terminal shows ASCII only.
+    pub ascii: bool,
+}
+
+/// The layout of a report.
+#[derive(Clone, Copy, Debug)]
+pub struct Page {
+    /// The width in columns, for formats that wrap text.
+    pub width: usize,
+    /// Whether to write every count and sentence.
+    pub verbose: bool,
+}

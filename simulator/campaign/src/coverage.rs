@@ -1,0 +1,168 @@
+//! The rule for VALID: a campaign without a violation proves its claim only if what the claim depends on was exercised.
+//!
+//! This is decided here alone, and only from what the runs recorded.
+
+use std::fmt;
+
+use sibcheck_checkers_core::Outcome;
+use sibcheck_simulator::{plans::Shape, simulation::FaultName, workloads::Dialect};
+
+use super::{Rung, Tally, had_no_effect};
+use crate::SERVICE_REQUESTS;
+
+/// Something that the claim depends on, and that no run exercised.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Gap {
+    /// No write was acknowledged.
+    Writes,
+    /// No read was answered.
+    Reads,
+    /// Every write of a big value was refused.
+    BigValues,
+    /// The nodes share state, but not through us, so faults of the network cannot reach them.
+    Messages,
+    /// These faults affected nothing; for a program, with the name of their level.
+    Faults(Option<&'static str>, Vec<FaultName>),
+    /// Every run on this level of faults was inconclusive.
+    Level(&'static str),
+}
+
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Writes => f.write_str("no write was acknowledged"),
+            Self::Reads => f.write_str("no read was answered"),
+            Self::BigValues => f.write_str("big values: every write of one was refused"),
+            Self::Messages => f.write_str(
+                "replication: the nodes exchanged no message through sibcheck, so no network fault could reach them",
+            ),
+            Self::Faults(Some(level), faults) => write!(f, "{level}: {}", had_no_effect(faults)),
+            Self::Faults(None, faults) => f.write_str(&had_no_effect(faults)),
+            Self::Level(level) => write!(f, "{level}: every run was inconclusive"),
+        }
+    }
+}
+
+/// What a campaign was to exercise, and what its runs recorded.
+#[derive(Clone, Copy, Debug)]
+pub struct Coverage<'a> {
+    #[doc(hidden)]
+    pub shape: &'a Shape,
+    #[doc(hidden)]
+    pub tally: &'a Tally,
+    /// The levels of faults, each of which has to be exercised.
+    #[doc(hidden)]
+    pub levels: &'a [Rung],
+    /// Further faults that have to be exercised.
+    #[doc(hidden)]
+    pub faults: &'a [FaultName],
+}
+
+impl Coverage<'_> {
+    /// What was not exercised. A valid campaign with any of these is inconclusive.
+    #[doc(hidden)]
+    pub fn gaps(&self) -> Vec<Gap> {
+        let Self { shape, tally, .. } = *self;
+        let mut gaps = Vec::new();
+        if !tally.outcomes.is_empty() && tally.outcome() != Outcome::Violated {
+            // Stores that start empty pass every check as long as nothing is written.
+            gaps.extend((tally.writes.ok == 0).then_some(Gap::Writes));
+            gaps.extend((tally.reads.ok == 0 && tally.reads.all() > 0).then_some(Gap::Reads));
+        }
+        let of_levels: Vec<Gap> = self
+            .levels
+            .iter()
+            .filter_map(|level| self.gap_of(level))
+            .collect();
+        let lacks_messages = |gap: &Gap| matches!(gap, Gap::Faults(_, idle) if idle.iter().copied().any(needs_messages));
+        if self.is_silent() && of_levels.iter().any(lacks_messages) {
+            gaps.push(Gap::Messages);
+        }
+        gaps.extend(of_levels);
+        let idle = self
+            .faults
+            .iter()
+            .filter(|fault| !self.was_exercised(**fault));
+        gaps.extend(idle.map(|fault| Gap::Faults(None, vec![*fault])));
+        let big = tally.big_writes;
+        if shape.conditions.big_values.is_some() && big.ok == 0 && big.failed > 0 {
+            gaps.push(Gap::BigValues);
+        }
+        gaps
+    }
+
+    fn gap_of(&self, level: &Rung) -> Option<Gap> {
+        let is_finished = !level.failed && level.planned > 0 && level.done() == level.planned;
+        if !is_finished || self.is_covered_above(level) {
+            return None;
+        }
+        let mut idle = level.idle();
+        if self.is_silent() && self.needs_no_messages() {
+            idle.retain(|fault| !needs_messages(*fault));
+            if idle.is_empty() && level.done() > level.inconclusive {
+                return None;
+            }
+        }
+        if !idle.is_empty() {
+            return Some(Gap::Faults(Some(level.name), idle));
+        }
+        (level.held == 0).then_some(Gap::Level(level.name))
+    }
+
+    /// Whether the highest level, which has the faults of all lower ones, has tested what this one adds.
+    fn is_covered_above(&self, level: &Rung) -> bool {
+        let highest = self.levels.last();
+        highest.is_some_and(|highest| highest.name != level.name && highest.held > 0)
+            && level.own.iter().all(|fault| self.was_exercised(*fault))
+    }
+
+    fn was_exercised(&self, fault: FaultName) -> bool {
+        let count = self.tally.faults.get(&fault);
+        count.is_some_and(|count| count.exercised > 0)
+    }
+
+    fn has_shared_state(&self) -> bool {
+        self.shape
+            .program
+            .as_ref()
+            .is_none_or(Dialect::has_shared_state)
+    }
+
+    /// Whether several nodes of a program have run, and none has sent a message to another.
+    #[doc(hidden)]
+    pub fn is_silent(&self) -> bool {
+        let Self { shape, tally, .. } = *self;
+        shape.program.is_some()
+            && shape.nodes > 1
+            && !tally.outcomes.is_empty()
+            && tally.traffic.between == 0
+    }
+
+    /// Whether the nodes have no state to share, or share it through our services.
+    #[doc(hidden)]
+    pub fn needs_no_messages(&self) -> bool {
+        !self.has_shared_state() || self.uses_services()
+    }
+
+    fn uses_services(&self) -> bool {
+        self.tally.situations.count(SERVICE_REQUESTS) > 0
+    }
+
+    /// Whether all that a level adds can affect only messages between nodes, and there were none so far.
+    #[doc(hidden)]
+    pub fn is_dormant(&self, level: &Rung) -> bool {
+        // Requests to services are reordered, too.
+        let has_target = |fault: &FaultName| {
+            !needs_messages(*fault) || *fault == FaultName::Reorder && self.uses_services()
+        };
+        self.is_silent() && !level.own.is_empty() && !level.own.iter().any(has_target)
+    }
+}
+
+/// Whether a fault affects nothing but messages between nodes.
+const fn needs_messages(fault: FaultName) -> bool {
+    matches!(
+        fault,
+        FaultName::Reorder | FaultName::Partition | FaultName::Duplicate | FaultName::Loss
+    )
+}

@@ -1,0 +1,206 @@
+//! The ladder of faults: each rung adds one kind of fault.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Deserializer, Serialize};
+use sibcheck_base::sorting::Order;
+use sibcheck_checkers_core::Outcome;
+use sibcheck_simulator::{plans::Plan, simulation::FaultName};
+
+use super::JudgedRun;
+
+/// The rungs above the one without faults, in order, with their names. Each adds its fault to those below.
+/// Faults that make even correct stores unavailable come later. Some, such as lost requests of clients, are
+/// left out unless they are named.
+const LADDER: [(FaultName, &str); 14] = [
+    (FaultName::Reorder, "reordering"),
+    (FaultName::Partition, "partitions"),
+    (FaultName::Clock, "wrong clocks"),
+    (FaultName::Duplicate, "duplication"),
+    (FaultName::Loss, "loss"),
+    (FaultName::Pause, "pauses"),
+    (FaultName::Stop, "restarts"),
+    (FaultName::Crash, "crashes"),
+    (FaultName::PowerLoss, "power losses"),
+    (FaultName::DiskLoss, "lost disks"),
+    (FaultName::OldDisk, "old disks"),
+    (FaultName::Leave, "nodes that leave and join"),
+    (FaultName::ServiceLoss, "silent services"),
+    (FaultName::ClientLoss, "lost requests"),
+];
+
+/// The faults that get a rung.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Wanted {
+    /// Reordering and partitions, which leave most stores available.
+    Usual,
+    /// All except those that must be named.
+    All,
+    /// These kinds.
+    Named(Vec<FaultName>),
+}
+
+impl Wanted {
+    /// The wanted faults among the possible ones.
+    pub fn of(&self, possible: &[FaultName]) -> Vec<FaultName> {
+        let possible = possible.iter().copied();
+        possible.filter(|fault| self.has(*fault)).collect()
+    }
+
+    fn has(&self, fault: FaultName) -> bool {
+        match self {
+            Self::Usual => fault.is_harmless(),
+            Self::All => fault != FaultName::ClientLoss && !fault.is_on_request(),
+            Self::Named(named) => named.contains(&fault),
+        }
+    }
+}
+
+/// The rungs of the ladder for the wanted faults among the possible ones. With `bursts` there is one more
+/// rung, on which nodes get several messages at once.
+pub fn ladder(wanted: &Wanted, possible: &[FaultName], bursts: bool) -> Vec<Rung> {
+    let mut faults = Vec::new();
+    let mut rungs = vec![Rung::lowest()];
+    for (fault, name) in LADDER {
+        if wanted.has(fault) && possible.contains(&fault) {
+            faults.push(fault);
+            faults.order();
+            rungs.push(Rung::new(name, faults.clone(), vec![fault]));
+        }
+    }
+    if bursts {
+        rungs.push(Rung {
+            bursts: true,
+            ..Rung::new("bursts", faults, Vec::new())
+        });
+    }
+    rungs
+}
+
+/// A single rung with all these faults at once.
+pub fn without_ladder(faults: Vec<FaultName>, bursts: bool) -> Vec<Rung> {
+    let only = if faults.is_empty() {
+        Rung::lowest()
+    } else {
+        Rung::new("all at once", faults.clone(), faults)
+    };
+    vec![Rung { bursts, ..only }]
+}
+
+/// A name that is part of the program. What is read is kept for as long as the process runs.
+type Name = &'static str;
+
+fn kept<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Name, D::Error> {
+    Ok(String::deserialize(deserializer)?.leak())
+}
+
+/// A rung of the ladder of faults.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Rung {
+    /// The name.
+    #[serde(deserialize_with = "kept")]
+    pub name: Name,
+    /// All faults that may occur on it.
+    pub faults: Vec<FaultName>,
+    /// Whether nodes get several messages at once.
+    pub bursts: bool,
+    /// The faults that this rung adds to the lower ones.
+    pub own: Vec<FaultName>,
+    /// The planned number of runs; 0 if the rung was not reached.
+    pub planned: u64,
+    /// How many runs held although one of the rung's own faults affected something.
+    pub held: u64,
+    /// How many runs were inconclusive.
+    pub inconclusive: u64,
+    /// How many runs held, but without an effect of the rung's own faults.
+    pub not_exercised: u64,
+    /// The rung's own faults that affected something in some run.
+    pub affected: BTreeSet<FaultName>,
+    /// Whether a run violated its claim or a node failed.
+    pub failed: bool,
+}
+
+impl Rung {
+    fn lowest() -> Self {
+        Self::new("no faults", Vec::new(), Vec::new())
+    }
+
+    /// A rung before its first run.
+    pub fn new(name: &'static str, faults: Vec<FaultName>, own: Vec<FaultName>) -> Self {
+        Self {
+            name,
+            faults,
+            bursts: false,
+            own,
+            planned: 0,
+            held: 0,
+            inconclusive: 0,
+            not_exercised: 0,
+            affected: BTreeSet::new(),
+            failed: false,
+        }
+    }
+
+    /// Counts a run without a violation and without a failed node.
+    pub fn count(&mut self, plan: &Plan, judged: &JudgedRun) {
+        let faults = plan.faults.iter().zip(&judged.run.faults);
+        let affected: BTreeSet<FaultName> = faults
+            .filter(|(_, record)| record.affected() > 0)
+            .map(|(fault, _)| fault.what.name())
+            .filter(|name| self.own.contains(name))
+            .collect();
+        let exercised = self.own.is_empty() || !affected.is_empty();
+        self.affected.extend(affected);
+        if judged.told.outcome() == Outcome::Unknown {
+            self.inconclusive += 1;
+        } else if exercised {
+            self.held += 1;
+        } else {
+            self.not_exercised += 1;
+        }
+    }
+
+    /// Adds the results of other runs on the same rung.
+    #[doc(hidden)]
+    pub fn add(&mut self, other: Self) {
+        self.held += other.held;
+        self.inconclusive += other.inconclusive;
+        self.not_exercised += other.not_exercised;
+        self.affected.extend(other.affected);
+        self.failed |= other.failed;
+    }
+
+    /// The number of finished runs.
+    pub fn done(&self) -> u64 {
+        self.held + self.inconclusive + self.not_exercised
+    }
+
+    /// If all runs of the rung are done, those of its own faults that never affected anything.
+    pub fn idle(&self) -> Vec<FaultName> {
+        let gone_through = !self.failed && self.done() > 0 && self.done() == self.planned;
+        let idle = |fault: &FaultName| gone_through && !self.affected.contains(fault);
+        self.own.iter().copied().filter(idle).collect()
+    }
+
+    /// If all runs of the rung are done but prove nothing, says why.
+    pub fn why_untested(&self) -> Option<String> {
+        let idle = self.idle();
+        if !idle.is_empty() {
+            return Some(format!("{}: {}", self.name, had_no_effect(&idle)));
+        }
+        let all_done = !self.failed && self.planned > 0 && self.done() == self.planned;
+        (all_done && self.held == 0).then(|| format!("{}: every run was inconclusive", self.name))
+    }
+}
+
+/// A sentence that says that faults affected nothing.
+pub fn had_no_effect(faults: &[FaultName]) -> String {
+    let clock = "no node used its clock while it was wrong";
+    let others = faults.iter().filter(|fault| **fault != FaultName::Clock);
+    let others: Vec<_> = others.map(|fault| fault.name()).collect();
+    match (others.join(", "), faults.contains(&FaultName::Clock)) {
+        (others, _) if others.is_empty() => clock.to_owned(),
+        (others, false) => format!("no message was affected by {others}"),
+        (others, true) => format!("no message was affected by {others}, and {clock}"),
+    }
+}

@@ -1,0 +1,56 @@
+//! Reads the users' text files, in the encodings that editors save.
+
+use std::{
+    io::{self, ErrorKind},
+    path::Path,
+};
+
+use sibcheck_base::files::{Kind, read, read_whole};
+use sibcheck_checkers::import::{self, ImportError};
+
+/// How files begin that an editor saved with a byte-order mark or as UTF-16, and those that gzip has packed.
+const MARKS: [&[u8]; 4] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff", b"\x1f\x8b"];
+
+/// Reads a whole text file, as [`read`] does. It may also be UTF-16 or packed by gzip.
+///
+/// # Errors
+///
+/// As [`read`], and when it is not UTF-8.
+pub fn read_text(path: &Path, kind: Kind) -> io::Result<String> {
+    let mut text = read(path, kind)?;
+    if MARKS.iter().any(|mark| text.starts_with(mark)) {
+        let opened = import::open(&text[..]).map_err(|error| match error {
+            ImportError::Io { source, .. } => source,
+            other => io::Error::new(ErrorKind::InvalidData, other.to_string()),
+        })?;
+        text = read_whole(opened, kind)?;
+    }
+    String::from_utf8(text)
+        .map_err(|error| io::Error::new(ErrorKind::InvalidData, error.utf8_error()))
+}
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use sibcheck_base::files::Temporary;
+
+    use super::*;
+
+    #[test]
+    fn text_is_bounded_and_decoded() {
+        let folder = Temporary::of_process("text-file");
+        fs::create_dir_all(folder.path()).unwrap();
+        let path = folder.path().join("dialect");
+        fs::write(&path, vec![b'#'; 1 << 20]).unwrap();
+        assert_eq!(read_text(&path, Kind::Dialect).unwrap().len(), 1 << 20);
+        fs::write(&path, vec![b'#'; (1 << 20) + 1]).unwrap();
+        assert!(read_text(&path, Kind::Dialect).is_err());
+        fs::write(&path, [b'a', 0xff]).unwrap();
+        let error = read_text(&path, Kind::Dialect).unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::InvalidData);
+        for marked in [&b"\xef\xbb\xbfa"[..], b"\xff\xfea\0", b"\xfe\xff\0a"] {
+            fs::write(&path, marked).unwrap();
+            assert_eq!(read_text(&path, Kind::Dialect).unwrap(), "a");
+        }
+    }
+}

@@ -1,0 +1,475 @@
+//! The cluster of a demo, which is controlled step by step. It is stored as a growing plan.
+//!
+//! Each request and each fault is added to a [`Plan`] at the next moment, and the whole plan is run again up
+//! to that moment, by the usual runner. A run depends only on its plan, and later additions change nothing of
+//! what came before. So the past stays the same, and the plan can be saved, replayed and judged. Each step
+//! costs a run of everything so far.
+
+mod requests;
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+use sibcheck_campaign::{JudgedRun, judged};
+use sibcheck_checkers_core::{history, shown};
+use sibcheck_simulator::{
+    nodes::{InProcess, Nodes, Serves, node_name},
+    plans::{Act, Plan, Step},
+    runner::{Recorded, drive, drive_until},
+    simulation::{Fault, FaultKind, Latency, Nanos, NetworkPlan, PartitionShape},
+    workloads::Workload,
+};
+use sibcheck_stores::{Key, StoreName};
+
+use super::refusal::{LONGEST, Refusal};
+pub use requests::Asked;
+pub(super) use requests::Request;
+
+/// A store whose simulated nodes can be controlled step by step.
+pub trait Steppable: Serves<<Self as Steppable>::Workload> + Sized {
+    /// What its clients do.
+    type Workload: Workload;
+
+    /// A plain read.
+    const READ: Act;
+
+    /// The default node for requests about a key.
+    fn usual_node(cluster: &SteppedCluster<Self>, key: &str) -> u32;
+}
+
+/// What a store's histories consist of.
+pub type ObjectOf<N> = <<N as Steppable>::Workload as Workload>::Object;
+
+/// An operation in a store's histories.
+pub type OperationOf<N> = history::Operation<ObjectOf<N>>;
+
+/// The time between the end of one step and the start of the next.
+const PAUSE: Nanos = Nanos::from_millis(1);
+
+/// The end of a fault that is still going on: the latest time that a plan can have.
+const OPEN: Nanos = Nanos::from_millis(3_600_000);
+
+/// The most nodes of a demo; the output for more would be hard to follow.
+pub const MOST_NODES: u32 = 20;
+
+/// What can be wrong with a node for a while.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Trouble {
+    /// It is down.
+    Down,
+    /// It stands still.
+    Paused,
+    /// It was told to leave, or others were told to go on without it.
+    Left,
+}
+
+#[derive(Clone, Debug)]
+struct Partition {
+    fault: usize,
+    groups: Vec<Vec<u32>>,
+}
+
+/// The simulated nodes.
+type Simulated<N> = InProcess<<N as Steppable>::Workload, N>;
+
+/// A cluster and everything that happened in it so far.
+pub struct SteppedCluster<N: Steppable> {
+    store: StoreName,
+    /// All requests and faults so far. Faults that are still going on end at [`OPEN`].
+    pub(super) plan: Plan,
+    now: Nanos,
+    /// When the last operation ended.
+    answered: Nanos,
+    /// The users' names of the plan's clients.
+    players: Vec<Key>,
+    /// Nodes that are in trouble, each with its fault.
+    troubles: BTreeMap<(Trouble, u32), usize>,
+    partition: Option<Partition>,
+    nodes: Simulated<N>,
+    recorded: Recorded<ObjectOf<N>>,
+}
+
+/// A latency between two numbers of microseconds.
+pub(super) const fn between(min: u64, max: u64) -> Latency {
+    Latency::Uniform {
+        min_ns: Nanos::from_micros(min),
+        max_ns: Nanos::from_micros(max),
+    }
+}
+
+/// A plan without operations and faults. The seed determines the latencies between the nodes.
+pub(super) fn blank(store: StoreName, nodes: u32, seed: u64, node_latency: Latency) -> Plan {
+    let network = NetworkPlan {
+        seed,
+        client_latency: between(100, 300),
+        node_latency,
+        links: Vec::new(),
+        together_ns: Nanos::ZERO,
+        steady: false,
+    };
+    Plan::blank(store, nodes, network, "sibcheck demo".to_owned())
+}
+
+impl<N: Steppable> SteppedCluster<N> {
+    /// Starts a cluster with an empty plan for this store.
+    pub(super) fn started(store: StoreName, plan: Plan) -> Self {
+        let (nodes, recorded) = run_until(store, &plan, Nanos::ZERO);
+        Self {
+            store,
+            plan,
+            now: Nanos::ZERO,
+            answered: Nanos::ZERO,
+            players: Vec::new(),
+            troubles: BTreeMap::new(),
+            partition: None,
+            nodes,
+            recorded,
+        }
+    }
+
+    /// The store that the nodes run.
+    pub fn store(&self) -> StoreName {
+        self.store
+    }
+
+    /// How many nodes there are.
+    pub fn nodes(&self) -> u32 {
+        self.plan.nodes
+    }
+
+    /// The seed of the latencies.
+    pub(super) fn seed(&self) -> u64 {
+        self.plan.network.seed
+    }
+
+    /// The current virtual time.
+    pub fn now(&self) -> Nanos {
+        self.now
+    }
+
+    /// How long a client waits for an answer.
+    pub fn patience(&self) -> Nanos {
+        self.plan.timeout_ns
+    }
+
+    /// The keys used so far.
+    pub fn keys(&self) -> &[Key] {
+        &self.plan.keys
+    }
+
+    /// The clients that have sent requests so far.
+    pub fn clients(&self) -> impl Iterator<Item = &Key> {
+        self.players.iter()
+    }
+
+    /// Whether a node is down.
+    pub fn is_down(&self, node: u32) -> bool {
+        self.is_in(Trouble::Down, node)
+    }
+
+    pub(super) fn is_in(&self, trouble: Trouble, node: u32) -> bool {
+        self.troubles.contains_key(&(trouble, node))
+    }
+
+    /// How many nodes are in this trouble.
+    pub(super) fn all_in(&self, trouble: Trouble) -> usize {
+        let troubles = self.troubles.keys();
+        troubles.filter(|(other, _)| *other == trouble).count()
+    }
+
+    /// The groups of the current partition, empty if there is none.
+    pub fn groups(&self) -> &[Vec<u32>] {
+        self.partition
+            .as_ref()
+            .map_or(&[], |partition| &partition.groups)
+    }
+
+    /// The operations so far, in the order of their requests.
+    pub fn operations(&self) -> &[OperationOf<N>] {
+        &self.recorded.history.operations
+    }
+
+    /// The name of the client that sent the request of an operation.
+    pub(super) fn client_of(&self, operation: usize) -> Option<&Key> {
+        let (client, _) = self.recorded.run.steps.get(operation)?;
+        self.players.get(*client)
+    }
+
+    /// The tables to which the recorded operations refer by number.
+    pub(super) fn tables(&self) -> &<ObjectOf<N> as history::Actions>::Tables {
+        &self.recorded.history.tables
+    }
+
+    /// How often each mechanism of the nodes, such as read repair, was used, by name.
+    pub fn mechanisms(&self) -> Vec<(&'static str, u64)> {
+        self.nodes.situations()
+    }
+
+    /// The state of a node, `None` if it is down.
+    pub(super) fn node(&self, node: u32) -> Option<&N> {
+        self.nodes.store(node).filter(|_| !self.is_down(node))
+    }
+
+    /// Crashes a node, which loses what it had not written to its storage.
+    ///
+    /// # Errors
+    ///
+    /// When the node is down already, or stands still.
+    pub fn kill(&mut self, node: u32) -> Result<(), Refusal> {
+        self.check_runs(node)?;
+        self.begin_trouble(Trouble::Down, node, FaultKind::Crash { node })
+    }
+
+    /// Restarts a node that is down, with the data on its storage.
+    ///
+    /// # Errors
+    ///
+    /// When the node is up.
+    pub fn restart(&mut self, node: u32) -> Result<(), Refusal> {
+        self.end_trouble(Trouble::Down, node, Refusal::Up)
+    }
+
+    /// Lets a node stand still. It loses nothing, and does nothing meanwhile.
+    ///
+    /// # Errors
+    ///
+    /// When the node is down, or stands still already.
+    pub fn pause(&mut self, node: u32) -> Result<(), Refusal> {
+        self.check_runs(node)?;
+        self.begin_trouble(Trouble::Paused, node, FaultKind::Pause { node })
+    }
+
+    /// Lets a node go on that stands still. It first handles what has arrived meanwhile.
+    ///
+    /// # Errors
+    ///
+    /// When the node does not stand still.
+    pub fn resume(&mut self, node: u32) -> Result<(), Refusal> {
+        self.end_trouble(Trouble::Paused, node, Refusal::Awake)
+    }
+
+    fn check_runs(&self, node: u32) -> Result<(), Refusal> {
+        if self.is_down(node) {
+            return Err(Refusal::Down(node_name(node)));
+        }
+        if self.is_in(Trouble::Paused, node) {
+            return Err(Refusal::Paused(node_name(node)));
+        }
+        Ok(())
+    }
+
+    pub(super) fn begin_trouble(
+        &mut self,
+        trouble: Trouble,
+        node: u32,
+        what: FaultKind,
+    ) -> Result<(), Refusal> {
+        let fault = self.begin(what)?;
+        self.troubles.insert((trouble, node), fault);
+        Ok(())
+    }
+
+    /// Ends the trouble of a node, or refuses with this reason if there is none.
+    pub(super) fn end_trouble(
+        &mut self,
+        trouble: Trouble,
+        node: u32,
+        otherwise: fn(sibcheck_clocks::Actor) -> Refusal,
+    ) -> Result<(), Refusal> {
+        let Some(&fault) = self.troubles.get(&(trouble, node)) else {
+            return Err(otherwise(node_name(node)));
+        };
+        let at = self.next()?;
+        self.end(fault, at);
+        self.troubles.remove(&(trouble, node));
+        Ok(())
+    }
+
+    /// Splits the cluster, so that nodes reach only their own group. An earlier partition ends.
+    ///
+    /// # Errors
+    ///
+    /// When it has been played for too long.
+    pub fn partition(&mut self, groups: Vec<Vec<u32>>) -> Result<(), Refusal> {
+        let group = |node: u32| groups.iter().position(|group| group.contains(&node));
+        let all = 0..self.plan.nodes;
+        let cut = all
+            .clone()
+            .flat_map(|from| all.clone().map(move |to| (from, to)))
+            .filter(|(from, to)| group(*from) != group(*to))
+            .collect();
+        // The shape is only a description; the links decide what is cut.
+        let what = FaultKind::Partition {
+            shape: PartitionShape::Halves,
+            cut,
+        };
+        let at = self.next()?;
+        let before = self.partition.take();
+        if let Some(before) = before {
+            self.plan.faults[before.fault].end_ns = at;
+        }
+        let fault = self.begin(what)?;
+        self.partition = Some(Partition { fault, groups });
+        Ok(())
+    }
+
+    /// Ends the partition.
+    ///
+    /// # Errors
+    ///
+    /// When there is no partition.
+    pub fn heal(&mut self) -> Result<(), Refusal> {
+        let at = self.next()?;
+        let partition = self.partition.take().ok_or(Refusal::Whole)?;
+        self.end(partition.fault, at);
+        Ok(())
+    }
+
+    /// Lets time pass.
+    ///
+    /// # Errors
+    ///
+    /// When it has been played for too long.
+    pub fn pass(&mut self, span: Nanos) -> Result<(), Refusal> {
+        let until = self.now + span;
+        if until > LONGEST {
+            return Err(Refusal::TooLong);
+        }
+        self.go_on(self.plan.clone(), until);
+        Ok(())
+    }
+
+    /// Everything so far, as a plan that can be run. The faults of a run end with its last operation, so if
+    /// anything happened after the last answer, one more read is added at the present.
+    ///
+    /// # Errors
+    ///
+    /// When there was no request yet.
+    pub fn plan(&self) -> Result<Plan, Refusal> {
+        let mut plan = self.plan.clone();
+        let last = self.operations().last().ok_or(Refusal::Nothing)?;
+        if self.now > self.answered {
+            plan.clients.push(vec![Step {
+                think_ns: self.now,
+                node: N::usual_node(self, plan.keys[last.key as usize].as_str()),
+                key: last.key,
+                act: N::READ,
+            }]);
+        }
+        let names = (1..)
+            .zip(self.names())
+            .map(|(number, name)| format!("c{number} is {name}"));
+        let names = names.collect::<Vec<_>>().join(", ");
+        plan.origin = format!("sibcheck demo; {names}");
+        plan.validated()?;
+        Ok(plan)
+    }
+
+    /// Judges everything so far in the same way as any run: all faults end, the cluster settles, and all keys
+    /// are read at all nodes. The state of the demo does not change.
+    ///
+    /// # Errors
+    ///
+    /// When there was no request yet, or when the history contradicts itself, which is a bug of this program.
+    pub fn judge(&self) -> Result<JudgedRun, Refusal> {
+        let plan = self.plan()?;
+        let mut recorded = drive(&plan, &mut Simulated::<N>::new(self.store, &plan));
+        for (client, name) in recorded.history.clients.iter_mut().zip(self.names()) {
+            *client = name;
+        }
+        Ok(judged(&plan, recorded)?)
+    }
+
+    /// The names of the plan's clients. If a user continued as a new client, a number is added to the name.
+    fn names(&self) -> Vec<Key> {
+        let name = |(at, player): (usize, &Key)| {
+            let before = &self.players[..at];
+            match before.iter().filter(|other| *other == player).count() {
+                0 => player.clone(),
+                times => format!("{}+{times}", player.as_str()).into(),
+            }
+        };
+        self.players.iter().enumerate().map(name).collect()
+    }
+
+    /// The name that the history gives to a user who continues as a new client.
+    pub(super) fn next_name(&self, client: &Key) -> String {
+        let times = self.players.iter().filter(|player| *player == client);
+        format!("{}+{}", client.as_str(), times.count())
+    }
+
+    /// The time of the next step.
+    fn next(&self) -> Result<Nanos, Refusal> {
+        let at = self.now + PAUSE;
+        if at > LONGEST {
+            return Err(Refusal::TooLong);
+        }
+        Ok(at)
+    }
+
+    /// Starts a fault and returns its position in the plan.
+    fn begin(&mut self, what: FaultKind) -> Result<usize, Refusal> {
+        let at = self.next()?;
+        let mut plan = self.plan.clone();
+        plan.faults.push(Fault {
+            what,
+            begin_ns: at,
+            end_ns: OPEN,
+        });
+        let fault = plan.faults.len() - 1;
+        self.go_on(plan, at);
+        Ok(fault)
+    }
+
+    /// Ends a fault.
+    fn end(&mut self, fault: usize, at: Nanos) {
+        let mut plan = self.plan.clone();
+        plan.faults[fault].end_ns = at;
+        self.go_on(plan, at);
+    }
+
+    /// Runs `plan`, which must be unchanged up to the present, until `now`.
+    fn go_on(&mut self, plan: Plan, now: Nanos) {
+        (self.nodes, self.recorded) = run_until(self.store, &plan, now);
+        (self.plan, self.now) = (plan, now);
+    }
+
+    /// The same cluster after some more time, for a look ahead.
+    pub(super) fn ahead(&self, span: Nanos) -> Simulated<N> {
+        run_until(self.store, &self.plan, self.now + span).0
+    }
+}
+
+/// Runs a plan up to a moment. Returns the cluster and the history at that time.
+fn run_until<N: Steppable>(
+    store: StoreName,
+    plan: &Plan,
+    until: Nanos,
+) -> (Simulated<N>, Recorded<ObjectOf<N>>) {
+    let mut nodes = Simulated::<N>::new(store, plan);
+    let recorded = drive_until(plan, &mut nodes, until);
+    (nodes, recorded)
+}
+
+/// The position of a text among the values of a plan, to which it is added if it is missing.
+pub(super) fn value(plan: &mut Plan, text: &str) -> u32 {
+    place(&mut plan.values, Json::from(text))
+}
+
+/// A value in a sentence: a text as it is, if it is a plain word.
+pub(super) fn shown_value(value: &Json) -> String {
+    match value {
+        Json::String(text) => shown::key(text).into_owned(),
+        other => shown::value(other),
+    }
+}
+
+/// The position of an entry in a table. Adds the entry if it is missing. O(table).
+fn place<T: PartialEq>(table: &mut Vec<T>, entry: T) -> u32 {
+    let at = table.iter().position(|other| *other == entry);
+    let at = at.unwrap_or_else(|| {
+        table.push(entry);
+        table.len() - 1
+    });
+    u32::try_from(at).unwrap_or(u32::MAX)
+}

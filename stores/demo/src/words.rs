@@ -1,0 +1,84 @@
+//! Words that the demos of all stores need.
+
+use sibcheck_reports::words::wrapped;
+use sibcheck_simulator::nodes::node_name;
+use sibcheck_stores::Key;
+
+use super::{
+    cluster::{Steppable, SteppedCluster},
+    line::Usage,
+};
+
+const INDENT: &str = "  ";
+const DEEPER: &str = "      ";
+
+/// A line of an answer, wrapped.
+pub(super) fn line(text: &str, width: usize) -> String {
+    wrapped(text, INDENT, DEEPER, width) + "\n"
+}
+
+/// A row about one node: `  n1, an owner   …`.
+pub(super) fn row(name: &str, text: &str, width: usize) -> String {
+    wrapped(text, &format!("  {name:<13} "), "                ", width) + "\n"
+}
+
+/// Node names as a list: `n1, n2 and n3`.
+pub(super) fn listed(nodes: impl IntoIterator<Item = u32>) -> String {
+    let names: Vec<String> = nodes
+        .into_iter()
+        .map(|node| node_name(node).to_string())
+        .collect();
+    match names.split_last() {
+        Some((last, [])) => last.clone(),
+        Some((last, first)) => format!("{} and {last}", first.join(", ")),
+        None => "none".to_owned(),
+    }
+}
+
+/// The groups of a partition in a sentence.
+pub(super) fn apart(groups: &[Vec<u32>]) -> String {
+    let groups = groups.iter().map(|group| listed(group.iter().copied()));
+    let groups: Vec<String> = groups.collect();
+    format!("{} no longer hear each other", groups.join(" | "))
+}
+
+/// What becomes of a client that does not know whether its request was done.
+pub(super) fn unsure<N: Steppable>(play: &SteppedCluster<N>, client: &Key) -> String {
+    format!(
+        "{client} cannot know whether it was done, and goes on as a new client, which judge calls {}",
+        play.next_name(client)
+    )
+}
+
+/// The mechanisms of the nodes that were used between two counts.
+pub(super) fn meanwhile(
+    before: &[(&'static str, u64)],
+    after: &[(&'static str, u64)],
+    width: usize,
+) -> String {
+    let done = before.iter().zip(after);
+    let done: Vec<String> = done
+        .filter(|((_, before), (_, after))| before < after)
+        .map(|((_, before), (name, after))| format!("{name} ({})", after - before))
+        .collect();
+    if done.is_empty() {
+        return String::new();
+    }
+    line(&format!("meanwhile: {}", done.join(", ")), width)
+}
+
+/// The help text with every command, and what can be said of all requests.
+pub(super) fn help(commands: &[Usage], requests: &str, width: usize) -> String {
+    const NARROW: usize = 64;
+    let mut text = String::new();
+    for usage in commands {
+        if width < NARROW {
+            text += &line(usage.form, width);
+            text += &(wrapped(usage.about, DEEPER, DEEPER, width) + "\n");
+        } else {
+            let form = format!("  {:<24}", usage.form);
+            text += &(wrapped(usage.about, &form, &" ".repeat(26), width) + "\n");
+        }
+    }
+    text + &line(requests, width)
+}

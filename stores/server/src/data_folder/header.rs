@@ -1,0 +1,149 @@
+//! The header of a data folder, which says which node owns it. It is read first and never changed.
+
+use std::{
+    fs::File,
+    io::{self, Read},
+    path::Path,
+};
+
+use serde::{Deserialize, Serialize};
+use sibcheck_clocks::Actor;
+use sibcheck_stores::{
+    StoreName,
+    dynamo::{Detector, Quorums},
+    faulty::Basis,
+};
+
+use super::{FolderFault, HEADER, printable};
+
+/// The format of the folder. Each version of this program reads and writes only one.
+const FORMAT: u64 = 2;
+
+/// The maximum length of a header.
+const MOST_BYTES: u64 = 1 << 20;
+
+/// Identifies the node that owns the folder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Header {
+    /// See [`FORMAT`].
+    sibcheck_node_format: u64,
+    /// The store, including its planted bug if it has one.
+    store: String,
+    /// N, R and W, if the store has quorums.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    quorums: Option<String>,
+    /// The node's name.
+    node: String,
+    /// The names of the cluster's nodes, in order.
+    cluster: Vec<String>,
+    /// Identifies the node's disk: the time when the folder was created, in milliseconds since
+    /// 1970.
+    pub(super) disk: u64,
+}
+
+impl Header {
+    pub(super) fn of(store: StoreName, node: &Actor, cluster: &[Actor], disk: u64) -> Self {
+        Self {
+            sibcheck_node_format: FORMAT,
+            store: kind(store),
+            quorums: quorums(store),
+            node: node.as_str().to_owned(),
+            cluster: cluster
+                .iter()
+                .map(|name| name.as_str().to_owned())
+                .collect(),
+            disk,
+        }
+    }
+
+    /// Reads the header from this file; `None` if there is no file.
+    pub(super) fn read(path: &Path) -> Result<Option<Self>, FolderFault> {
+        /// The field that every format has.
+        #[derive(Deserialize)]
+        struct AnyFormat {
+            sibcheck_node_format: u64,
+        }
+        let mut text = Vec::new();
+        let read = File::open(path).and_then(|file| file.take(MOST_BYTES).read_to_end(&mut text));
+        match read {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            read => read.map_err(FolderFault::failed("read whose it is"))?,
+        };
+        let damaged = |error: serde_json::Error| FolderFault::Damaged {
+            file: HEADER,
+            what: printable(error),
+        };
+        let AnyFormat {
+            sibcheck_node_format: theirs,
+        } = serde_json::from_slice(&text).map_err(damaged)?;
+        if theirs != FORMAT {
+            return Err(FolderFault::Version {
+                theirs,
+                ours: FORMAT,
+            });
+        }
+        serde_json::from_slice(&text).map(Some).map_err(damaged)
+    }
+
+    pub(super) fn to_text(&self) -> String {
+        let mut text = serde_json::to_string(self).unwrap_or_default();
+        text.push('\n');
+        text
+    }
+
+    /// Fails unless the folder belongs to a node of this store.
+    pub(super) fn serves(&self, store: StoreName) -> Result<(), FolderFault> {
+        same("the store", &self.store, &kind(store))?;
+        let shown = |quorums: &Option<String>| quorums.clone().unwrap_or_else(|| "none".to_owned());
+        same(
+            "the quorums",
+            &shown(&self.quorums),
+            &shown(&quorums(store)),
+        )
+    }
+
+    /// Fails unless both headers are equal, apart from the disk.
+    pub(super) fn is(&self, ours: &Self) -> Result<(), FolderFault> {
+        same("the node", &self.node, &ours.node)?;
+        same(
+            "the cluster",
+            &self.cluster.join(" "),
+            &ours.cluster.join(" "),
+        )?;
+        let ours = Self {
+            disk: self.disk,
+            ..ours.clone()
+        };
+        // Also catches names with blanks, which can look equal when joined.
+        same("the header", &self.to_text(), &ours.to_text())
+    }
+}
+
+fn same(what: &'static str, theirs: &str, ours: &str) -> Result<(), FolderFault> {
+    if theirs == ours {
+        return Ok(());
+    }
+    Err(FolderFault::Foreign {
+        what,
+        theirs: printable(theirs),
+        ours: printable(ours),
+    })
+}
+
+fn kind(store: StoreName) -> String {
+    match store {
+        StoreName::Dynamo(_) => "dynamo".to_owned(),
+        StoreName::Raft(_) | StoreName::RaftTransactions => "raft".to_owned(),
+        other => other.to_string(),
+    }
+}
+
+fn quorums(store: StoreName) -> Option<String> {
+    // The same data serves with any failure detector.
+    let quorums = Quorums {
+        detector: Detector::default(),
+        ..store.quorums()
+    };
+    (store.basis() == Basis::Dynamo).then(|| quorums.to_string())
+}

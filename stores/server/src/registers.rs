@@ -1,0 +1,460 @@
+//! The requests that a served store of registers understands: those of Maelstrom's `lin-kv`, `delete`, and the other ways
+//! to read and write that the tasks of a store on Raft ask for.
+
+use serde_json::{Map, Value as Json, json};
+use sibcheck_clocks::Actor;
+use sibcheck_simulator::{
+    protocol::{Envelope, ErrorCode, Malformed, error_body, object},
+    simulation::Nanos,
+    workloads::Registers,
+};
+use sibcheck_stores::{
+    Change, EffectsOf, Key, NumberedWrite, RegisterAct, RegisterAnswer, RegisterRequest,
+    raft::{
+        Message, Raft, Reads,
+        freshness::{Answered, Basis, Because, Freshness},
+    },
+};
+
+use super::{
+    benchmark::{Benchmark, ms},
+    node::{Served, Surroundings},
+    peers::{PeerMessage, read_whole, whole},
+    read_benchmarks::{compare_reads, compare_strategies},
+    requests::{Decoded, dead_node},
+};
+
+/// A type of request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Word {
+    Read,
+    Write,
+    Cas,
+    Delete,
+    ReadIndex,
+    ReadViaLog,
+    LeaseRead,
+    FollowerRead,
+    RywRead,
+    LeaseReadConfig,
+    TxnExecute,
+    Join,
+    Leave,
+    Remove,
+    Members,
+}
+
+impl Word {
+    const ALL: [Self; 15] = [
+        Self::Read,
+        Self::Write,
+        Self::Cas,
+        Self::Delete,
+        Self::ReadIndex,
+        Self::ReadViaLog,
+        Self::LeaseRead,
+        Self::FollowerRead,
+        Self::RywRead,
+        Self::LeaseReadConfig,
+        Self::TxnExecute,
+        Self::Join,
+        Self::Leave,
+        Self::Remove,
+        Self::Members,
+    ];
+
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Read => "read",
+            Self::Write => "write",
+            Self::Cas => "cas",
+            Self::Delete => "delete",
+            Self::ReadIndex => "read_index",
+            Self::ReadViaLog => "read_via_log",
+            Self::LeaseRead => "lease_read",
+            Self::FollowerRead => "follower_read",
+            Self::RywRead => "ryw_read",
+            Self::LeaseReadConfig => "lease_read_config",
+            Self::TxnExecute => "txn_execute",
+            Self::Join => "join",
+            Self::Leave => "leave",
+            Self::Remove => "remove",
+            Self::Members => "members",
+        }
+    }
+
+    /// How the leader makes sure that a read returns the latest value, if the request says so.
+    const fn reads(self) -> Option<Reads> {
+        match self {
+            Self::ReadIndex => Some(Reads::Index),
+            Self::ReadViaLog => Some(Reads::Log),
+            Self::LeaseRead => Some(Reads::Lease),
+            _ => None,
+        }
+    }
+}
+
+/// Whether a lease ends before the others elect another leader, whatever their clocks differ by, and how long the leader
+/// may then use it. This only evaluates the given times: the store's own are fixed.
+fn lease(field: impl Fn(&str) -> Result<u64, Malformed>) -> Result<Map<String, Json>, Malformed> {
+    let lease = field("lease_duration_ms")?;
+    let (election, skew) = (field("election_timeout_ms")?, field("max_clock_skew_ms")?);
+    let safe = lease.saturating_add(skew) < election;
+    let reason = if safe {
+        "the lease ends before another leader can be elected"
+    } else {
+        "another leader may be elected before the lease ends"
+    };
+    let usable = if safe { lease.saturating_sub(skew) } else { 0 };
+    Ok(object(json!({
+        "type": "lease_read_config_ok",
+        "safe": safe,
+        "effective_lease_ms": usable,
+        "reason": reason,
+        "applied": false,
+        "note": "these times were only evaluated; this store's own lease and election timeout are fixed",
+    })))
+}
+
+/// The client's own number for a write, if it has one.
+fn numbered(envelope: &Envelope) -> Result<Option<NumberedWrite>, Malformed> {
+    let (client, number) = (envelope.body.get("client_id"), envelope.body.get("seq"));
+    if client.is_none() && number.is_none() {
+        return Ok(None);
+    }
+    let client = client.map(|client| {
+        client
+            .as_str()
+            .map_or_else(|| client.to_string(), str::to_owned)
+    });
+    match (client, number.and_then(Json::as_u64)) {
+        (Some(client), Some(number)) => Ok(Some(NumberedWrite { client, number })),
+        _ => Err(envelope.malformed(
+            "a write that may be sent again needs a \"client_id\" and a \"seq\" that is a whole number"
+                .to_owned(),
+        )),
+    }
+}
+
+/// The parts of a transaction: what is done, in their order.
+fn transaction(
+    envelope: &Envelope,
+    operations: &Json,
+) -> Result<Vec<(Key, RegisterAct)>, Malformed> {
+    let odd = |why: &str| {
+        envelope.malformed(format!(
+            "\"operations\" {why}, as in [{{\"op\":\"put\",\"key\":\"a\",\"value\":1}},{{\"op\":\"get\",\"key\":\"b\"}}]"
+        ))
+    };
+    let operations = operations.as_array().ok_or_else(|| odd("is no list"))?;
+    let part = |operation: &Json| {
+        let named = operation.get("key").filter(|key| !key.is_null());
+        let named = named.ok_or_else(|| odd("has an element without a key"))?;
+        let act = match operation["op"].as_str() {
+            Some("get") => RegisterAct::Read,
+            Some("put") => {
+                let value = operation.get("value").cloned();
+                RegisterAct::Write(value.ok_or_else(|| odd("has a put without a value"))?)
+            }
+            Some("delete") => RegisterAct::Delete,
+            _ => return Err(odd("has an element whose op is not put, get or delete")),
+        };
+        Ok((key(named), act))
+    };
+    operations.iter().map(part).collect()
+}
+
+/// The key as text: Maelstrom's keys are numbers, others use strings. A string in quotes is another key than a number.
+fn key(json: &Json) -> Key {
+    json.to_string().as_str().into()
+}
+
+impl Served<Registers> for Raft {
+    type Word = Word;
+
+    fn word(envelope: &Envelope) -> Option<Word> {
+        let mut all = Word::ALL.into_iter();
+        all.find(|word| word.name() == envelope.kind())
+    }
+
+    fn decode(
+        word: Word,
+        envelope: &Envelope,
+        names: &[Actor],
+    ) -> Result<Decoded<RegisterRequest>, Malformed> {
+        match word {
+            Word::Join => return Ok(Decoded::Change(Change::Join)),
+            Word::Leave => return Ok(Decoded::Change(Change::Leave)),
+            Word::Remove => return dead_node(envelope, names).map(Decoded::Remove),
+            Word::Members => return Ok(Decoded::Members),
+            _ => {}
+        }
+        let field = |name: &str| {
+            let found = envelope.body.get(name).cloned();
+            let lacks = || envelope.malformed(format!("{} needs a {name:?}", word.name()));
+            found.ok_or_else(lacks)
+        };
+        if word == Word::LeaseReadConfig {
+            let number = |name: &str| whole_number(envelope, name, &field(name)?);
+            return lease(number).map(Decoded::Told);
+        }
+        if word == Word::TxnExecute {
+            let parts = transaction(envelope, &field("operations")?)?;
+            // The parts name the keys.
+            let request = RegisterRequest::new("".into(), RegisterAct::Transaction(parts));
+            return Ok(Decoded::Store(RegisterRequest {
+                numbered: numbered(envelope)?,
+                ..request
+            }));
+        }
+        let key = key(&field("key")?);
+        let act = match word {
+            Word::Write => RegisterAct::Write(field("value")?),
+            Word::Cas => RegisterAct::CompareAndSet {
+                from: field("from")?,
+                to: field("to")?,
+            },
+            Word::Delete => RegisterAct::Delete,
+            _ => RegisterAct::Read,
+        };
+        let numbered = if act == RegisterAct::Read {
+            None
+        } else {
+            numbered(envelope)?
+        };
+        Ok(Decoded::Store(RegisterRequest {
+            reads: word.reads(),
+            fresh: freshness(word, envelope)?,
+            numbered,
+            ..RegisterRequest::new(key, act)
+        }))
+    }
+
+    fn tested(
+        &mut self,
+        envelope: &Envelope,
+        effects: &mut EffectsOf<Self>,
+    ) -> Option<Result<Map<String, Json>, Malformed>> {
+        let number = |name: &str| {
+            // Terms and indices grow by one, so none is ever larger.
+            let number = envelope.body.get(name).and_then(Json::as_u64);
+            let number = number.filter(|number| *number < 1 << 53);
+            number.ok_or_else(|| {
+                envelope.malformed(format!("it needs a whole number {name:?} below 2^53"))
+            })
+        };
+        let tested = || {
+            Ok(object(match envelope.kind() {
+                "become_leader" => {
+                    self.stand_in_term(number("term")?, effects);
+                    json!({"type": "become_leader_ok"})
+                }
+                "seed_state" => {
+                    let last = (number("commit_index")?, number("term")?);
+                    let state = envelope.body.get("state").and_then(Json::as_object);
+                    let state = state.into_iter().flatten();
+                    let registers = state.map(|(name, value)| (key(&json!(name)), value.clone()));
+                    if !self.begin_with(registers.collect(), last, effects) {
+                        let text = "only a node without peers and data takes a state";
+                        return Ok(error_body(ErrorCode::PreconditionFailed, text));
+                    }
+                    json!({"type": "seed_state_ok"})
+                }
+                _ => {
+                    let (index, term) = self.take_snapshot(number("up_to_index")?, effects);
+                    json!({
+                        "type": "snapshot_ok",
+                        "last_included_index": index,
+                        "last_included_term": term,
+                    })
+                }
+            }))
+        };
+        let known = ["become_leader", "seed_state", "take_snapshot"];
+        known.contains(&envelope.kind()).then(tested)
+    }
+
+    fn measured(envelope: &Envelope) -> Option<Result<Benchmark<Self>, Malformed>> {
+        match envelope.kind() {
+            "read_benchmark" => Some(compare_strategies(envelope)),
+            "compare_read_methods" => Some(compare_reads(envelope)),
+            _ => None,
+        }
+    }
+
+    fn is_timed(word: Word) -> bool {
+        matches!(word, Word::ReadViaLog | Word::RywRead)
+    }
+
+    fn succeeded(answered: &Answered) -> bool {
+        !matches!(
+            answered.answer,
+            RegisterAnswer::Unavailable | RegisterAnswer::Unknown
+        )
+    }
+
+    fn key(request: &RegisterRequest) -> Key {
+        request.key.clone()
+    }
+
+    fn ok(word: Word) -> Map<String, Json> {
+        object(json!({"type": format!("{}_ok", word.name())}))
+    }
+
+    fn answer_body(
+        word: Word,
+        key: &Key,
+        Answered { answer, basis }: Answered,
+        surroundings: &Surroundings<'_>,
+    ) -> Map<String, Json> {
+        let absent = || {
+            error_body(
+                ErrorCode::KeyDoesNotExist,
+                &format!("there is no key {key}"),
+            )
+        };
+        let with = |value: Json| {
+            let mut body = Self::ok(word);
+            body.insert("value".into(), value);
+            body
+        };
+        match answer {
+            RegisterAnswer::Value(Some(value)) if word == Word::Read => with(value),
+            // Maelstrom answers an absent key with an error; the tasks ask for null.
+            RegisterAnswer::Value(value) if word != Word::Read => {
+                let mut body = with(value.unwrap_or_default());
+                if let Some(basis) = basis {
+                    body.extend(explained(word, basis, surroundings));
+                }
+                body
+            }
+            RegisterAnswer::Done => {
+                let mut body = Self::ok(word);
+                // With it, any node can tell whether it has the write. Maelstrom, whose keys are numbers, refuses answers
+                // with fields that it does not know.
+                let basis = basis.filter(|_| key.as_str().starts_with('"'));
+                body.extend(basis.map(|basis| ("commit_index".to_owned(), basis.index.into())));
+                body
+            }
+            RegisterAnswer::Each { index, answers } => {
+                let result = |answer: &RegisterAnswer| match answer {
+                    RegisterAnswer::Value(value) => json!({"value": value}),
+                    _ => json!({"ok": true}),
+                };
+                let results: Vec<Json> = answers.iter().map(result).collect();
+                object(json!({
+                    "type": "txn_execute_ok",
+                    "committed": true,
+                    "log_index": index,
+                    "ops_applied": results.len(),
+                    "results": results,
+                }))
+            }
+            RegisterAnswer::Value(_) | RegisterAnswer::Mismatch(None) => absent(),
+            RegisterAnswer::Mismatch(Some(found)) => {
+                let text = format!("the key {key} has the value {found}");
+                error_body(ErrorCode::PreconditionFailed, &text)
+            }
+            RegisterAnswer::Unavailable => {
+                let text = "there is no leader at present, and nothing was done";
+                error_body(ErrorCode::TemporarilyUnavailable, text)
+            }
+            // The state machine has refused a retry. The error is indefinite, since the first attempt may have succeeded.
+            RegisterAnswer::Unknown if basis.is_some() => {
+                let text = "the client's session has expired or has a later seq, so this write was not run again; \
+                            the result of an earlier attempt is unknown";
+                error_body(ErrorCode::Crash, text)
+            }
+            RegisterAnswer::Unknown => {
+                let text = "the leader is gone; the request may still take effect";
+                error_body(ErrorCode::Timeout, text)
+            }
+        }
+    }
+}
+
+/// A field that has to be a whole number.
+fn whole_number(envelope: &Envelope, name: &str, value: &Json) -> Result<u64, Malformed> {
+    let odd = || envelope.malformed(format!("{name:?} has to be a whole number"));
+    value.as_u64().ok_or_else(odd)
+}
+
+/// How new the value of a read has to be, if it need not be the latest.
+fn freshness(word: Word, envelope: &Envelope) -> Result<Option<Freshness>, Malformed> {
+    let number = |name: &str| {
+        let given = envelope.body.get(name).filter(|given| !given.is_null());
+        let given = given.map(|given| whole_number(envelope, name, given));
+        given.transpose()
+    };
+    Ok(match word {
+        Word::FollowerRead => {
+            let most = number("max_staleness_ms")?.unwrap_or(0);
+            Some(Freshness::Within(Nanos(most.saturating_mul(1_000_000))))
+        }
+        Word::RywRead if envelope.body.get("prefer_follower") != Some(&Json::Bool(false)) => {
+            number("last_write_index")?.map(Freshness::After)
+        }
+        _ => None,
+    })
+}
+
+/// What the answer to a read tells besides the value: where it is from, and why it is new enough.
+fn explained(word: Word, basis: Basis, surroundings: &Surroundings<'_>) -> Map<String, Json> {
+    let name = surroundings.names.get(basis.node as usize);
+    let served_by = name.map(Actor::as_str);
+    let is_latest = !matches!(basis.because, Because::Recent(_) | Because::Reached);
+    let by_leader = is_latest.then_some(if basis.node == surroundings.here {
+        "this node leads"
+    } else {
+        "the leader answered, since this node may lack something"
+    });
+    let told = match word {
+        Word::ReadIndex => json!({
+            "read_at_index": basis.index,
+            "heartbeat_confirmed": basis.because == Because::Confirmed,
+        }),
+        Word::ReadViaLog => json!({
+            "log_index_used": basis.index,
+            "latency_ms": surroundings.took_ns.map(ms),
+        }),
+        Word::LeaseRead => {
+            let is_valid = basis.because == Because::Leased;
+            let is_passed_on = basis.node != surroundings.here;
+            json!({
+                "lease_valid": is_valid,
+                "network_round_trips": u8::from(!is_valid) + u8::from(is_passed_on),
+            })
+        }
+        Word::FollowerRead => {
+            let age = match basis.because {
+                Because::Recent(age) => age,
+                _ => Nanos::default(),
+            };
+            json!({"actual_staleness_ms": ms(age.0), "served_by": served_by, "reason": by_leader})
+        }
+        Word::RywRead => json!({
+            "served_by": served_by,
+            "follower_applied_index": basis.index,
+            "waited_ms": surroundings.took_ns.map(ms),
+            "reason": by_leader,
+        }),
+        _ => json!({}),
+    };
+    let mut told = object(told);
+    told.retain(|_, value| !value.is_null());
+    told.insert("linearizable".to_owned(), is_latest.into());
+    told
+}
+
+impl PeerMessage for Message {
+    const TYPE: &'static str = "raft";
+    const CONFIGURED: bool = true;
+
+    fn body(&self) -> Json {
+        whole(self)
+    }
+
+    fn read(body: Json) -> Result<Self, serde_json::Error> {
+        read_whole(body)
+    }
+}

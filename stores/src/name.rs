@@ -1,0 +1,339 @@
+//! The stores that can be named on the command line and in plans.
+
+use std::{fmt, str::FromStr};
+
+use sibcheck_base::{claim::Claim, time::Nanos};
+
+use super::{
+    dynamo::{Quorums, Rules, UnknownQuorums},
+    faulty::{Basis, Flaw},
+    raft::{self, Reads, UnknownReads},
+};
+
+/// A built-in store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StoreName {
+    /// Siblings under vector clocks.
+    Versioned,
+    /// Siblings under dotted version vectors.
+    Dotted,
+    /// Keys with a few owners each, under dotted version vector sets.
+    Dynamo(Quorums),
+    /// Registers that are linearizable, by Raft, and how they are read.
+    Raft(Reads),
+    /// The same store, whose clients make transactions on several keys.
+    RaftTransactions,
+    /// One of these stores with a planted bug.
+    Faulty(Flaw),
+}
+
+impl StoreName {
+    /// The correct stores.
+    pub const CORRECT: [Self; 2] = [Self::Versioned, Self::Dotted];
+
+    /// The prefix of a store name that includes quorums.
+    const WITH_QUORUMS: &'static str = "dynamo:";
+
+    /// The prefix of a store name that says how it is read.
+    const WITH_READS: &'static str = "raft:";
+
+    /// Every store, the correct ones first. A store with quorums appears once, with the default ones.
+    pub fn all() -> impl Iterator<Item = Self> {
+        Self::CORRECT
+            .into_iter()
+            .chain([
+                Self::Dynamo(Quorums::default()),
+                Self::Raft(Reads::default()),
+                Self::RaftTransactions,
+            ])
+            .chain(Flaw::ALL.into_iter().map(Self::Faulty))
+    }
+
+    /// The correct store that this is, or in which its bug is planted.
+    pub const fn basis(self) -> Basis {
+        match self {
+            Self::Versioned => Basis::Versioned,
+            Self::Dotted => Basis::Dotted,
+            Self::Dynamo(_) => Basis::Dynamo,
+            Self::Raft(_) | Self::RaftTransactions => Basis::Raft,
+            Self::Faulty(flaw) => flaw.basis(),
+        }
+    }
+
+    /// The planted bug, if there is one.
+    pub const fn flaw(self) -> Option<Flaw> {
+        match self {
+            Self::Faulty(flaw) => Some(flaw),
+            _ => None,
+        }
+    }
+
+    /// Its quorums. The default ones for a store without quorums.
+    pub fn quorums(self) -> Quorums {
+        match self {
+            Self::Dynamo(quorums) => quorums,
+            Self::Faulty(flaw) => flaw.quorums(),
+            Self::Versioned | Self::Dotted | Self::Raft(_) | Self::RaftTransactions => {
+                Quorums::default()
+            }
+        }
+    }
+
+    /// How it is read, if it is a Raft store.
+    pub(super) const fn reads(self) -> Reads {
+        match self {
+            Self::Raft(reads) => reads,
+            Self::Faulty(flaw) => flaw.reads(),
+            _ => Reads::Index,
+        }
+    }
+
+    /// Whether its clients make transactions, in place of requests for one key.
+    pub const fn takes_transactions(self) -> bool {
+        matches!(
+            self,
+            Self::RaftTransactions | Self::Faulty(Flaw::HalfTransaction)
+        )
+    }
+
+    /// Whether its clients send a request again that got no answer, because the store is to recognize it. That is when
+    /// a mistake in doing so shows.
+    #[doc(hidden)]
+    pub const fn is_asked_again(self) -> bool {
+        matches!(
+            self,
+            Self::Faulty(Flaw::RetryCarriedOut | Flaw::SnapshotWithoutAnswers)
+        )
+    }
+
+    /// The rules of its nodes, if it is a Raft store.
+    pub(super) fn raft_rules(self) -> raft::Rules {
+        self.flaw().map_or_else(raft::Rules::default, Flaw::raft)
+    }
+
+    /// The rules of its nodes, if it is Dynamo-style.
+    pub(super) fn rules<V: Clone>(self) -> Rules<V> {
+        self.flaw().map_or_else(Rules::default, Flaw::dynamo)
+    }
+
+    /// What a cluster of this size promises.
+    pub fn claim(self, nodes: u32) -> Claim {
+        match self.basis() {
+            _ if nodes <= 1 => Claim::Linearizable,
+            Basis::Raft => Claim::Linearizable,
+            Basis::Versioned | Basis::Dotted => Claim::Eventual,
+            Basis::Dynamo => self.flaw().map_or_else(
+                || self.quorums().claim(nodes as usize),
+                |flaw| flaw.claim(nodes as usize),
+            ),
+        }
+    }
+
+    /// Why a cluster of this size promises that, if it follows from quorums.
+    pub fn claim_because(self, nodes: u32) -> Option<String> {
+        match self {
+            Self::Dynamo(quorums) => Some(quorums.claim_because(nodes as usize)),
+            Self::Raft(reads) if nodes > 1 => Some(reads.claim_because().to_owned()),
+            Self::RaftTransactions if nodes > 1 => {
+                Some("a transaction is one entry of the log".to_owned())
+            }
+            _ => None,
+        }
+    }
+
+    /// The mechanisms of a cluster of this size, by the names of their situations, each with the text that is
+    /// shown if it was never at work.
+    pub fn mechanisms(self, nodes: u32) -> Vec<(&'static str, &'static str)> {
+        match self.basis() {
+            Basis::Versioned | Basis::Dotted => Vec::new(),
+            Basis::Dynamo => self.quorums().mechanisms(nodes as usize),
+            Basis::Raft => raft::mechanisms(self.reads(), nodes),
+        }
+    }
+
+    /// The period of its nodes' background work, if answers depend on that work.
+    pub fn period(self) -> Option<Nanos> {
+        match self.basis() {
+            Basis::Versioned | Basis::Dotted => None,
+            Basis::Dynamo => Some(Nanos::from_millis(20)),
+            Basis::Raft => Some(raft::TICK),
+        }
+    }
+
+    /// How long its nodes need to go on without their leader, if they follow one.
+    pub fn recovery(self, nodes: u32) -> Option<Nanos> {
+        (self.basis() == Basis::Raft && nodes > 1).then_some(raft::RECOVERY)
+    }
+
+    /// How many disks a cluster of this size can lose, one after the other, without losing anything that was
+    /// acknowledged or read.
+    pub fn spare_disks(self, nodes: u32) -> u32 {
+        match self.basis() {
+            Basis::Versioned | Basis::Dotted => 0,
+            // The others must be a majority: what they have agreed on, each majority knows.
+            Basis::Raft => nodes.saturating_sub(1) / 2,
+            Basis::Dynamo => {
+                let quorums = self.quorums().among(nodes as usize);
+                // Without blocking reads, a read may return a value that is on one disk only.
+                u32::from(quorums.writes - 1) * u32::from(quorums.blocking)
+            }
+        }
+    }
+
+    /// Whether it keeps its whole promise when disks are lost that it can spare.
+    pub fn promises_without_disks(self) -> bool {
+        self.basis() == Basis::Raft
+    }
+
+    /// Whether its nodes notice an old copy of their disk, at least with the help of others. If not, such a copy can do
+    /// more harm than a lost disk.
+    pub fn notices_old_disks(self) -> bool {
+        self.basis() != Basis::Raft
+    }
+
+    /// Whether its nodes can leave the cluster and join it again.
+    pub const fn members_change(self) -> bool {
+        matches!(self.basis(), Basis::Dynamo | Basis::Raft)
+    }
+
+    /// The default number of nodes: more than a key has owners, unless all nodes own every key.
+    pub const fn nodes(self) -> u32 {
+        match self.basis() {
+            Basis::Versioned | Basis::Dotted | Basis::Raft => 3,
+            Basis::Dynamo => 5,
+        }
+    }
+
+    /// The default number of keys: more if they are spread over the nodes.
+    pub const fn keys(self) -> u32 {
+        match self.basis() {
+            Basis::Versioned | Basis::Dotted | Basis::Raft => 3,
+            Basis::Dynamo => 6,
+        }
+    }
+
+    /// The default number of operations: more if nodes also act by timers, since the timers must fire between
+    /// the operations.
+    pub const fn operations(self) -> u32 {
+        if let Self::Faulty(Flaw::OldTermsCounted | Flaw::SnapshotWithoutAnswers) = self {
+            // These need several leaders, one after the other.
+            return 200;
+        }
+        match self.basis() {
+            Basis::Versioned | Basis::Dotted | Basis::Raft => 100,
+            Basis::Dynamo => 200,
+        }
+    }
+}
+
+/// Evaluates `$body` for any store of siblings, with `$Node<V>` as the type of its nodes for values of type `V`, and
+/// `$other` for a store of registers. Has one arm for each store without a planted bug.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! with_store {
+    ($store:expr, siblings $Node:ident => $body:expr, registers => $other:expr $(,)?) => {
+        match $crate::StoreName::basis($store) {
+            $crate::faulty::Basis::Versioned => {
+                type $Node<V> = $crate::Replica<$crate::VersionedStore<V>>;
+                $body
+            }
+            $crate::faulty::Basis::Dotted => {
+                type $Node<V> = $crate::Replica<$crate::DottedStore<V>>;
+                $body
+            }
+            $crate::faulty::Basis::Dynamo => {
+                type $Node<V> = $crate::dynamo::Dynamo<V>;
+                $body
+            }
+            $crate::faulty::Basis::Raft => $other,
+        }
+    };
+}
+
+impl fmt::Display for StoreName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Versioned => f.pad("versioned"),
+            Self::Dotted => f.pad("dotted"),
+            Self::Dynamo(quorums) if *quorums == Quorums::default() => f.pad("dynamo"),
+            Self::Dynamo(quorums) => f.pad(&format!("{}{quorums}", Self::WITH_QUORUMS)),
+            Self::Raft(Reads::Index) => f.pad("raft"),
+            Self::Raft(reads) => f.pad(&format!("{}{reads}", Self::WITH_READS)),
+            Self::RaftTransactions => f.pad("raft:transactions"),
+            Self::Faulty(flaw) => f.pad(&format!("faulty:{}", flaw.name())),
+        }
+    }
+}
+
+/// The name of a store is not known.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum UnknownStore {
+    /// The name itself.
+    Name(String),
+    /// Its quorums.
+    Quorums(UnknownQuorums),
+    /// The way in which it is read.
+    Reads(UnknownReads),
+}
+
+impl fmt::Display for UnknownStore {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = match self {
+            Self::Name(name) => name,
+            Self::Quorums(unknown) => return unknown.fmt(f),
+            Self::Reads(unknown) => return unknown.fmt(f),
+        };
+        write!(f, "there is no store {name:?}; the stores are")?;
+        for (index, store) in StoreName::all().enumerate() {
+            write!(f, "{} {store}", if index == 0 { "" } else { "," })?;
+        }
+        Ok(())
+    }
+}
+
+impl std::error::Error for UnknownStore {}
+
+impl FromStr for StoreName {
+    type Err = UnknownStore;
+
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
+        if let Some(known) = Self::all().find(|store| store.to_string() == name) {
+            return Ok(known);
+        }
+        if let Some(quorums) = name.strip_prefix(Self::WITH_QUORUMS) {
+            let quorums = quorums.parse().map_err(UnknownStore::Quorums)?;
+            return Ok(Self::Dynamo(quorums));
+        }
+        if let Some(reads) = name.strip_prefix(Self::WITH_READS) {
+            return reads.parse().map(Self::Raft).map_err(UnknownStore::Reads);
+        }
+        Err(UnknownStore::Name(name.to_owned()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_round_trip_and_unknown_ones_are_told_what_there_is() {
+        for store in StoreName::all() {
+            assert_eq!(store.to_string().parse(), Ok(store));
+        }
+        let quorums = "dynamo:5-1-2-sloppy".parse::<StoreName>().unwrap();
+        assert_eq!(quorums.to_string(), "dynamo:5-1-2-sloppy");
+        assert_eq!(quorums.claim(5), Claim::Eventual);
+        let quorums = "dynamo:3-1-1-background".parse::<StoreName>().unwrap();
+        assert_eq!(quorums.to_string(), "dynamo:3-1-1-background");
+        let error = "dynamo:3-9-2".parse::<StoreName>().unwrap_err();
+        assert!(error.to_string().contains("3-2-2"), "{error}");
+        for name in ["raft:log", "raft:lease"] {
+            assert_eq!(name.parse::<StoreName>().unwrap().to_string(), name);
+        }
+        assert_eq!("raft:index".parse(), Ok(StoreName::Raft(Reads::Index)));
+        let error = "raft:follower".parse::<StoreName>().unwrap_err();
+        assert!(error.to_string().contains("raft:lease"), "{error}");
+        let error = "riak".parse::<StoreName>().unwrap_err().to_string();
+        assert!(error.contains("\"riak\"") && error.contains("faulty:last-writer-wins"));
+    }
+}
