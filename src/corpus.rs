@@ -18,7 +18,7 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_base::files;
-use sibcheck_campaign::{JudgedRun, RunError, run_and_judge, run_and_judge_traced};
+use sibcheck_campaign::{JudgedRun, RunError, Subject};
 use sibcheck_checkers::{
     AnyJudged, Claim, History, Invariant, Object, Outcome,
     format::{AnyHistory, FormatError, read_recorded},
@@ -35,9 +35,10 @@ use sibcheck_programs::{
 use sibcheck_reports::cases::{CaseFile, Judged, Kind};
 use sibcheck_server::{Server, serve};
 use sibcheck_simulator::{
-    plans::{InvariantName, Plan, PlanError, read_plan},
+    plans::{InvariantName, Plan, PlanError, PlanFile},
     protocol::Case,
 };
+use sibcheck_stores::Store;
 
 use crate::fuzzing::TARGETS;
 
@@ -247,8 +248,9 @@ impl Saved {
     }
 
     fn judge_plan(&self, text: &str, program: Option<&Program>) -> Result<Judged, CorpusError> {
-        let plan = read_plan(text).map_err(|error| self.malformed(&error))?;
-        let (run, trace) = self.run(&plan, program)?;
+        let PlanFile { plan, store, .. } =
+            PlanFile::read(text).map_err(|error| self.malformed(&error))?;
+        let (run, trace) = self.run(&plan, store, program)?;
         let told = run.told;
         let judged = match &plan.expect {
             Some(expect) => {
@@ -276,6 +278,7 @@ impl Saved {
     fn run(
         &self,
         plan: &Plan,
+        store: Option<Store>,
         program: Option<&Program>,
     ) -> Result<(JudgedRun, String), CorpusError> {
         let failed = |error| CorpusError::Run {
@@ -283,15 +286,11 @@ impl Saved {
             error,
         };
         let Some(dialect) = &plan.program else {
-            let Some(store) = plan.store else {
+            let Some(store) = store else {
                 return Err(self.malformed(&PlanError::Subject));
             };
-            let judged = run_and_judge(store, plan).map_err(failed)?;
-            return if judged.told.outcome() == Outcome::Violated {
-                run_and_judge_traced(store, plan).map_err(failed)
-            } else {
-                Ok((judged, String::new()))
-            };
+            let observed = store.run(plan, Purpose::Search).map_err(failed)?;
+            return Ok((observed.judged, observed.trace));
         };
         let Some(program) = program else {
             let what = format!(
@@ -376,7 +375,7 @@ impl Saved {
         let mut input = case.input.join("\n");
         input.push('\n');
         let (mut output, mut log) = (Vec::new(), Vec::new());
-        let server = Server::new(store, Duration::from_secs(1));
+        let server = Server::of_store(store.into(), Duration::from_secs(1));
         serve(server, io::Cursor::new(input), &mut output, &mut log)
             .map_err(|error| self.malformed(&error))?;
         let lines: Vec<Json> = output

@@ -19,7 +19,7 @@ use sibcheck_simulator::{
     with_workload,
     workloads::{Dialect, Workload},
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::exit::Exit;
 
@@ -71,7 +71,7 @@ impl Report {
 #[derive(Debug)]
 pub struct Checked {
     /// The store in this process, or `None` for a program.
-    pub store: Option<StoreName>,
+    pub store: Option<Store>,
     /// The bounds of the plans.
     pub shape: Shape,
     /// The planned number of runs.
@@ -114,7 +114,7 @@ impl Checked {
 
     /// Why the store promises the claim, if that follows from its quorums.
     pub fn claim_because(&self) -> Option<String> {
-        let (store, nodes, claim) = (self.store?, self.shape.nodes, self.shape.claim);
+        let (store, nodes, claim) = (self.store?.profile(), self.shape.nodes, self.shape.claim);
         let because = store.claim_because(nodes)?;
         if claim == store.claim(nodes) {
             return Some(because);

@@ -164,7 +164,9 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
     let of = |at: usize| &parts[at].part.checked[position];
     let first = of(0);
     let mut checked = Checked {
-        store: first.shape.store,
+        store: told(&parts[0])["store"]
+            .as_str()
+            .and_then(|name| name.parse().ok()),
         shape: first.shape.clone(),
         runs: 0,
         tally: Tally::default(),

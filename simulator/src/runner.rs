@@ -9,9 +9,13 @@
 
 #[cfg(feature = "stores")]
 mod built_in;
+#[cfg(feature = "stores")]
+mod compat;
 
 #[cfg(feature = "stores")]
-pub use built_in::{
+pub use built_in::{AnyRecorded, run_store};
+#[cfg(feature = "stores")]
+pub use compat::{
     run, run_registers, run_registers_traced, run_traced, run_transactions, run_transactions_traced,
 };
 
@@ -104,7 +108,7 @@ pub fn drive_until<W: Workload, N: Nodes<W>>(
     runner.finish()
 }
 
-/// Does the same as [`drive`], and returns a trace as [`run_traced`] does.
+/// Does the same as [`drive`], and returns a trace of all messages: one JSON object a line.
 pub fn drive_traced<W: Workload, N: Nodes<W>>(
     plan: &Plan,
     nodes: &mut N,

@@ -6,7 +6,7 @@ use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::{Allowance, CampaignOn, Effort, without_ladder};
 use sibcheck_reports::Report;
 use sibcheck_simulator::plans::Shape;
-use sibcheck_stores::StoreName;
+use sibcheck_stores::{Store, StoreName};
 
 use super::{
     Exit, Failure,
@@ -31,10 +31,12 @@ pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
 
 fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
     let stores = match arguments.store.as_slice() {
-        [] => &StoreName::CORRECT,
+        [] => &StoreName::CORRECT.map(Store::from),
         named => named,
     };
-    let shapes = stores.iter().map(|&store| shape(arguments, Some(store)));
+    let shapes = stores
+        .iter()
+        .map(|&store| shape(arguments, Some(store.profile())));
     let shapes: Vec<Shape> = shapes.collect::<Result<_, _>>()?;
     runs::check(&arguments.runs, "stores", stores)?;
     can_save(&arguments.results)?;
@@ -80,7 +82,7 @@ fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
         if let Some(why) = conducted.refused {
             return Err(Failure::machine(why));
         }
-        let checked = conducted.checked(campaign, arguments, Some(store), None);
+        let checked = conducted.checked(campaign, arguments, None);
         all.push(if arguments.duration.is_some() {
             checked.runs
         } else {

@@ -16,7 +16,7 @@ use sibcheck_simulator::{
     simulation::{Distribution, FaultName, Nanos},
     workloads::{Dialect, Topology, WorkloadName},
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::{Store, StoreName};
 
 use super::{
     Failure,
@@ -50,7 +50,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "NAME", value_hint = ValueHint::Other, help = format!(
         "The store, may be given several times: {} [default: versioned and dotted]", lists::stores()
     ))]
-    pub(super) store: Vec<StoreName>,
+    pub(super) store: Vec<Store>,
 
     /// Check this program instead of a store inside: its command line, as a shell would split it
     #[arg(long, value_name = "COMMAND", conflicts_with = "store")]

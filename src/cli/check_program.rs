@@ -179,7 +179,7 @@ fn check_dialect(
         refused: conducted.refused.take(),
     };
     Ok((
-        conducted.checked(campaign, arguments, None, Some(figures)),
+        conducted.checked(campaign, arguments, Some(figures)),
         command,
     ))
 }

@@ -5,7 +5,6 @@ use std::{path::PathBuf, time::Duration};
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::{Allowance, CampaignOn, Effort, Purpose, RunError, Subject};
 use sibcheck_reports::{Checked, ProgramFigures, Proof};
-use sibcheck_stores::StoreName;
 
 use super::{
     check_flags::Arguments,
@@ -79,7 +78,11 @@ fn save_first<S: Subject>(
     match campaign.subject.run(&plan, Purpose::Repeat) {
         Ok(observed) => {
             let found = Sightings::of_one(&plan, &plan, &observed);
-            save(&arguments.results, campaign.seed, &found)
+            save(
+                &arguments.results,
+                (campaign.subject.built_in(), campaign.seed),
+                &found,
+            )
         }
         Err(error) => Err(error.to_string()),
     }
@@ -91,10 +94,10 @@ impl Conducted {
         self,
         campaign: CampaignOn<'_, S>,
         arguments: &Arguments,
-        store: Option<StoreName>,
         program: Option<ProgramFigures>,
     ) -> Checked {
         let runs = campaign.rungs.iter().map(|rung| rung.planned).sum();
+        let store = campaign.subject.built_in();
         let asked = store.map(|_| asked_by_name(&arguments.faults));
         Checked {
             store,

@@ -7,7 +7,7 @@ use sibcheck_demo::{
     COMMANDS, MOST_NODES, Play, Playable, Session, SteppedCluster, Usage, Wrong, play_script, raft,
 };
 use sibcheck_reports::words::wrapped;
-use sibcheck_stores::{StoreName, faulty::Basis};
+use sibcheck_stores::Store;
 
 use super::{
     Exit, Failure, output,
@@ -54,7 +54,7 @@ pub(super) struct Arguments {
     /// The store: dynamo, dynamo:N-R-W with -sloppy, -background, -blocking or -swim behind it, raft, raft:log,
     /// raft:lease, or a planted bug of one
     #[arg(long, value_name = "NAME", value_hint = clap::ValueHint::Other, default_value = "dynamo")]
-    store: StoreName,
+    store: Store,
 
     /// The seed of the latencies
     #[arg(long, default_value_t = 1)]
@@ -65,7 +65,13 @@ pub(super) fn demo(arguments: &Arguments) -> Result<Exit, Failure> {
     let Arguments {
         store, nodes, seed, ..
     } = *arguments;
-    if store.basis() == Basis::Raft {
+    let unplayable = || {
+        Failure::usage(format!(
+            "the demo cannot play {store}; try `sibcheck check --store {store}`"
+        ))
+    };
+    let store = store.released().ok_or_else(unplayable)?;
+    if store.has_registers() {
         let play = raft::Play::new(store, nodes, seed).map_err(|refused| usage(&refused))?;
         return show(arguments, play, raft::play_script);
     }

@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::Claim;
 use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 fn list<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
     names.into_iter().collect::<Vec<_>>().join(", ")
@@ -16,7 +16,7 @@ pub(super) fn claims(what: &str, usual: &str) -> String {
 
 /// The values of `--store`, for its help text.
 pub(super) fn stores() -> String {
-    let correct = StoreName::all().filter(|store| store.flaw().is_none());
+    let correct = Store::all().filter(|store| store.bug().is_none());
     let correct: Vec<_> = correct.map(|store| store.to_string()).collect();
     format!(
         "{}, dynamo:N-R-W[-sloppy][-blocking][-background][-swim], raft:log, raft:lease, or faulty:NAME",

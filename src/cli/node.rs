@@ -5,7 +5,7 @@ use std::{io, path::PathBuf, time::Duration};
 use clap::Args;
 use sibcheck_process::DATA_DIR_VARIABLE;
 use sibcheck_server::{DataFolder, GROUP, ServeError, Server, serve};
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use super::{Exit, Failure, lists};
 
@@ -25,7 +25,7 @@ Examples:
   sibcheck check --bin 'sibcheck node --store dynamo' --nodes 5 --faults crash")]
 pub(super) struct Arguments {
     #[arg(long, value_name = "NAME", value_hint = clap::ValueHint::Other, help = format!("The store: {}", lists::stores()))]
-    store: StoreName,
+    store: Store,
 
     /// Time between two exchanges of state with a peer, in a cluster
     #[arg(long, value_name = "MS", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=3_600_000))]
@@ -47,12 +47,12 @@ pub(super) struct Arguments {
 
 pub(super) fn node(arguments: &Arguments) -> Result<Exit, Failure> {
     let refused = |error: sibcheck_server::FolderError| Failure::machine(error.to_string());
-    let mut server = Server::new(
+    let mut server = Server::of_store(
         arguments.store,
         Duration::from_millis(arguments.anti_entropy_ms),
     );
     if let Some(path) = &arguments.data_dir {
-        let folder = DataFolder::take(path, arguments.store).map_err(refused)?;
+        let folder = DataFolder::lock(path, arguments.store).map_err(refused)?;
         let group = usize::try_from(arguments.group_commit).unwrap_or(GROUP);
         server = server.durable(folder, group);
     }

@@ -14,7 +14,7 @@ use sibcheck_programs::{
     program_under_test::{FirstSighting, ProgramUnderTest, Purpose},
 };
 use sibcheck_reports::{Replayed, ReportContent};
-use sibcheck_simulator::{plans::read_plan, workloads::Dialect};
+use sibcheck_simulator::{plans::PlanFile, workloads::Dialect};
 
 use crate::corpus::{CorpusError, find};
 
@@ -102,7 +102,7 @@ fn shrink(
     listening: &Listening,
 ) -> Result<PathBuf, Failure> {
     let read = crate::text_file::read_text(path, files::Kind::Plan).ok();
-    let Some(plan) = read.and_then(|text| read_plan(&text).ok()) else {
+    let Some(PlanFile { plan, .. }) = read.and_then(|text| PlanFile::read(&text).ok()) else {
         // It is judged as it is, which tells what is wrong with it.
         return Ok(path.to_owned());
     };

@@ -10,7 +10,8 @@ use sibcheck_campaign::JudgedRun;
 use sibcheck_checkers::{Outcome, outside};
 use sibcheck_programs::program_under_test::Observed;
 use sibcheck_reports::{Report, ReportContent, json, page};
-use sibcheck_simulator::plans::{InvariantName, Plan, write_plan};
+use sibcheck_simulator::plans::{InvariantName, Plan, PlanFile};
+use sibcheck_stores::Store;
 
 use crate::corpus::{LOG_EXTENSION, PAGE_FILE, TRACE_FILE, VERDICT_FILE};
 
@@ -75,14 +76,14 @@ pub(super) fn can_save(results: &Path) -> Result<(), Failure> {
 }
 
 /// Saves a finding in the results folder and returns its own folder, or a message if that fails.
-pub(super) fn save(results: &Path, seed: u64, found: &Sightings<'_>) -> Result<PathBuf, String> {
-    let plan = found.first.or(found.smallest.map(|(_, seen)| seen));
-    let subject = plan.map_or_else(String::new, |seen| match seen.plan.store {
-        Some(store) if seen.plan.program.is_none() => store.to_string(),
-        _ => "program".to_owned(),
-    });
+pub(super) fn save(
+    results: &Path,
+    (store, seed): (Option<Store>, u64),
+    found: &Sightings<'_>,
+) -> Result<PathBuf, String> {
+    let subject = store.map_or_else(|| "program".to_owned(), |store| store.to_string());
     let name = format!("{subject}-seed-{seed}");
-    write(results, &name, found)
+    write(results, &name, store, found)
         .map_err(|error| format!("failed to save it in {}: {error}", outside::path(results)))
 }
 
@@ -111,16 +112,24 @@ fn complete_pages(report: &Report) {
 /// # Errors
 ///
 /// When a file cannot be read or written.
-fn write(results: &Path, name: &str, found: &Sightings<'_>) -> io::Result<PathBuf> {
+fn write(
+    results: &Path,
+    name: &str,
+    store: Option<Store>,
+    found: &Sightings<'_>,
+) -> io::Result<PathBuf> {
     let mut files: Vec<File> = Vec::new();
     if let Some(first) = found.first {
-        for (file, content) in files_of(first)? {
+        for (file, content) in files_of(first, store)? {
             files.push((format!("{FIRST_SEEN}/{file}"), content));
         }
     }
     if let Some((original, smallest)) = found.smallest {
-        files.extend(files_of(smallest)?);
-        files.push(("original-plan.json".to_owned(), plan_file(original)?));
+        files.extend(files_of(smallest, store)?);
+        files.push((
+            "original-plan.json".to_owned(),
+            plan_file(original.clone(), store)?,
+        ));
     }
     let name = name.replace(':', "-");
     for attempt in 1u32.. {
@@ -154,13 +163,13 @@ fn is_page(file: &str) -> bool {
     file.ends_with(PAGE_FILE)
 }
 
-fn plan_file(plan: &Plan) -> io::Result<Vec<u8>> {
+fn plan_file(plan: Plan, store: Option<Store>) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    write_plan(plan, &mut bytes)?;
+    PlanFile::new(plan, store).write(&mut bytes)?;
     Ok(bytes)
 }
 
-fn files_of(seen: Seen<'_>) -> io::Result<Vec<File>> {
+fn files_of(seen: Seen<'_>, store: Option<Store>) -> io::Result<Vec<File>> {
     let Observed {
         judged,
         trace,
@@ -179,7 +188,7 @@ fn files_of(seen: Seen<'_>) -> io::Result<Vec<File>> {
         ..seen.plan.clone()
     };
     let mut files: Vec<File> = vec![
-        ("plan.json".to_owned(), plan_file(&plan)?),
+        ("plan.json".to_owned(), plan_file(plan, store)?),
         ("history.jsonl".to_owned(), history),
         (TRACE_FILE.to_owned(), trace.clone().into_bytes()),
         (VERDICT_FILE.to_owned(), verdict),

@@ -42,7 +42,11 @@ pub(super) fn follow_up<S: Subject>(
             first: (!S::IS_DETERMINISTIC).then_some(first_seen),
             smallest,
         };
-        save(handling.results, sighting.seed, &found)
+        save(
+            handling.results,
+            (subject.built_in(), sighting.seed),
+            &found,
+        )
     };
     let how = if S::IS_DETERMINISTIC {
         format!("repeat with: {}", Outside(&sighting.command))

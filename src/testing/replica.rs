@@ -13,7 +13,7 @@ use sibcheck_simulator::{
         siblings::{Ask, ClientBehaviour, Context, RecordedValues, Reply, TaggedValue},
     },
 };
-use sibcheck_stores::{Effect, EffectsOf, Key, RequestId, Setting, StoreName, StoreNode};
+use sibcheck_stores::{Effect, EffectsOf, Key, RequestId, Setting, StoreNode};
 
 /// A value that a client writes. Stores can only copy and compare it.
 pub use sibcheck_simulator::workloads::siblings::TaggedValue as Value;
@@ -100,7 +100,7 @@ impl<R: Replica> StoreNode for Gossiping<R> {
     type Place = ();
     type Record = R;
 
-    fn new(_: StoreName, setting: Setting) -> Self {
+    fn create(setting: Setting) -> Self {
         let replica = R::new(setting.name().as_str());
         Self { replica, setting }
     }

@@ -6,14 +6,14 @@
 //! treat like any other value (`V` says which values are tombstones), so that no late replica can undo a
 //! delete. [`Replica`] makes either store a node of a fully replicated cluster, a [`StoreNode`]. [`dynamo`]
 //! is a store in which each key has a few owners. [`raft`] keeps one value a key, and all nodes agree on its order.
-//! [`faulty`] holds the planted bugs, each a small named
-//! change to one of these stores.
+//! [`Store`] names each of them, and each planted bug: a small change to one of these stores.
 
 #![cfg_attr(
     not(feature = "dynamo"),
     allow(dead_code, reason = "the Dynamo-style store uses the rest")
 )]
 
+mod compat;
 mod dotted;
 pub mod dynamo;
 pub mod faulty;
@@ -24,21 +24,26 @@ mod node;
 #[path = "../../tests/support/property_tests.rs"]
 mod property_tests;
 pub mod raft;
+mod registry;
 mod replica;
+mod requests;
 mod siblings;
 mod storage;
+mod store;
 mod versioned;
 
 pub use dotted::{DotCounter, DottedRules, DottedStore};
 pub use load::{Amount, Load};
 pub use name::{StoreName, UnknownStore};
-pub use node::{
-    Change, Effect, EffectsOf, Membership, NumberedWrite, RegisterAct, RegisterAnswer,
-    RegisterRequest, RequestId, Setting, SiblingAnswer, SiblingRequest, StoreNode,
-};
+pub use node::{Change, Effect, EffectsOf, Membership, RequestId, Setting, StoreNode};
+pub use registry::PlantedBug;
 pub use replica::{Replica, ReplicaMessage, ReplicaRules};
+pub use requests::{
+    NumberedWrite, RegisterAct, RegisterAnswer, RegisterRequest, SiblingAnswer, SiblingRequest,
+};
 pub use siblings::{MaybeTombstone, Sibling, Siblings, Stamp, StoredValue};
 pub use storage::{Deferred, Found, Outgoing, OutgoingOf, Storage, carry_out};
+pub use store::Store;
 pub use versioned::{
     ActorScheme, Advance, ClientWrite, StoreEvent, VersionedRules, VersionedStore,
 };

@@ -1,16 +1,17 @@
-//! The stores that can be named on the command line and in plans.
+//! The stores that plans are drawn for, and what plans have to know of them.
 
 use std::{fmt, str::FromStr};
 
-use sibcheck_base::{claim::Claim, time::Nanos};
+use sibcheck_base::{claim::Claim, fault_name::FaultName, time::Nanos};
 
 use super::{
-    dynamo::{Quorums, Rules, UnknownQuorums},
+    Store,
+    dynamo::{Quorums, UnknownQuorums},
     faulty::{Basis, Flaw},
     raft::{self, Reads, UnknownReads},
 };
 
-/// A built-in store.
+/// A store that plans are drawn for. This enum cannot grow: [`Store`] names every built-in store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StoreName {
     /// Siblings under vector clocks.
@@ -50,6 +51,14 @@ impl StoreName {
     }
 
     /// The correct store that this is, or in which its bug is planted.
+    pub(crate) const fn base(self) -> Self {
+        match self {
+            Self::Faulty(flaw) => flaw.row().base,
+            correct => correct,
+        }
+    }
+
+    /// The implementation of its nodes.
     pub const fn basis(self) -> Basis {
         match self {
             Self::Versioned => Basis::Versioned,
@@ -70,50 +79,48 @@ impl StoreName {
 
     /// Its quorums. The default ones for a store without quorums.
     pub fn quorums(self) -> Quorums {
-        match self {
+        match self.base() {
             Self::Dynamo(quorums) => quorums,
-            Self::Faulty(flaw) => flaw.quorums(),
-            Self::Versioned | Self::Dotted | Self::Raft(_) | Self::RaftTransactions => {
-                Quorums::default()
-            }
+            _ => Quorums::default(),
         }
     }
 
     /// How it is read, if it is a Raft store.
     pub(super) const fn reads(self) -> Reads {
-        match self {
+        match self.base() {
             Self::Raft(reads) => reads,
-            Self::Faulty(flaw) => flaw.reads(),
             _ => Reads::Index,
         }
     }
 
     /// Whether its clients make transactions, in place of requests for one key.
     pub const fn takes_transactions(self) -> bool {
-        matches!(
-            self,
-            Self::RaftTransactions | Self::Faulty(Flaw::HalfTransaction)
-        )
+        matches!(self.base(), Self::RaftTransactions)
     }
 
-    /// Whether its clients send a request again that got no answer, because the store is to recognize it. That is when
-    /// a mistake in doing so shows.
+    /// Whether it keeps one value for each key, and no siblings.
     #[doc(hidden)]
-    pub const fn is_asked_again(self) -> bool {
-        matches!(
-            self,
-            Self::Faulty(Flaw::RetryCarriedOut | Flaw::SnapshotWithoutAnswers)
-        )
+    pub const fn has_registers(self) -> bool {
+        matches!(self.basis(), Basis::Raft)
     }
 
-    /// The rules of its nodes, if it is a Raft store.
-    pub(super) fn raft_rules(self) -> raft::Rules {
-        self.flaw().map_or_else(raft::Rules::default, Flaw::raft)
+    /// Whether its nodes keep state besides their replicas, which crashes of several nodes may lose.
+    #[doc(hidden)]
+    pub const fn has_cluster_state(self) -> bool {
+        matches!(self.basis(), Basis::Dynamo | Basis::Raft)
     }
 
-    /// The rules of its nodes, if it is Dynamo-style.
-    pub(super) fn rules<V: Clone>(self) -> Rules<V> {
-        self.flaw().map_or_else(Rules::default, Flaw::dynamo)
+    /// Whether its plans have this optional kind of fault by default.
+    #[doc(hidden)]
+    pub fn draws_by_default(self, fault: FaultName) -> bool {
+        self.flaw().and_then(Flaw::needs) == Some(fault)
+            || fault == FaultName::Leave && self.members_change()
+    }
+
+    /// Whether its clients retry a request that got no response.
+    #[doc(hidden)]
+    pub fn clients_retry(self) -> bool {
+        self.flaw().is_some_and(Flaw::needs_retries)
     }
 
     /// What a cluster of this size promises.
@@ -215,8 +222,9 @@ impl StoreName {
     /// The default number of operations: more if nodes also act by timers, since the timers must fire between
     /// the operations.
     pub const fn operations(self) -> u32 {
-        if let Self::Faulty(Flaw::OldTermsCounted | Flaw::SnapshotWithoutAnswers) = self {
-            // These need several leaders, one after the other.
+        if let Self::Faulty(flaw) = self
+            && flaw.needs_long_runs()
+        {
             return 200;
         }
         match self.basis() {
@@ -284,7 +292,7 @@ impl fmt::Display for UnknownStore {
             Self::Reads(unknown) => return unknown.fmt(f),
         };
         write!(f, "there is no store {name:?}; the stores are")?;
-        for (index, store) in StoreName::all().enumerate() {
+        for (index, store) in Store::all().enumerate() {
             write!(f, "{} {store}", if index == 0 { "" } else { "," })?;
         }
         Ok(())

@@ -12,9 +12,9 @@ use std::{collections::BTreeMap, fmt::Debug, sync::Arc};
 use sibcheck_base::time::Nanos;
 
 use super::{
-    ActorScheme, DottedRules, DottedStore, Effect, EffectsOf, Key, ReadContext, RequestId, Setting,
-    SiblingAnswer, SiblingRequest, SiblingStore, Siblings, StoreError, StoreName, StoreNode,
-    VersionedRules, VersionedStore, faulty::Flaw,
+    ActorScheme, DottedStore, Effect, EffectsOf, Key, ReadContext, RequestId, Setting,
+    SiblingAnswer, SiblingRequest, SiblingStore, Siblings, Store, StoreError, StoreName, StoreNode,
+    VersionedStore,
 };
 
 /// The steps of [`Replica`] that a planted bug may replace.
@@ -78,25 +78,25 @@ const ANTI_ENTROPY: u32 = 0;
 
 /// A sibling store that can be created for a node.
 pub trait MakeStore: SiblingStore {
-    /// Creates the store of a node, with this planted bug if there is one.
-    fn make(flaw: Option<Flaw>, setting: &Setting) -> Self;
+    /// Creates the store of a node, with the planted bug of `store` if it has one.
+    fn make(store: Store, setting: &Setting) -> Self;
 }
 
 impl<V: Clone + Debug + PartialEq> MakeStore for VersionedStore<V> {
-    fn make(flaw: Option<Flaw>, setting: &Setting) -> Self {
+    fn make(store: Store, setting: &Setting) -> Self {
         let scheme = if setting.cluster.len() < 2 {
             ActorScheme::Client
         } else {
             ActorScheme::ClientAtNode(setting.name())
         };
-        let rules = flaw.map_or_else(VersionedRules::default, Flaw::versioned);
+        let rules = store.mutation().versioned();
         Self::new(scheme, rules)
     }
 }
 
 impl<V: Clone + Debug + PartialEq> MakeStore for DottedStore<V> {
-    fn make(flaw: Option<Flaw>, setting: &Setting) -> Self {
-        let rules = flaw.map_or_else(DottedRules::default, Flaw::dotted);
+    fn make(store: Store, setting: &Setting) -> Self {
+        let rules = store.mutation().dotted();
         Self::new(setting.name(), rules)
     }
 }
@@ -108,13 +108,20 @@ impl<T: MakeStore> StoreNode for Replica<T> {
     type Place = Key;
     type Record = SiblingsOf<T>;
 
+    fn create(setting: Setting) -> Self {
+        Self::new(StoreName::Dotted, setting)
+    }
+
     fn new(store: StoreName, setting: Setting) -> Self {
-        let flaw = store.flaw();
+        Self::build(store.into(), setting)
+    }
+
+    fn build(store: Store, setting: Setting) -> Self {
         Self {
-            store: T::make(flaw, &setting),
+            store: T::make(store, &setting),
             peers: setting.peers(),
             anti_entropy: setting.anti_entropy,
-            rules: flaw.map_or_else(ReplicaRules::default, Flaw::replica),
+            rules: store.mutation().replica(),
             rounds: 0,
         }
     }

@@ -8,6 +8,8 @@
 mod again;
 mod allowance;
 mod climb;
+#[cfg(feature = "stores")]
+mod compat;
 mod coverage;
 mod efficiency;
 mod failure;
@@ -23,14 +25,14 @@ mod tally;
 pub use again::{Again, FirstSighting, Repeats, look_again};
 pub use allowance::Allowance;
 pub use climb::{CampaignOn, Effort};
+#[cfg(feature = "stores")]
+pub use compat::{Campaign, Failure, run_and_judge, run_and_judge_traced, shrink_failure};
 pub use coverage::{Coverage, Gap};
 pub use efficiency::PERCENTILES;
 pub use efficiency::{Delays, Efficiency, Limits, NoLimit};
 pub use failure::{FailureKind, NodeFailure};
 pub use judged_run::{JudgedRun, RunError, judged};
 pub use ladder::{Rung, Wanted, had_no_effect, ladder, without_ladder};
-#[cfg(feature = "stores")]
-pub use of_store::{Campaign, Failure, run_and_judge, run_and_judge_traced, shrink_failure};
 pub use shard::{NoShard, Shard};
 pub use shrink_limit::{LONGEST_SHRINKING, ShrinkLimit};
 pub use subject::{Observed, Purpose, Subject};

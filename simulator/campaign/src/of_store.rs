@@ -1,61 +1,39 @@
-//! Campaigns of stores in this process.
+//! A built-in store as the subject of a campaign.
 
-use sibcheck_base::interrupt::Interrupt;
-use sibcheck_checkers_core::Invariant;
 use sibcheck_simulator::{
-    plans::{Plan, Shape, Shrunk},
-    runner,
+    plans::{Plan, Shape},
+    runner::{AnyRecorded, run_store},
 };
-use sibcheck_stores::{StoreName, faulty::Basis};
+use sibcheck_stores::Store;
 
-use super::{
-    CampaignOn, Effort, Observed, Purpose, RunError, Subject, Tally,
-    again::{Finding, shrink},
-    judged_run::{JudgedRun, judged},
-    without_ladder,
-};
+use super::{JudgedRun, Observed, Purpose, RunError, Subject, judged};
 
-/// Runs a plan on a store in this process, and judges the history.
-///
-/// # Errors
-///
-/// When the recorded history contradicts itself, which is a bug of this program.
-pub fn run_and_judge(store: StoreName, plan: &Plan) -> Result<JudgedRun, RunError> {
-    match store.basis() {
-        _ if store.takes_transactions() => judged(plan, runner::run_transactions(store, plan)),
-        Basis::Raft => judged(plan, runner::run_registers(store, plan)),
-        _ => judged(plan, runner::run(store, plan)),
-    }
-}
-
-/// Does the same as [`run_and_judge`], and returns a trace of all messages: one JSON object a line.
-///
-/// # Errors
-///
-/// As [`run_and_judge`].
-pub fn run_and_judge_traced(
-    store: StoreName,
+/// Runs a plan on a store and checks the history. The trace is empty unless `traced`.
+pub(crate) fn run_and_check(
+    store: Store,
     plan: &Plan,
+    traced: bool,
 ) -> Result<(JudgedRun, String), RunError> {
-    if store.takes_transactions() {
-        let (recorded, trace) = runner::run_transactions_traced(store, plan);
-        return Ok((judged(plan, recorded)?, trace));
-    }
-    if store.basis() == Basis::Raft {
-        let (recorded, trace) = runner::run_registers_traced(store, plan);
-        return Ok((judged(plan, recorded)?, trace));
-    }
-    let (recorded, trace) = runner::run_traced(store, plan);
-    Ok((judged(plan, recorded)?, trace))
+    let (recorded, trace) = run_store(store, plan, traced);
+    let run = match recorded {
+        AnyRecorded::Siblings(recorded) => judged(plan, recorded),
+        AnyRecorded::Registers(recorded) => judged(plan, recorded),
+        AnyRecorded::Transactions(recorded) => judged(plan, recorded),
+    };
+    Ok((run?, trace))
 }
 
-impl Subject for StoreName {
+impl Subject for Store {
     type Shown = ();
     const IS_DETERMINISTIC: bool = true;
     const IN_A_ROW: u64 = 64;
 
     fn name(&self) -> String {
         self.to_string()
+    }
+
+    fn built_in(&self) -> Option<Store> {
+        Some(*self)
     }
 
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
@@ -76,175 +54,8 @@ impl Subject for StoreName {
         _number: u64,
         (): &(),
     ) -> Result<(Observed, ()), RunError> {
-        let run = || run_and_judge(*self, plan);
-        let observed = Observed::in_process(purpose, run, || run_and_judge_traced(*self, plan))?;
+        let run = || Ok(run_and_check(*self, plan, false)?.0);
+        let observed = Observed::in_process(purpose, run, || run_and_check(*self, plan, true))?;
         Ok((observed, ()))
-    }
-}
-
-/// Many runs of one store in this process.
-#[derive(Clone, Debug)]
-pub struct Campaign {
-    /// The store.
-    pub store: StoreName,
-    /// The bounds within which plans are drawn.
-    pub shape: Shape,
-    /// The seed of the first run.
-    pub seed: u64,
-    /// How many runs.
-    pub runs: u64,
-    /// How many threads.
-    pub threads: usize,
-}
-
-/// A run that violated its claim.
-#[derive(Clone, Debug)]
-pub struct Failure {
-    /// The run's own seed.
-    pub seed: u64,
-    /// Its plan.
-    pub plan: Plan,
-}
-
-impl Campaign {
-    fn on_the_store(&self) -> CampaignOn<'_, StoreName> {
-        let rungs = without_ladder(self.shape.faults.clone(), self.shape.bursts);
-        let mut campaign = CampaignOn::new(&self.store, self.shape.clone(), rungs, self.seed);
-        campaign.effort = Effort::Planned;
-        campaign.jobs = self.threads;
-        for rung in &mut campaign.rungs {
-            rung.planned = self.runs;
-        }
-        campaign
-    }
-
-    /// The command line that repeats only the run with this seed.
-    pub fn command(&self, seed: u64) -> String {
-        self.store.command_of_run(seed, &self.shape)
-    }
-
-    /// The plan of the run with this seed.
-    pub fn plan(&self, seed: u64) -> Plan {
-        self.on_the_store().plan(0, seed)
-    }
-
-    /// Runs until a run violates its claim, all runs are done, or `interrupt` is raised. From time to time,
-    /// `progress` is called with the number of finished runs.
-    ///
-    /// # Errors
-    ///
-    /// As [`run_and_judge`].
-    pub fn run(
-        &self,
-        interrupt: &Interrupt,
-        mut progress: impl FnMut(u64),
-    ) -> Result<(Tally, Option<Failure>), RunError> {
-        self.run_while(interrupt, |done| {
-            progress(done);
-            true
-        })
-    }
-
-    /// Does the same as [`Campaign::run`]. From time to time, `go_on` is called with the number of finished runs
-    /// and returns whether to continue.
-    ///
-    /// # Errors
-    ///
-    /// As [`run_and_judge`].
-    pub fn run_while(
-        &self,
-        interrupt: &Interrupt,
-        mut go_on: impl FnMut(u64) -> bool,
-    ) -> Result<(Tally, Option<Failure>), RunError> {
-        let mut campaign = self.on_the_store();
-        let found = campaign.run_while(interrupt, |done, _| go_on(done))?;
-        let failure = found.map(|found| Failure {
-            seed: found.seed,
-            plan: found.plan,
-        });
-        Ok((campaign.tally, failure))
-    }
-}
-
-/// Shrinks a failing plan to a small one that violates the same invariant, or any if `None`. `go_on` is
-/// called with the number of plans tried and the number of operations in the smallest failing plan, and
-/// returns whether to continue.
-pub fn shrink_failure(
-    store: StoreName,
-    plan: Plan,
-    invariant: Option<Invariant>,
-    go_on: impl FnMut(u64, usize) -> bool,
-) -> Shrunk {
-    let finding = Finding::Violation(invariant);
-    let first = store.run(&plan, Purpose::Shrink).ok();
-    let first = first.and_then(|observed| finding.sighting(&plan, &observed));
-    shrink(&store, finding, plan, &first.unwrap_or_default(), go_on).0
-}
-
-#[cfg(test)]
-mod tests {
-    use sibcheck_checkers_core::Outcome;
-
-    use super::*;
-
-    fn campaign(store: StoreName, threads: usize) -> Campaign {
-        Campaign {
-            store,
-            shape: Shape::new(store),
-            seed: 11,
-            runs: 150,
-            threads,
-        }
-    }
-
-    fn outcome(campaign: &Campaign) -> (String, Option<u64>) {
-        let (tally, failure) = campaign.run(&Interrupt::default(), |_| {}).unwrap();
-        (format!("{tally:?}"), failure.map(|failure| failure.seed))
-    }
-
-    #[test]
-    fn the_number_of_threads_changes_nothing() {
-        for store in ["dotted", "faulty:last-writer-wins"] {
-            let store: StoreName = store.parse().unwrap();
-            assert_eq!(outcome(&campaign(store, 1)), outcome(&campaign(store, 3)));
-        }
-    }
-
-    #[test]
-    fn a_failing_run_is_repeated_by_its_seed_alone() {
-        let many = campaign("faulty:last-writer-wins".parse().unwrap(), 1);
-        let (_, failure) = many.run(&Interrupt::default(), |_| {}).unwrap();
-        let failure = failure.unwrap();
-        let one = Campaign {
-            seed: failure.seed,
-            runs: 1,
-            ..many
-        };
-        let (tally, again) = one.run(&Interrupt::default(), |_| {}).unwrap();
-        assert_eq!(tally.outcome(), Outcome::Violated);
-        assert_eq!(again.map(|failure| failure.plan), Some(failure.plan));
-    }
-
-    #[test]
-    fn a_campaign_in_which_nothing_happens_is_unknown() {
-        let mut campaign = campaign(StoreName::Dotted, 1);
-        campaign.shape.operations = 1;
-        campaign.shape.clients = 1;
-        let (tally, _) = campaign.run(&Interrupt::default(), |_| {}).unwrap();
-        assert_eq!(tally.outcome(), Outcome::Unknown);
-        assert!(!tally.unknown.is_empty());
-    }
-
-    #[test]
-    fn shrinking_keeps_the_invariant_and_makes_it_small() {
-        let campaign = campaign("faulty:never-supersede".parse().unwrap(), 1);
-        let (_, failure) = campaign.run(&Interrupt::default(), |_| {}).unwrap();
-        let shrunk = shrink_failure(
-            campaign.store,
-            failure.unwrap().plan,
-            Some(Invariant::Dominance),
-            |_, _| true,
-        );
-        assert!(shrunk.plan.operations() <= 4, "{:?}", shrunk.plan.clients);
     }
 }

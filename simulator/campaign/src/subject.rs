@@ -21,6 +21,11 @@ pub trait Subject: Sync {
     /// Its name in messages.
     fn name(&self) -> String;
 
+    /// The built-in store that it is, if any. Saved plans name it.
+    fn built_in(&self) -> Option<sibcheck_stores::Store> {
+        None
+    }
+
     /// The command line that repeats only the run with this seed and within these bounds.
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String;
 

@@ -12,8 +12,8 @@ use sibcheck_checkers_core::{
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
     Amount, Change, EffectsOf, Key, Load, NumberedWrite, Outgoing, RegisterAct, RegisterAnswer,
-    RegisterRequest, Setting, SiblingAnswer, SiblingRequest, Stamp, Storage, StoreName, StoreNode,
-    carry_out, raft::freshness::Answered,
+    RegisterRequest, Setting, SiblingAnswer, SiblingRequest, Stamp, Storage, Store, StoreName,
+    StoreNode, carry_out, raft::freshness::Answered,
 };
 
 use crate::{
@@ -158,7 +158,7 @@ where
 
 impl<N> Serves<Registers> for N
 where
-    N: StoreNode<Request = RegisterRequest, Answer = Answered>,
+    N: StoreNode<Request = RegisterRequest, Answer: Into<Answered>>,
 {
     type Recorder = ();
 
@@ -192,8 +192,8 @@ where
         }
     }
 
-    fn answered((): &mut (), answered: Answered) -> registers::Reply {
-        match answered.answer {
+    fn answered((): &mut (), answer: N::Answer) -> registers::Reply {
+        match answer.into().answer {
             RegisterAnswer::Value(value) => registers::Reply::Value(value.unwrap_or_default()),
             // Clients of registers ask for one key at a time.
             RegisterAnswer::Done | RegisterAnswer::Each { .. } => registers::Reply::Done,
@@ -216,7 +216,7 @@ fn part(operation: &Json) -> (Key, RegisterAct) {
 
 impl<N> Serves<Calls> for N
 where
-    N: StoreNode<Request = RegisterRequest, Answer = Answered>,
+    N: StoreNode<Request = RegisterRequest, Answer: Into<Answered>>,
 {
     type Recorder = ();
 
@@ -232,12 +232,12 @@ where
         RegisterRequest::new(request.key, parts)
     }
 
-    fn answered((): &mut (), answered: Answered) -> calls::Reply {
+    fn answered((): &mut (), answer: N::Answer) -> calls::Reply {
         let result = |answer| match answer {
             RegisterAnswer::Value(value) => value.unwrap_or_default(),
             _ => Json::Null,
         };
-        match answered.answer {
+        match answer.into().answer {
             RegisterAnswer::Each { answers, .. } => {
                 calls::Reply::Answered(answers.into_iter().map(result).collect())
             }
@@ -250,7 +250,7 @@ where
 
 /// The nodes of one run of a store, each with its disk.
 pub struct InProcess<W: Workload, N: Serves<W>> {
-    store: StoreName,
+    store: Store,
     settings: Vec<Setting>,
     nodes: Vec<Node<N>>,
     now: Nanos,
@@ -300,8 +300,13 @@ pub fn node_name(position: u32) -> Actor {
 }
 
 impl<W: Workload, N: Serves<W>> InProcess<W, N> {
-    /// The nodes of a plan's run.
+    /// The released form of [`InProcess::of_store`].
     pub fn new(store: StoreName, plan: &Plan) -> Self {
+        Self::of_store(store.into(), plan)
+    }
+
+    /// The nodes of a plan's run. Only built-in nodes look at `store`.
+    pub fn of_store(store: Store, plan: &Plan) -> Self {
         let cluster: Arc<[Actor]> = (0..plan.nodes).map(node_name).collect();
         let setting = |position: u32| Setting {
             position,
@@ -311,7 +316,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
         };
         let settings: Vec<Setting> = (0..plan.nodes).map(setting).collect();
         let node = |setting: &Setting| Node {
-            store: N::new(store, setting.clone()),
+            store: N::build(store, setting.clone()),
             disk: Disk::default(),
             copy: (Disk::default(), 0),
             starts: 0,
@@ -326,7 +331,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
             effects: Vec::new(),
             asked: Vec::new(),
             recorder: N::recorder(plan),
-            is_asked_again: store.is_asked_again(),
+            is_asked_again: store.profile().clients_retry(),
             torn: Random::new(plan.network.seed, Purpose::Storage),
             past: Vec::new(),
             past_load: Load::default(),
@@ -501,7 +506,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         }
         add(&mut self.past, node.store.situations());
         self.past_load.add(&node.store.load());
-        node.store = N::new(self.store, setting.clone());
+        node.store = N::build(self.store, setting.clone());
         let survive = match node.disk.unsynced() as u64 {
             unsynced @ 1.. if N::BATCHES_TEAR => self.torn.below(unsynced + 1),
             _ => 0,

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use sibcheck_stores::{StoreName, faulty::Basis};
+use sibcheck_stores::StoreName;
 
 use crate::{
     choices::{Choices, narrow},
@@ -123,8 +123,7 @@ pub(super) fn loses_too_many_disks(smaller: &Plan, plan: &Plan) -> bool {
 /// Whether several nodes may crash together or in turn. That can reveal nothing in stores where every node is
 /// a replica of all others and keeps no other state.
 fn several_may_crash(shape: &Shape) -> bool {
-    let inside = shape.store.map(StoreName::basis);
-    shape.program.is_some() || matches!(inside, Some(Basis::Dynamo | Basis::Raft))
+    shape.program.is_some() || shape.store.is_some_and(StoreName::has_cluster_state)
 }
 
 fn during(span: Range<Nanos>, what: FaultKind) -> Fault {

@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeMap, io};
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use sibcheck_base::outside;
 use sibcheck_checkers_core::Claim;
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use crate::{
     simulation::FaultKind,
@@ -97,48 +97,92 @@ const MOST_DRIFT_PPM: u64 = 500_000;
 /// else.
 const SHORTEST_ANTI_ENTROPY_NS: u64 = 100_000;
 
-/// Reads and validates a plan.
-///
-/// # Errors
-///
-/// With line and column for malformed text, and with the place in the plan for invalid values.
-pub fn read_plan(text: &str) -> Result<Plan, PlanError> {
-    #[derive(Deserialize)]
-    struct Version {
-        sibcheck_plan: u64,
+/// A saved plan: the [`Plan`], and what that released struct has no field for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PlanFile {
+    /// The plan.
+    pub plan: Plan,
+    /// The store in this process that it was made for, if any.
+    pub store: Option<Store>,
+}
+
+impl PlanFile {
+    /// A plan for a store, or else for the subject that the plan names itself.
+    pub fn new(plan: Plan, store: Option<Store>) -> Self {
+        let store = store.or(plan.store.map(Store::from));
+        Self { plan, store }
     }
-    #[derive(Deserialize)]
-    struct Nodes {
-        #[serde(default, with = "super::as_optional_text")]
-        store: Option<StoreName>,
-        #[serde(default)]
-        program: Option<Dialect>,
+
+    /// Reads and validates a plan.
+    ///
+    /// # Errors
+    ///
+    /// With line and column for malformed text, and with the place in the plan for invalid values.
+    pub fn read(text: &str) -> Result<Self, PlanError> {
+        #[derive(Deserialize)]
+        struct Version {
+            sibcheck_plan: u64,
+        }
+        #[derive(Deserialize)]
+        struct Nodes {
+            #[serde(default, deserialize_with = "super::as_profile::store")]
+            store: Option<Store>,
+            #[serde(default)]
+            program: Option<Dialect>,
+        }
+        // The version is read first, since a later format may have unknown fields. Then the store or the program is
+        // read, which determines the workload of the steps.
+        let syntax = |error: serde_json::Error| PlanError::Syntax {
+            line: error.line(),
+            column: error.column(),
+            what: outside::said(&error),
+        };
+        let version: Version = serde_json::from_str(text).map_err(syntax)?;
+        let (plan, store) = match version.sibcheck_plan {
+            1 => {
+                let old: version_1::OldPlan = serde_json::from_str(text).map_err(syntax)?;
+                check("keys".into(), old.keys.into(), 1, MOST_KEYS.into())?;
+                let plan = version_1::upgraded(old);
+                let store = plan.store.map(Store::from);
+                (plan, store)
+            }
+            found if found == u64::from(PLAN_VERSION) => {
+                let Nodes { store, program } = serde_json::from_str(text).map_err(syntax)?;
+                with_workload!(workload_of(store.map(Store::profile), program.as_ref()), W => {
+                    let plan: Plan<<W as Workload>::Act> = serde_json::from_str(text).map_err(syntax)?;
+                    (of_any(plan), store)
+                })
+            }
+            found => return Err(PlanError::Version { found }),
+        };
+        validate(&plan)?;
+        Ok(Self { plan, store })
     }
-    // The version is read first, since a later format may have unknown fields. Then the store or the program is
-    // read, which determines the workload of the steps.
-    let syntax = |error: serde_json::Error| PlanError::Syntax {
-        line: error.line(),
-        column: error.column(),
-        what: outside::said(&error),
-    };
-    let version: Version = serde_json::from_str(text).map_err(syntax)?;
-    let plan = match version.sibcheck_plan {
-        1 => {
-            let old: version_1::OldPlan = serde_json::from_str(text).map_err(syntax)?;
-            check("keys".into(), old.keys.into(), 1, MOST_KEYS.into())?;
-            version_1::upgraded(old)
+
+    /// Writes the text that [`PlanFile::read`] reads.
+    ///
+    /// # Errors
+    ///
+    /// When the writer fails.
+    pub fn write(&self, mut writer: impl io::Write) -> io::Result<()> {
+        #[derive(Serialize)]
+        struct Named {
+            store: String,
+            #[serde(flatten)]
+            plan: Plan,
         }
-        found if found == u64::from(PLAN_VERSION) => {
-            let Nodes { store, program } = serde_json::from_str(text).map_err(syntax)?;
-            with_workload!(workload_of(store, program.as_ref()), W => {
-                let plan: Plan<<W as Workload>::Act> = serde_json::from_str(text).map_err(syntax)?;
-                of_any(plan)
-            })
-        }
-        found => return Err(PlanError::Version { found }),
-    };
-    validate(&plan)?;
-    Ok(plan)
+        let Some(store) = self.store.filter(|store| store.released().is_none()) else {
+            return write_plan(&self.plan, writer);
+        };
+        let mut named = Named {
+            store: store.to_string(),
+            plan: self.plan.clone(),
+        };
+        named.plan.store = None;
+        serde_json::to_writer_pretty(&mut writer, &named)?;
+        writer.write_all(b"\n")
+    }
 }
 
 /// Converts a plan for one workload into the general type.
@@ -174,7 +218,7 @@ fn of_any<A: Into<Act>>(plan: Plan<A>) -> Plan {
     }
 }
 
-/// Writes the plan as text that [`read_plan`] reads.
+/// Writes the plan as text that [`PlanFile::read`] reads.
 ///
 /// # Errors
 ///
@@ -185,7 +229,7 @@ pub fn write_plan(plan: &Plan, mut writer: impl io::Write) -> io::Result<()> {
 }
 
 impl Plan {
-    /// Checks whether [`read_plan`] would accept the plan. O(plan).
+    /// Checks whether [`PlanFile::read`] would accept the plan. O(plan).
     ///
     /// # Errors
     ///
@@ -388,6 +432,7 @@ mod tests {
 
     use super::super::{SeededChoices, Shape, generate};
     use super::*;
+    use crate::plans::read_plan;
     use crate::workloads::siblings;
     use sibcheck_stores::StoreName;
 

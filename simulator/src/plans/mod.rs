@@ -8,6 +8,7 @@
 //! refused in advance, since only the run shows that they do.
 
 mod blank;
+mod compat;
 mod demands;
 mod faults;
 mod file;
@@ -28,8 +29,9 @@ mod vocabulary;
 pub use crate::choices::ByteChoices;
 pub use crate::choices::{Choices, SeededChoices};
 pub use crate::workloads::Act;
+pub use compat::read_plan;
 pub use demands::{Demand, Denied, demands};
-pub use file::{PlanError, read_plan, write_plan};
+pub use file::{PlanError, PlanFile, write_plan};
 pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
 pub use schedule::Schedule;
@@ -46,7 +48,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use sibcheck_base::names::{as_text, variants};
 use sibcheck_checkers_core::{Claim, Invariant, Outcome, Promise};
-use sibcheck_stores::{Key, StoreName, faulty::Basis};
+use sibcheck_stores::{Key, StoreName};
 use strum::{IntoStaticStr, VariantArray};
 
 use crate::{
@@ -66,12 +68,8 @@ pub struct Plan<A = Act> {
     pub sibcheck_plan: u32,
     /// Where the plan came from: mostly the command that drew it. A replay takes the names of the nodes from there.
     pub origin: String,
-    /// The store in this process that the plan was made for, if any.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        with = "as_optional_text"
-    )]
+    /// The profile of the store in this process that the plan was made for, if any. [`PlanFile`] has the store itself.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "as_profile")]
     pub store: Option<StoreName>,
     /// The dialect of the external program that the plan was made for, if any; then `store` is ignored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -264,23 +262,22 @@ pub struct Step<A = Act> {
 
 /// The workload of a program's dialect, or that of a store in this process.
 fn workload_of(store: Option<StoreName>, program: Option<&Dialect>) -> WorkloadName {
-    match (program, store.map(StoreName::basis)) {
+    match (program, store) {
         (Some(dialect), _) => dialect.workload(),
-        (None, _) if store.is_some_and(StoreName::takes_transactions) => WorkloadName::Calls,
-        (None, Some(Basis::Raft)) => WorkloadName::Registers,
+        (None, Some(store)) if store.takes_transactions() => WorkloadName::Calls,
+        (None, Some(store)) if store.has_registers() => WorkloadName::Registers,
         (None, _) => WorkloadName::Siblings,
     }
 }
 
-/// Serialises an optional name through `Display` and `FromStr`.
-mod as_optional_text {
-    use std::{fmt::Display, str::FromStr};
-
+/// Serializes the profile of a store by name. The name of any store is read as that of its profile.
+mod as_profile {
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
+    use sibcheck_stores::{Store, StoreName};
 
     #[expect(clippy::ref_option, reason = "the signature that serde calls")]
-    pub(super) fn serialize<T: Display, S: Serializer>(
-        value: &Option<T>,
+    pub(super) fn serialize<S: Serializer>(
+        value: &Option<StoreName>,
         serializer: S,
     ) -> Result<S::Ok, S::Error> {
         match value {
@@ -289,11 +286,15 @@ mod as_optional_text {
         }
     }
 
-    pub(super) fn deserialize<'de, T, D>(deserializer: D) -> Result<Option<T>, D::Error>
-    where
-        T: FromStr<Err: Display>,
-        D: Deserializer<'de>,
-    {
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Option<StoreName>, D::Error> {
+        Ok(store(deserializer)?.map(Store::profile))
+    }
+
+    pub(super) fn store<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Option<Store>, D::Error> {
         let name = Option::<String>::deserialize(deserializer)?;
         name.map(|name| name.parse().map_err(D::Error::custom))
             .transpose()

@@ -4,7 +4,7 @@ use std::{fmt, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use sibcheck_checkers_core::Claim;
-use sibcheck_stores::{StoreName, faulty::Flaw};
+use sibcheck_stores::StoreName;
 
 use crate::{
     simulation::{Distribution, FaultName, Nanos},
@@ -13,13 +13,13 @@ use crate::{
     },
 };
 
-use super::{Kinds, Time, as_optional_text, as_text, workload_of};
+use super::{Kinds, Time, as_profile, as_text, workload_of};
 
 /// The bounds within which plans are drawn.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shape {
     /// The store to run in this process, unless there is a program.
-    #[serde(with = "as_optional_text")]
+    #[serde(with = "as_profile")]
     pub store: Option<StoreName>,
     /// The dialect of the external program to run, if there is one. Plans contain only what the dialect can
     /// express.
@@ -179,11 +179,9 @@ impl Shape {
     /// The default kinds of fault for `nodes` nodes. Kinds that need a request are left out, except the one
     /// that reveals a planted bug, and `leave` if the store's members can change.
     pub fn usual_faults(store: Option<StoreName>, nodes: u32) -> Vec<FaultName> {
-        let needed = store.and_then(StoreName::flaw).and_then(Flaw::needs);
         let possible = |fault: &FaultName| {
             let peers = nodes > 1 || !fault.needs_peers();
-            let known = needed == Some(*fault)
-                || *fault == FaultName::Leave && store.is_some_and(StoreName::members_change);
+            let known = store.is_some_and(|store| store.draws_by_default(*fault));
             peers && (!fault.is_on_request() || known)
         };
         FaultName::ALL.into_iter().filter(possible).collect()

@@ -1,65 +1,51 @@
 //! Runs on the built-in stores.
 
-use sibcheck_checkers_core::{History, calls, registers};
-use sibcheck_stores::{StoreName, raft::Raft};
+use sibcheck_checkers_core::{calls, registers};
+use sibcheck_stores::{Store, raft::Raft, with_store};
 
-use super::{Recorded, Run, drive, drive_traced};
+use super::{Recorded, drive, drive_traced};
 use crate::{
-    nodes::InProcess,
+    nodes::{InProcess, Serves},
     plans::Plan,
-    with_store,
-    workloads::{Calls, Registers, Siblings, siblings::TaggedValue},
+    workloads::{Calls, Registers, Siblings, Workload, siblings::TaggedValue},
 };
 
-impl Recorded {
-    fn of_nothing() -> Self {
-        Self {
-            history: History::default(),
-            run: Run::default(),
-        }
-    }
+/// A run of any workload.
+#[derive(Debug)]
+#[doc(hidden)]
+pub enum AnyRecorded {
+    Siblings(Recorded),
+    Registers(Recorded<registers::history::Action>),
+    Transactions(Recorded<calls::Action>),
 }
 
-/// Runs a plan on a store of siblings in this process. Nothing happens in a store of registers: see
-/// [`run_registers`].
-pub fn run(store: StoreName, plan: &Plan) -> Recorded {
-    with_store!(store,
+/// Runs a plan on a built-in store. If `traced`, the text has one JSON object for each message; else it is empty.
+#[doc(hidden)]
+pub fn run_store(store: Store, plan: &Plan, traced: bool) -> (AnyRecorded, String) {
+    with_store!(store.profile(),
         siblings Node => {
-            drive(plan, &mut InProcess::<Siblings, Node<TaggedValue>>::new(store, plan))
+            let (recorded, trace) = run_on::<Siblings, Node<TaggedValue>>(store, plan, traced);
+            (AnyRecorded::Siblings(recorded), trace)
         },
-        registers => Recorded::of_nothing(),
+        registers => if store.profile().takes_transactions() {
+            let (recorded, trace) = run_on::<Calls, Raft>(store, plan, traced);
+            (AnyRecorded::Transactions(recorded), trace)
+        } else {
+            let (recorded, trace) = run_on::<Registers, Raft>(store, plan, traced);
+            (AnyRecorded::Registers(recorded), trace)
+        },
     )
 }
 
-/// Does the same as [`run`], and returns a trace of all messages: one JSON object a line.
-pub fn run_traced(store: StoreName, plan: &Plan) -> (Recorded, String) {
-    with_store!(store,
-        siblings Node => {
-            drive_traced(plan, &mut InProcess::<Siblings, Node<TaggedValue>>::new(store, plan))
-        },
-        registers => (Recorded::of_nothing(), String::new()),
-    )
-}
-
-/// Runs a plan on a store of registers in this process.
-pub fn run_registers(store: StoreName, plan: &Plan) -> Recorded<registers::history::Action> {
-    drive(plan, &mut InProcess::<Registers, Raft>::new(store, plan))
-}
-
-/// Does the same as [`run_registers`], and returns a trace as [`run_traced`] does.
-pub fn run_registers_traced(
-    store: StoreName,
+pub(super) fn run_on<W: Workload, N: Serves<W>>(
+    store: Store,
     plan: &Plan,
-) -> (Recorded<registers::history::Action>, String) {
-    drive_traced(plan, &mut InProcess::<Registers, Raft>::new(store, plan))
-}
-
-/// Runs a plan of transactions on a store in this process.
-pub fn run_transactions(store: StoreName, plan: &Plan) -> Recorded<calls::Action> {
-    drive(plan, &mut InProcess::<Calls, Raft>::new(store, plan))
-}
-
-/// Does the same as [`run_transactions`], and returns a trace as [`run_traced`] does.
-pub fn run_transactions_traced(store: StoreName, plan: &Plan) -> (Recorded<calls::Action>, String) {
-    drive_traced(plan, &mut InProcess::<Calls, Raft>::new(store, plan))
+    traced: bool,
+) -> (Recorded<W::Object>, String) {
+    let nodes = &mut InProcess::<W, N>::of_store(store, plan);
+    if traced {
+        drive_traced(plan, nodes)
+    } else {
+        (drive(plan, nodes), String::new())
+    }
 }

@@ -8,6 +8,7 @@
 //! waiting at the same time share one sync (group commit).
 
 mod benchmark;
+mod compat;
 mod content;
 mod data_folder;
 mod node;
@@ -34,8 +35,7 @@ use sibcheck_simulator::{
     workloads::{Registers, Siblings},
 };
 use sibcheck_stores::{
-    Setting, StoreName,
-    faulty::Basis,
+    Setting, Store,
     raft::{Raft, configuration::Member},
 };
 
@@ -163,7 +163,7 @@ fn read_lines(mut input: impl BufRead, lines: &mpsc::SyncSender<io::Result<Line>
 /// Starts the node `name` of a cluster with what it finds in its folder, if it has one. `new` is the number of this start
 /// and that of a disk, should it be a new one; `setting` needs that of the node's disk.
 fn start<K: 'static, N: Served<K> + 'static>(
-    store: StoreName,
+    store: Store,
     (name, names): (&str, &[Actor]),
     folder: Option<DataFolder>,
     new: (u64, u64),
@@ -174,14 +174,14 @@ fn start<K: 'static, N: Served<K> + 'static>(
         .transpose()?;
     let setting = setting(records.as_ref().map_or(new.1, Records::disk));
     let here = setting.position;
-    let mut node = N::new(store, setting);
+    let mut node = N::build(store, setting);
     node.mark_start(new.0);
     WireNode::<K, N>::begin(node, store, (here, names.to_vec()), records)
 }
 
 /// A Maelstrom node without its pipes: lines in, lines out.
 pub struct Server {
-    store: StoreName,
+    store: Store,
     anti_entropy: Duration,
     /// Where the node will keep its records; `None` for in memory.
     folder: Option<DataFolder>,
@@ -202,7 +202,7 @@ pub struct Server {
 impl Server {
     /// A node that waits for its `init` and keeps everything in memory. In a cluster it exchanges its
     /// state with one peer every `anti_entropy`.
-    pub fn new(store: StoreName, anti_entropy: Duration) -> Self {
+    pub fn of_store(store: Store, anti_entropy: Duration) -> Self {
         Self {
             store,
             anti_entropy,
@@ -440,7 +440,7 @@ impl Server {
         let position = names.iter().position(|other| *other == name);
         // Without a folder every start counts as one with a new disk.
         let now = wall_ns() / 1_000_000;
-        let is_known = self.is_first_start && self.store.basis() == Basis::Raft;
+        let is_known = self.is_first_start && self.store.profile().has_registers();
         let new = (now, if is_known { Member::FIRST_DISK } else { now });
         let setting = |disk| Setting {
             position: position.and_then(|at| u32::try_from(at).ok()).unwrap_or(0),
@@ -450,8 +450,8 @@ impl Server {
         };
         let folder = self.folder.take();
         let (store, cluster) = (self.store, (name, &*names));
-        let (node, said) = sibcheck_stores::with_store!(store,
-            siblings Store => start::<Siblings, Store<Content>>(store, cluster, folder, new, setting)?,
+        let (node, said) = sibcheck_stores::with_store!(store.profile(),
+            siblings Node => start::<Siblings, Node<Content>>(store, cluster, folder, new, setting)?,
             registers => start::<Registers, Raft>(store, cluster, folder, new, setting)?,
         );
         self.node = Some(node);

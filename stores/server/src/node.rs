@@ -13,7 +13,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::{
     Deferred, EffectsOf, Key, Outgoing, OutgoingOf, RequestId, SiblingAnswer, SiblingRequest,
-    Storage, StoreName, StoreNode, carry_out,
+    Storage, Store, StoreNode, carry_out,
 };
 
 use crate::data_folder::{FolderError, Records};
@@ -229,7 +229,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
     /// Starts a node with the records found, and returns its first output.
     pub(super) fn begin(
         node: N,
-        store: StoreName,
+        store: Store,
         (here, names): (u32, Vec<Actor>),
         records: Option<Records<N::Place, N::Record>>,
     ) -> Result<(Box<dyn Node>, Vec<Said>), FolderError>
@@ -238,7 +238,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
     {
         let mut begun = Box::new(Self {
             node,
-            members_change: store.members_change(),
+            members_change: store.profile().members_change(),
             configuration: Configuration::of(store, &names),
             storage: Deferred::new(records),
             failed: None,

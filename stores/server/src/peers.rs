@@ -5,7 +5,7 @@ use serde_json::{Map, Value as Json, json};
 use sibcheck_base::outside::Outside;
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
-    Key, ReplicaMessage, Siblings, StoreName,
+    Key, ReplicaMessage, Siblings, Store,
     dynamo::{self, ring},
 };
 
@@ -36,7 +36,7 @@ pub(super) struct Configuration {
 }
 
 impl Configuration {
-    pub(super) fn of(store: StoreName, names: &[Actor]) -> Self {
+    pub(super) fn of(store: Store, names: &[Actor]) -> Self {
         let names: Vec<&str> = names.iter().map(Actor::as_str).collect();
         Self {
             store: store.to_string(),

@@ -1,6 +1,6 @@
 //! Tests of a served store with valid and invalid lines from clients and peers.
 
-use sibcheck_stores::faulty::Flaw;
+use sibcheck_stores::{StoreName, faulty::Flaw};
 
 use super::*;
 

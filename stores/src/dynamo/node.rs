@@ -10,7 +10,7 @@ use sibcheck_clocks::{Actor, DvvSet, VectorClock};
 
 use crate::{
     Change, Effect, Key, Load, Membership, RequestId, Setting, SiblingAnswer, SiblingRequest,
-    StoreError, StoreName, StoreNode, StoredValue,
+    Store, StoreError, StoreName, StoreNode, StoredValue,
 };
 
 use super::{
@@ -120,7 +120,15 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
 
     const BATCHES_TEAR: bool = true;
 
+    fn create(setting: Setting) -> Self {
+        Self::new(StoreName::Dynamo(Quorums::default()), setting)
+    }
+
     fn new(store: StoreName, setting: Setting) -> Self {
+        Self::build(store.into(), setting)
+    }
+
+    fn build(store: Store, setting: Setting) -> Self {
         let (name, peers) = (setting.name(), setting.peers());
         let Setting {
             position,
@@ -135,8 +143,8 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
             position,
             disk,
             peers,
-            quorums: store.quorums(),
-            rules: store.rules(),
+            quorums: store.base().quorums(),
+            rules: store.mutation().dynamo(),
             identity: Identity::default(),
             start: 0,
             is_new_disk: true,

@@ -13,7 +13,7 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Effects, Raft,
+    Effects, Raft, Safeguard,
     configuration::{Disks, Member},
     message::{Message, Place, Record},
 };
@@ -26,7 +26,7 @@ impl Raft {
     /// Finds out about an empty disk, as far as that is possible without the others.
     pub(super) fn begin_with_empty_disk(&mut self, effects: &mut Effects) {
         let is_first = self.life.disk == Member::FIRST_DISK || self.nodes == 1;
-        self.disks = if is_first || !self.rules.new_disks_join {
+        self.disks = if is_first || self.omitted == Some(Safeguard::NewDiskRejoins) {
             Disks::FIRST
         } else {
             Disks::default()

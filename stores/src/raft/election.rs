@@ -9,7 +9,7 @@
 use sibcheck_base::random::mixed;
 
 use super::{
-    Effects, LOYALTY, Raft, Role,
+    Effects, LOYALTY, Raft, Role, Safeguard,
     configuration::Member,
     identity::Position,
     message::{Consensus, Place, Promise, Record},
@@ -34,6 +34,11 @@ impl Raft {
     /// Whether it votes for nobody at present.
     pub(super) const fn is_loyal(&self) -> bool {
         self.loyal > 0 || matches!(self.role, Role::Leader(_))
+    }
+
+    /// The election restriction: whether a candidate's log, which ends at `last`, is at least as up to date as ours.
+    fn is_up_to_date(&self, last: Position) -> bool {
+        last >= self.log.last() || self.omitted == Some(Safeguard::ElectionRestriction)
     }
 
     fn promise(&mut self, promise: Promise, effects: &mut Effects) {
@@ -74,7 +79,7 @@ impl Raft {
 
     /// Tells a node that it would get a vote, if its log is not behind. That is no promise.
     pub(super) fn encourage(&mut self, hopeful: Member, last: Position, effects: &mut Effects) {
-        if last >= self.log.last() {
+        if self.is_up_to_date(last) {
             self.send(hopeful.node, Consensus::WouldVote, effects);
         }
     }
@@ -116,7 +121,7 @@ impl Raft {
     pub(super) fn vote(&mut self, candidate: Member, last: Position, effects: &mut Effects) {
         let vote = Promise::to(self.promise.term, candidate);
         let is_free = self.promise.vote.is_none() || self.promise == vote;
-        let granted = is_free && last >= self.log.last();
+        let granted = is_free && self.is_up_to_date(last);
         if granted {
             if self.promise != vote {
                 self.promise(vote, effects);

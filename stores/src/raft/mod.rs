@@ -14,7 +14,7 @@
 //! - `disks`: why a node that has lost its disk does no harm.
 //! - `requests`: clients' requests at any node, and the three ways to read the latest value.
 //! - [`freshness`]: reads of older values, which any node answers.
-//! - [`Rules`]: what a planted bug changes.
+//! - `rules`: the ways to read, and the safeguards that planted bugs omit.
 //!
 //! A node has no clock but its ticks. Only a leader that answers reads by a lease uses the wall clock.
 
@@ -38,7 +38,11 @@ pub mod state;
 pub use inspected::{Inspected, NodeRole};
 pub(super) use mechanisms::mechanisms;
 pub use message::Message;
-pub use rules::{Reads, Rules, UnknownReads};
+pub(crate) use rules::Safeguard;
+pub use rules::{Reads, UnknownReads};
+
+#[doc(hidden)]
+pub use crate::compat::RaftRules as Rules;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -48,8 +52,8 @@ use std::{
 use sibcheck_base::time::Nanos;
 
 use super::{
-    Change, Effect, EffectsOf, Load, Membership, RegisterRequest, RequestId, Setting, StoreName,
-    StoreNode,
+    Change, Effect, EffectsOf, Load, Membership, RegisterRequest, RequestId, Setting, Store,
+    StoreName, StoreNode,
 };
 use configuration::{Disks, Member, Wishes};
 use disks::Vouching;
@@ -72,7 +76,8 @@ pub struct Raft {
     me: u32,
     nodes: u32,
     reads: Reads,
-    rules: Rules,
+    /// The safeguard that a planted bug omits.
+    omitted: Option<Safeguard>,
     life: Life,
     disks: Disks,
     /// Who has vouched for its disk.
@@ -138,14 +143,22 @@ impl StoreNode for Raft {
 
     const BATCHES_TEAR: bool = true;
 
+    fn create(setting: Setting) -> Self {
+        Self::new(StoreName::Raft(Reads::default()), setting)
+    }
+
     fn new(store: StoreName, setting: Setting) -> Self {
+        Self::build(store.into(), setting)
+    }
+
+    fn build(store: Store, setting: Setting) -> Self {
         Self {
             me: setting.position,
             nodes: u32::try_from(setting.cluster.len())
                 .unwrap_or(u32::MAX)
                 .max(1),
-            reads: store.reads(),
-            rules: store.raft_rules(),
+            reads: store.base().reads(),
+            omitted: store.mutation().omitted(),
             life: Life {
                 disk: setting.disk,
                 starts: 0,
@@ -314,7 +327,7 @@ impl Raft {
 
     /// Makes everything durable that was written, before what follows leaves the node.
     fn sync(&self, effects: &mut Effects) {
-        if self.rules.syncs {
+        if self.omitted != Some(Safeguard::SyncBeforeSend) {
             effects.push(Effect::Sync);
         }
     }

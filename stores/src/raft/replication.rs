@@ -3,7 +3,7 @@
 use std::{collections::VecDeque, ops::RangeInclusive, sync::Arc};
 
 use super::{
-    Effects, LOYALTY, Raft, Role,
+    Effects, LOYALTY, Raft, Role, Safeguard,
     configuration::{Member, Members},
     freshness::Because,
     identity::{Asked, Position},
@@ -143,11 +143,16 @@ impl Raft {
     /// Begins its term as the leader.
     pub(super) fn begin_term(&mut self, effects: &mut Effects) {
         let last = self.log.last().index;
-        if let (Role::Leader(leader), true) = (&mut self.role, self.rules.begins_term) {
+        if let (Role::Leader(leader), true) = (
+            &mut self.role,
+            self.omitted != Some(Safeguard::NoOpAtTermStart),
+        ) {
             // Who commits entries of earlier terms by counting needs none of its own.
-            leader.began = last + u64::from(self.rules.commits_by_own_term);
+            leader.began = last + u64::from(self.omitted != Some(Safeguard::CommitCurrentTermOnly));
         }
-        if self.rules.begins_term && self.rules.commits_by_own_term {
+        if self.omitted != Some(Safeguard::NoOpAtTermStart)
+            && self.omitted != Some(Safeguard::CommitCurrentTermOnly)
+        {
             self.propose(Command::Nothing, None, effects);
         }
         self.give_a_sign_of_life(effects);
@@ -168,7 +173,11 @@ impl Raft {
         let index = self.log.push(Arc::clone(&entry));
         effects.push(Effect::Persist(Place::Entry(index), Record::Entry(entry)));
         self.sync(effects);
-        if let (Some(asked), true, false) = (asked, is_write, self.rules.commits_first) {
+        if let (Some(asked), true, false) = (
+            asked,
+            is_write,
+            self.omitted != Some(Safeguard::CommitBeforeResponse),
+        ) {
             self.tell(asked, RegisterAnswer::Done, Because::Logged, effects);
         } else if let Some(asked) = asked {
             self.proposed.insert(index, (self.promise.term, asked));
@@ -225,7 +234,12 @@ impl Raft {
             leader.silent = 0;
         }
         // Who relies on too long a lease does not give up before it ends.
-        let most = MOST_SILENT * if self.rules.leases_are_short { 1 } else { 3 };
+        let most = MOST_SILENT
+            * if self.omitted != Some(Safeguard::ShortLease) {
+                1
+            } else {
+                3
+            };
         if leader.silent > most {
             self.leader = None;
             self.follow();
@@ -293,7 +307,8 @@ impl Raft {
         let term = self.log.position(index).map(|position| position.term);
         // An entry of an earlier term can still be replaced, although a majority has it (figure 8 of the paper). It is
         // committed together with the first one of this term.
-        let is_safe = term == Some(self.promise.term) || !self.rules.commits_by_own_term;
+        let is_safe = term == Some(self.promise.term)
+            || self.omitted == Some(Safeguard::CommitCurrentTermOnly);
         if index > self.committed && is_safe {
             self.carry_out(index, effects);
             self.go_on_with_change(effects);
@@ -311,7 +326,7 @@ impl Raft {
                 self.note_removed(members, effects);
             }
             let state = Arc::make_mut(&mut self.state);
-            if !self.rules.remembers_requests {
+            if self.omitted == Some(Safeguard::DeduplicateRequests) {
                 state.forget_requests();
             }
             let answer = state.apply(&entry.command, self.committed);
@@ -330,7 +345,7 @@ impl Raft {
 
     /// Puts a snapshot in the place of the entries that were carried out, if they are many.
     fn shorten(&mut self, effects: &mut Effects) {
-        let many = if self.rules.snapshots_have_answers {
+        let many = if self.omitted != Some(Safeguard::SessionsInSnapshots) {
             FEWEST_IN_SNAPSHOT.max(self.state.size() as u64)
         } else {
             // Where a snapshot loses something, many of them show it soon.
@@ -345,7 +360,7 @@ impl Raft {
         };
         self.mechanisms.shortened += 1;
         let mut state = Arc::clone(&self.state);
-        if !self.rules.snapshots_have_answers {
+        if self.omitted == Some(Safeguard::SessionsInSnapshots) {
             Arc::make_mut(&mut state).forget_requests();
         }
         let snapshot = Snapshot {

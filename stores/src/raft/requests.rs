@@ -1,7 +1,7 @@
 //! Clients' requests: any node takes them, and the leader answers them.
 
 use super::{
-    Effects, Raft, Reads, Role,
+    Effects, Raft, Reads, Role, Safeguard,
     freshness::{Answered, Basis, Because, Clock, Freshness, Moment},
     identity::Asked,
     message::Message,
@@ -56,11 +56,12 @@ impl Raft {
         effects: &mut Effects,
     ) {
         let now = self.moment_of(&what, wall_ns);
-        let is_careless = what.act == RegisterAct::Read && !self.rules.only_leaders_read;
+        let is_careless =
+            what.act == RegisterAct::Read && self.omitted == Some(Safeguard::LeaderOnlyReads);
         let may_answer = is_careless.then_some(Because::Reached);
         if let Some(because) = may_answer.or_else(|| self.may_answer(&what, now)) {
             effects.push(Effect::Reply(id, self.answer_here(&what.key, because)));
-        } else if self.rules.transactions_are_whole {
+        } else if self.omitted != Some(Safeguard::AtomicTransactions) {
             self.pass_on(id, what, now, Some(wall_ns), effects);
         } else {
             self.ask_in_parts(id, what, wall_ns, effects);
@@ -115,7 +116,7 @@ impl Raft {
     }
 
     fn reply(&mut self, id: RequestId, answered: Answered, effects: &mut Effects) {
-        if self.rules.transactions_are_whole {
+        if self.omitted != Some(Safeguard::AtomicTransactions) {
             effects.push(Effect::Reply(id, answered));
         } else {
             self.answer_part(id, answered, effects);
@@ -181,7 +182,7 @@ impl Raft {
             oldest,
             key,
             act,
-            numbered: numbered.filter(|_| self.rules.knows_clients_numbers),
+            numbered: numbered.filter(|_| self.omitted != Some(Safeguard::DeduplicateRetries)),
         };
         self.propose(command, Some(request), effects);
     }
@@ -194,7 +195,7 @@ impl Raft {
         };
         let knows_all = self.committed >= leader.began;
         let by_lease = now_ns.is_some_and(|now| now < leader.lease_until_ns);
-        if knows_all && by_lease || !self.rules.confirms_reads {
+        if knows_all && by_lease || self.omitted == Some(Safeguard::ReadIndex) {
             self.mechanisms.by_lease += u64::from(by_lease);
             let answer = self.state.value(&key);
             self.tell(asked, answer, Because::Leased, effects);
@@ -222,7 +223,7 @@ impl Raft {
                 return;
             };
             if let Some(from_ns) = read.began_ns {
-                let is_short = self.rules.leases_are_short;
+                let is_short = self.omitted != Some(Safeguard::ShortLease);
                 leader.lease_until_ns = from_ns + if is_short { LEASE_NS } else { LONG_LEASE_NS };
             }
             let answer = self.state.value(&read.key);

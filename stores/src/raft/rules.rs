@@ -67,54 +67,33 @@ impl FromStr for Reads {
     }
 }
 
-/// The rules that planted bugs change, with the correct behaviour as the default.
+/// A part of the algorithm that a planted bug may omit. A correct node has them all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each is a rule of its own, which a store follows or not"
-)]
-pub struct Rules {
-    /// What was written is durable before others hear of it.
-    pub syncs: bool,
-    /// A write is answered only when a majority has it.
-    pub commits_first: bool,
-    /// A leader begins its term with an entry, since it does not know before what is committed.
-    pub begins_term: bool,
-    /// A leader makes sure that it still leads before it answers a read.
-    pub confirms_reads: bool,
-    /// The state has the answers to requests of which another copy may come.
-    pub remembers_requests: bool,
-    /// A node that has lost its disk joins as a new member, in place of taking part as the old one.
-    pub new_disks_join: bool,
-    /// An entry of an earlier term is committed only together with one of the leader's own term.
-    pub commits_by_own_term: bool,
-    /// A snapshot has the answers to requests of which another copy may come.
-    pub snapshots_have_answers: bool,
-    /// A write that its client sends again is known by the client's number.
-    pub knows_clients_numbers: bool,
-    /// A leader answers reads alone only as long as nobody else can be elected.
-    pub leases_are_short: bool,
-    /// Only the leader answers reads.
-    pub only_leaders_read: bool,
-    /// A transaction is one entry of the log.
-    pub transactions_are_whole: bool,
-}
-
-impl Default for Rules {
-    fn default() -> Self {
-        Self {
-            syncs: true,
-            commits_first: true,
-            begins_term: true,
-            confirms_reads: true,
-            remembers_requests: true,
-            new_disks_join: true,
-            commits_by_own_term: true,
-            snapshots_have_answers: true,
-            knows_clients_numbers: true,
-            leases_are_short: true,
-            only_leaders_read: true,
-            transactions_are_whole: true,
-        }
-    }
+pub(crate) enum Safeguard {
+    /// The hard state and log entries are durable before any message that depends on them is sent.
+    SyncBeforeSend,
+    /// A node votes only for a candidate whose log is at least as up to date as its own (section 5.4.1).
+    ElectionRestriction,
+    /// A write is acknowledged only once it is committed.
+    CommitBeforeResponse,
+    /// An entry of an earlier term is committed only together with one of the current term (section 5.4.2).
+    CommitCurrentTermOnly,
+    /// A new leader commits a no-op entry, since it does not know the commit index before (section 8).
+    NoOpAtTermStart,
+    /// A leader confirms its leadership with a round of heartbeats before it serves a read.
+    ReadIndex,
+    /// Only the leader serves linearizable reads.
+    LeaderOnlyReads,
+    /// A leader's lease ends before another leader can be elected.
+    ShortLease,
+    /// A forwarded request that is in the log twice is applied once.
+    DeduplicateRequests,
+    /// A write that its client retries is recognized by the client's sequence number.
+    DeduplicateRetries,
+    /// Snapshots include the sessions that deduplicate requests.
+    SessionsInSnapshots,
+    /// A node that has lost its disk joins as a new member instead of voting as the old one.
+    NewDiskRejoins,
+    /// A transaction is one log entry.
+    AtomicTransactions,
 }

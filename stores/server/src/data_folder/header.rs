@@ -9,7 +9,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
-    StoreName,
+    Store,
     dynamo::{Detector, Quorums},
     faulty::Basis,
 };
@@ -43,7 +43,7 @@ pub(super) struct Header {
 }
 
 impl Header {
-    pub(super) fn of(store: StoreName, node: &Actor, cluster: &[Actor], disk: u64) -> Self {
+    pub(super) fn of(store: Store, node: &Actor, cluster: &[Actor], disk: u64) -> Self {
         Self {
             sibcheck_node_format: FORMAT,
             store: kind(store),
@@ -93,7 +93,7 @@ impl Header {
     }
 
     /// Fails unless the folder belongs to a node of this store.
-    pub(super) fn serves(&self, store: StoreName) -> Result<(), FolderFault> {
+    pub(super) fn serves(&self, store: Store) -> Result<(), FolderFault> {
         same("the store", &self.store, &kind(store))?;
         let shown = |quorums: &Option<String>| quorums.clone().unwrap_or_else(|| "none".to_owned());
         same(
@@ -131,19 +131,19 @@ fn same(what: &'static str, theirs: &str, ours: &str) -> Result<(), FolderFault>
     })
 }
 
-fn kind(store: StoreName) -> String {
-    match store {
-        StoreName::Dynamo(_) => "dynamo".to_owned(),
-        StoreName::Raft(_) | StoreName::RaftTransactions => "raft".to_owned(),
-        other => other.to_string(),
+fn kind(store: Store) -> String {
+    match (store.bug(), store.profile().basis()) {
+        (None, Basis::Dynamo) => "dynamo".to_owned(),
+        (None, Basis::Raft) => "raft".to_owned(),
+        _ => store.to_string(),
     }
 }
 
-fn quorums(store: StoreName) -> Option<String> {
+fn quorums(store: Store) -> Option<String> {
     // The same data serves with any failure detector.
     let quorums = Quorums {
         detector: Detector::default(),
-        ..store.quorums()
+        ..store.profile().quorums()
     };
-    (store.basis() == Basis::Dynamo).then(|| quorums.to_string())
+    (store.profile().basis() == Basis::Dynamo).then(|| quorums.to_string())
 }

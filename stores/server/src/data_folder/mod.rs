@@ -25,7 +25,7 @@ use std::{
 
 use sibcheck_base::{files, outside::Outside};
 use sibcheck_clocks::Actor;
-use sibcheck_stores::StoreName;
+use sibcheck_stores::Store;
 
 use self::header::Header;
 
@@ -99,7 +99,7 @@ const NEW_RECORDS: &str = "records.new";
 #[derive(Debug)]
 pub struct DataFolder {
     path: PathBuf,
-    store: StoreName,
+    store: Store,
     header: Option<Header>,
     _lock: Lock,
 }
@@ -124,14 +124,14 @@ impl DataFolder {
     ///
     /// When another process uses it, it belongs to another store, it has another format, or its header cannot
     /// be read.
-    pub fn take(path: &Path, store: StoreName) -> Result<Self, FolderError> {
+    pub fn lock(path: &Path, store: Store) -> Result<Self, FolderError> {
         Self::taken(path, store).map_err(|fault| FolderError {
             folder: path.to_owned(),
             fault,
         })
     }
 
-    fn taken(path: &Path, store: StoreName) -> Result<Self, FolderFault> {
+    fn taken(path: &Path, store: Store) -> Result<Self, FolderFault> {
         fs::create_dir_all(path).map_err(FolderFault::failed("make it"))?;
         let lock = File::open(path).map_err(FolderFault::failed("open it"))?;
         match lock.try_lock() {

@@ -2,6 +2,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use sibcheck_stores::Storage;
 
+use sibcheck_stores::StoreName;
+
 use super::*;
 
 /// A folder that is removed at the end of a test.

@@ -1,0 +1,366 @@
+//! The table of built-in stores. A store or a planted bug is one row here.
+//!
+//! Plans are drawn for a row's *base*, a correct configuration. The row's name is what the command line takes, and what
+//! reports and saved plans show.
+
+use sibcheck_base::invariant::Invariant;
+
+use crate::{
+    StoreName::{self, Dotted, Dynamo, Raft, RaftTransactions, Versioned},
+    dynamo::{Detector, Disks, Durable, Hints, Names, Quorums, Reaping, Trees, Views},
+    faulty::{
+        Mutation::{self, Nothing, Omit, Reconfigure, Replace},
+        Step,
+    },
+    raft::{Reads, Safeguard},
+};
+
+/// A built-in store.
+#[derive(Debug)]
+pub(crate) struct Row {
+    pub(crate) name: &'static str,
+    pub(crate) base: StoreName,
+    pub(crate) bug: Option<PlantedBug>,
+}
+
+/// A small change to a correct store, modelled on a bug that a real store had: a positive control for the checks.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct PlantedBug {
+    /// One line for help texts.
+    pub summary: &'static str,
+    /// The invariant that must be among those reported as violated.
+    pub breaks: Invariant,
+    pub(crate) mutation: Mutation,
+}
+
+impl Row {
+    const fn correct(name: &'static str, base: StoreName) -> Self {
+        Self {
+            name,
+            base,
+            bug: None,
+        }
+    }
+
+    const fn bug(
+        name: &'static str,
+        base: StoreName,
+        mutation: Mutation,
+        breaks: Invariant,
+        summary: &'static str,
+    ) -> Self {
+        Self {
+            name,
+            base,
+            bug: Some(PlantedBug {
+                summary,
+                breaks,
+                mutation,
+            }),
+        }
+    }
+}
+
+/// Strict quorums with N owners, R reads and W writes.
+const fn quorums(owners: u8, reads: u8, writes: u8) -> Quorums {
+    Quorums {
+        owners,
+        reads,
+        writes,
+        sloppy: false,
+        background: false,
+        blocking: false,
+        detector: Detector::Requests,
+    }
+}
+
+/// With a single owner, the node that stands in for it has the only copy.
+const STAND_IN: Quorums = Quorums {
+    sloppy: true,
+    ..quorums(1, 1, 1)
+};
+
+/// All five nodes own every key, so each uses its own dots, and two disks can be lost.
+const TWO_SPARE_DISKS: Quorums = Quorums {
+    blocking: true,
+    ..quorums(5, 3, 3)
+};
+
+/// The correct stores. Other quorums and ways to read are parsed from the name.
+pub(crate) static CORRECT: &[Row] = &[
+    Row::correct("versioned", Versioned),
+    Row::correct("dotted", Dotted),
+    Row::correct("dynamo", Dynamo(quorums(3, 2, 2))),
+    Row::correct("raft", Raft(Reads::Index)),
+    Row::correct("raft:transactions", RaftTransactions),
+];
+
+/// The planted bugs. Add new ones at the end: the first rows correspond to the variants of the released `Flaw`.
+pub(crate) static BUGS: &[Row] = &[
+    Row::bug(
+        "faulty:last-writer-wins",
+        Versioned,
+        Replace(Step::LastWriterWins),
+        Invariant::SiblingPreservation,
+        "the version that arrives last replaces all others",
+    ),
+    // Every write advances the coordinator's entry, even a blind one. So the new clock dominates a
+    // concurrent sibling that was written through the same node, which is then dropped (Preguiça et al.
+    // 2010, §3).
+    Row::bug(
+        "faulty:server-id-clock",
+        Versioned,
+        Replace(Step::ServerIdClock),
+        Invariant::NoLostUpdate,
+        "a blind write advances the node's entry and dominates a concurrent sibling",
+    ),
+    Row::bug(
+        "faulty:never-supersede",
+        Versioned,
+        Replace(Step::NeverSupersede),
+        Invariant::Dominance,
+        "superseded versions are never removed",
+    ),
+    // The new dot comes from the client's context instead of the coordinator's counter: two
+    // writes from one context get the same dot, and merging keeps only one of them.
+    Row::bug(
+        "faulty:dot-from-context",
+        Dotted,
+        Replace(Step::DotFromContext),
+        Invariant::ClockIdentity,
+        "a new dot is taken from the context, not from the counter",
+    ),
+    Row::bug(
+        "faulty:reconcile-one-parent",
+        Versioned,
+        Replace(Step::ReconcileOneParent),
+        Invariant::Dominance,
+        "joining siblings keeps one parent's clock only",
+    ),
+    Row::bug(
+        "faulty:ack-before-durable",
+        Dotted,
+        Replace(Step::AckBeforeDurable),
+        Invariant::NoLostUpdate,
+        "writes are acknowledged before they are durable",
+    ),
+    Row::bug(
+        "faulty:overwrite-on-replication",
+        Dotted,
+        Replace(Step::OverwriteOnMerge),
+        Invariant::NoLostUpdate,
+        "a replica's message overwrites instead of merging",
+    ),
+    Row::bug(
+        "faulty:merge-equal-values",
+        Dotted,
+        Replace(Step::MergeEqualValues),
+        Invariant::SiblingPreservation,
+        "siblings with equal values are taken for one",
+    ),
+    Row::bug(
+        "faulty:wall-clock-dots",
+        Dotted,
+        Replace(Step::WallClockDots),
+        Invariant::ClockIdentity,
+        "dots are counted by the node's wall clock, which may jump back",
+    ),
+    Row::bug(
+        "faulty:write-quorum-short",
+        Dynamo(quorums(3, 2, 2)),
+        Reconfigure(|rules| rules.enough = |wanted| wanted.saturating_sub(1)),
+        Invariant::RegularReads,
+        "writes are acknowledged when one node less than asked for has them",
+    ),
+    // Quorums are sloppy (nodes other than a key's owners count), but the store promises that every read
+    // sees every acknowledged write.
+    Row::bug(
+        "faulty:sloppy-quorum-strict",
+        Dynamo(Quorums {
+            sloppy: true,
+            ..quorums(3, 2, 2)
+        }),
+        Nothing,
+        Invariant::RegularReads,
+        "others than the owners count, although owners are promised",
+    ),
+    // Reads ask one node only, so the other owners do not hide what it lost.
+    Row::bug(
+        "faulty:repair-overwrites",
+        Dynamo(quorums(3, 1, 1)),
+        Replace(Step::OverwriteOnMerge),
+        Invariant::NoLostUpdate,
+        "what a node sends replaces what another one has",
+    ),
+    Row::bug(
+        "faulty:hint-in-memory",
+        Dynamo(STAND_IN),
+        Reconfigure(|rules| rules.hints = Hints::InMemory),
+        Invariant::NoLostUpdate,
+        "what is kept for an owner is lost in a crash",
+    ),
+    Row::bug(
+        "faulty:hint-written-anew",
+        Dynamo(STAND_IN),
+        Reconfigure(|rules| rules.hints = Hints::WrittenAnew),
+        Invariant::NoDuplicateSibling,
+        "what is kept for an owner gets another dot when it is handed off",
+    ),
+    Row::bug(
+        "faulty:actor-reused",
+        Dynamo(STAND_IN),
+        Reconfigure(|rules| {
+            rules.hints = Hints::SameName;
+            rules.names = Names::Kept;
+        }),
+        Invariant::ClockIdentity,
+        "a node that gets a key back begins again with the same dots",
+    ),
+    Row::bug(
+        "faulty:counter-lost",
+        Dynamo(quorums(3, 2, 2)),
+        Reconfigure(|rules| {
+            rules.durable = Durable::Later;
+            rules.names = Names::Kept;
+        }),
+        Invariant::ClockIdentity,
+        "others hear of a dot before the node that made it has it on storage",
+    ),
+    // With a single owner, nodes with different members read and write different copies.
+    Row::bug(
+        "faulty:views-disagree",
+        Dynamo(quorums(1, 1, 1)),
+        Reconfigure(|rules| rules.views = Views::Disagreeing),
+        Invariant::RegularReads,
+        "while nodes join or leave, each goes by the members of whom it has heard last",
+    ),
+    Row::bug(
+        "faulty:reaped-early",
+        Dynamo(quorums(3, 2, 2)),
+        Reconfigure(|rules| rules.reaping = Reaping::Early),
+        Invariant::RegularReads,
+        "nodes drop a tombstone without asking who lacks it",
+    ),
+    Row::bug(
+        "faulty:disk-forgotten",
+        Dynamo(TWO_SPARE_DISKS),
+        Reconfigure(|rules| {
+            rules.disks = Disks::TakenForOne;
+            rules.names = Names::Kept;
+        }),
+        Invariant::ClockIdentity,
+        "a node that has lost its disk begins again with the same dots",
+    ),
+    Row::bug(
+        "faulty:old-disk-trusted",
+        Dynamo(TWO_SPARE_DISKS),
+        Reconfigure(|rules| rules.names = Names::Kept),
+        Invariant::ClockIdentity,
+        "a node that gets an old copy of its disk begins again with the same dots",
+    ),
+    // All five nodes own every key, and each answers reads alone.
+    Row::bug(
+        "faulty:tree-without-deletes",
+        Dynamo(Quorums {
+            background: true,
+            ..quorums(5, 1, 1)
+        }),
+        Reconfigure(|rules| rules.trees = Trees::WithoutTombstones),
+        Invariant::Convergence,
+        "a delete leaves the tree that is compared as it was",
+    ),
+    Row::bug(
+        "faulty:stale-leader",
+        Raft(Reads::Index),
+        Omit(Safeguard::ReadIndex),
+        Invariant::Linearizability,
+        "a leader reads its own state, although another one may have been elected",
+    ),
+    Row::bug(
+        "faulty:ack-before-commit",
+        Raft(Reads::Index),
+        Omit(Safeguard::CommitBeforeResponse),
+        Invariant::Linearizability,
+        "a write is answered before a majority has it",
+    ),
+    Row::bug(
+        "faulty:entries-unsynced",
+        Raft(Reads::Index),
+        Omit(Safeguard::SyncBeforeSend),
+        Invariant::Linearizability,
+        "nodes vote and acknowledge entries before that is on storage",
+    ),
+    Row::bug(
+        "faulty:term-without-entry",
+        Raft(Reads::Index),
+        Omit(Safeguard::NoOpAtTermStart),
+        Invariant::Linearizability,
+        "a new leader reads before it knows what is committed",
+    ),
+    Row::bug(
+        "faulty:copy-carried-out",
+        Raft(Reads::Index),
+        Omit(Safeguard::DeduplicateRequests),
+        Invariant::Linearizability,
+        "a request that arrives twice is carried out twice",
+    ),
+    Row::bug(
+        "faulty:double-vote",
+        Raft(Reads::Index),
+        Omit(Safeguard::NewDiskRejoins),
+        Invariant::Linearizability,
+        "a node that has lost its disk votes again, and counts at once",
+    ),
+    // A leader takes an entry of an earlier term for committed as soon as a majority has it (figure 8 of the Raft paper).
+    Row::bug(
+        "faulty:old-terms-counted",
+        Raft(Reads::Index),
+        Omit(Safeguard::CommitCurrentTermOnly),
+        Invariant::Linearizability,
+        "entries of earlier terms are committed as soon as a majority has them",
+    ),
+    Row::bug(
+        "faulty:snapshot-without-answers",
+        Raft(Reads::Index),
+        Omit(Safeguard::SessionsInSnapshots),
+        Invariant::Linearizability,
+        "who starts from a snapshot carries out copies of earlier requests",
+    ),
+    Row::bug(
+        "faulty:retry-carried-out",
+        Raft(Reads::Index),
+        Omit(Safeguard::DeduplicateRetries),
+        Invariant::Linearizability,
+        "a write that its client sends again through another node is carried out twice",
+    ),
+    Row::bug(
+        "faulty:long-lease",
+        Raft(Reads::Lease),
+        Omit(Safeguard::ShortLease),
+        Invariant::Linearizability,
+        "a leader reads alone for longer than the others wait with an election",
+    ),
+    Row::bug(
+        "faulty:follower-reads",
+        Raft(Reads::Index),
+        Omit(Safeguard::LeaderOnlyReads),
+        Invariant::Linearizability,
+        "every node answers reads from what it has carried out so far",
+    ),
+    Row::bug(
+        "faulty:half-transaction",
+        RaftTransactions,
+        Omit(Safeguard::AtomicTransactions),
+        Invariant::StrictSerializability,
+        "others come between the operations of a transaction",
+    ),
+    // The election restriction is section 5.4.1 of the Raft paper.
+    Row::bug(
+        "faulty:stale-log-elected",
+        Raft(Reads::Index),
+        Omit(Safeguard::ElectionRestriction),
+        Invariant::Linearizability,
+        "nodes vote for a candidate whose log is behind their own",
+    ),
+];
