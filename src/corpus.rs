@@ -18,7 +18,7 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_base::files;
-use sibcheck_campaign::{JudgedRun, RunError, Subject};
+use sibcheck_campaign::{CheckedRun, RunError, Subject};
 use sibcheck_checkers::{
     AnyJudged, Claim, History, Invariant, Object, Outcome,
     format::{AnyHistory, FormatError, read_recorded},
@@ -280,7 +280,7 @@ impl Saved {
         plan: &Plan,
         store: Option<Store>,
         program: Option<&Program>,
-    ) -> Result<(JudgedRun, String), CorpusError> {
+    ) -> Result<(CheckedRun, String), CorpusError> {
         let failed = |error| CorpusError::Run {
             path: self.path.clone(),
             error,

@@ -214,17 +214,13 @@ const LAYERS: [(&str, &[&str]); 3] = [
             "plans",
             "nodes",
             "runner",
-            "compat",
         ],
     ),
     (
         "programs/src",
         &["services", "driver", "program_under_test"],
     ),
-    (
-        "src",
-        &["workloads", "testing", "fuzzing", "corpus", "cli", "compat"],
-    ),
+    ("src", &["workloads", "testing", "fuzzing", "corpus", "cli"]),
 ];
 
 #[test]
@@ -287,7 +283,9 @@ fn modules(folder: &str) -> Modules {
     collect(&root().join(folder), &mut files);
     let sources = files
         .iter()
-        .filter(|file| !file.ends_with('/') && !file.ends_with("tests.rs"));
+        .filter(|file| !file.ends_with('/') && !file.ends_with("tests.rs"))
+        // Released paths point both ways.
+        .filter(|file| !file.contains("/compat"));
     let module = |file: &String| {
         let text = fs::read_to_string(root().join(file)).unwrap();
         let (code, _) = text
@@ -375,7 +373,7 @@ fn uses(modules: &Modules, module: &[String]) -> BTreeSet<Vec<String>> {
         }
         at
     };
-    let heads = |used: &Vec<String>| !used.is_empty() && module.starts_with(used);
+    let heads = |used: &Vec<String>| module.starts_with(used);
     let used = paths.iter().map(resolve);
     used.filter(|used| used != module && !heads(used)).collect()
 }

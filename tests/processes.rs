@@ -23,7 +23,7 @@ use rustix::{
 use sibcheck::{
     interrupt::Interrupt,
     nodes::process::{
-        Ended, ExternalError, Idle, Launch, Limits, Line, Process, Storm, Unsettled, Waited,
+        Ended, ExternalError, Idle, Launch, Limits, Line, Process, Storm, Unsettled, WaitOutcome,
         supported,
     },
 };
@@ -580,7 +580,7 @@ for line in sys.stdin: threading.Thread(target=answer, args=(line,)).start()
         assert_eq!(idle, Idle::Reached);
         if node.out.is_empty() {
             let waited = node.process.wait(SOON, &mut node.out).expect("wait");
-            assert_eq!(waited, Waited::Wrote);
+            assert_eq!(waited, WaitOutcome::Wrote);
         }
         assert_eq!(node.texts(), [line]);
     }
@@ -598,14 +598,14 @@ fn waiting_ends_at_once_if_it_is_in_vain() {
     let connected = "import socket; pair = socket.socketpair()";
     let alarm = "import signal; signal.signal(signal.SIGALRM, print); signal.alarm(9)";
     for (before, expected) in [
-        ("", Waited::ForEver),
+        ("", WaitOutcome::ForEver),
         (
             "import threading; threading.Thread(target=threading.Event().wait, daemon=True).start()",
-            Waited::ForEver,
+            WaitOutcome::ForEver,
         ),
-        (sleeper, Waited::Silent),
-        (connected, Waited::Silent),
-        (alarm, Waited::Silent),
+        (sleeper, WaitOutcome::Silent),
+        (connected, WaitOutcome::Silent),
+        (alarm, WaitOutcome::Silent),
     ] {
         let Some(mut node) = Node::python(&python(before)) else {
             return;
@@ -614,11 +614,14 @@ fn waiting_ends_at_once_if_it_is_in_vain() {
         let start = Instant::now();
         let waited = node.process.wait(BRIEF, &mut node.out).expect("wait");
         assert_eq!(waited, expected, "{before}");
-        assert!(waited == Waited::ForEver || start.elapsed() >= BRIEF);
+        assert!(waited == WaitOutcome::ForEver || start.elapsed() >= BRIEF);
     }
     for (script, expected) in [
-        ("while read x; do echo $x; done", Waited::ForEver),
-        ("sleep 9 & while read x; do echo $x; done", Waited::Silent),
+        ("while read x; do echo $x; done", WaitOutcome::ForEver),
+        (
+            "sleep 9 & while read x; do echo $x; done",
+            WaitOutcome::Silent,
+        ),
     ] {
         let Some(mut node) = Node::sh(script) else {
             return;
@@ -648,7 +651,10 @@ fn a_spinning_thread_is_recognised_and_its_answers_still_come() {
     assert_eq!(node.texts(), ["x"]);
     node.process.send("y", &mut node.out).expect("send");
     let waited = node.process.wait(SOON, &mut node.out).expect("wait");
-    assert_eq!((waited, node.texts()), (Waited::Busy, vec!["y".to_owned()]));
+    assert_eq!(
+        (waited, node.texts()),
+        (WaitOutcome::Busy, vec!["y".to_owned()])
+    );
 }
 
 #[test]
@@ -704,7 +710,7 @@ fn pausing_holds_answers_back() {
             .process
             .wait(Duration::from_millis(5), &mut node.out)
             .expect("wait");
-        assert_eq!((waited, node.texts().len()), (Waited::ForEver, 0));
+        assert_eq!((waited, node.texts().len()), (WaitOutcome::ForEver, 0));
         node.process.resume().expect("resume");
         let idle = node.process.settle(&mut node.out).expect("settle");
         assert_eq!((idle, node.texts()), (Idle::Reached, vec![line]));

@@ -41,9 +41,9 @@ fn a_correct_type_holds_and_one_for_other_uses_is_caught_with_a_proof() {
 
 /// A map that never tells others what it has.
 #[derive(Clone)]
-struct Alone(DottedMap);
+struct IsolatedBehaviour(DottedMap);
 
-impl Replica for Alone {
+impl Replica for IsolatedBehaviour {
     type Context = <DottedMap as Replica>::Context;
 
     fn new(node: &str) -> Self {
@@ -61,8 +61,20 @@ impl Replica for Alone {
 
 #[test]
 fn replicas_that_do_not_merge_are_right_alone_and_wrong_together() {
-    assert!(Check::new().nodes(1).runs(50).replicas::<Alone>().is_ok());
-    assert!(Check::new().nodes(2).runs(50).replicas::<Alone>().is_err());
+    assert!(
+        Check::new()
+            .nodes(1)
+            .runs(50)
+            .replicas::<IsolatedBehaviour>()
+            .is_ok()
+    );
+    assert!(
+        Check::new()
+            .nodes(2)
+            .runs(50)
+            .replicas::<IsolatedBehaviour>()
+            .is_err()
+    );
 }
 
 #[test]

@@ -6,7 +6,7 @@ use sibcheck_simulator::{
     plans::fewest_runs,
     simulation::FaultName,
     with_words, with_workload,
-    workloads::{Wording as _, Workload},
+    workloads::{Schema as _, Workload},
 };
 
 use super::{Checked, ProgramFigures};

@@ -4,14 +4,14 @@ use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use sibcheck_base::interrupt::EndSignal;
-use sibcheck_campaign::{Coverage, Gap, JudgedRun, Limits, Shard, Tally};
+use sibcheck_campaign::{CheckedRun, Coverage, Gap, Limits, Shard, Tally};
 use sibcheck_checkers::{
     Claim, Invariant, Object, Outcome, Promise, history::Fault, names::as_text, outside::Outside,
 };
 use sibcheck_process::Leaks;
 use sibcheck_programs::{
-    driver::{Deviation, FailureKind, NodeFailure, NotTaken, UnknownRequest},
-    program_under_test::{Repeats, Rung},
+    driver::{Deviation, FailureKind, NodeFailure, UnknownRequest, UnsupportedKind},
+    program_under_test::{FaultLevel, Repeats},
 };
 use sibcheck_simulator::{
     plans::{Shape, Shrunk, Time},
@@ -266,7 +266,7 @@ pub struct ProgramFigures {
     /// Why this number of nodes was chosen, if none was given.
     pub nodes_because: Option<String>,
     /// The rungs of the ladder, with their results.
-    pub rungs: Vec<Rung>,
+    pub rungs: Vec<FaultLevel>,
     /// The number of messages that were delivered to it.
     pub messages: u64,
     /// How many messages of each type its nodes have sent to each other.
@@ -274,7 +274,7 @@ pub struct ProgramFigures {
     /// The first error that it gave to a client.
     pub first_error: Option<String>,
     /// The kinds of keys and values that it does not accept, which were therefore left out.
-    pub not_taken: Vec<NotTaken>,
+    pub not_taken: Vec<UnsupportedKind>,
     /// Whether the folders of its nodes have links to what is in the working folder of this process, since they do
     /// not start without.
     pub links: bool,
@@ -313,7 +313,7 @@ pub struct Proof {
     /// The shrunk plan.
     pub shrunk: Shrunk,
     /// The run of the shrunk plan, and its verdict.
-    pub judged: JudgedRun,
+    pub judged: CheckedRun,
     /// The trace of its messages, as it is saved.
     pub trace: String,
     /// The folder in which the proof is saved, or why saving failed.

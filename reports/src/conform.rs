@@ -1,7 +1,7 @@
 //! The results of `sibcheck conform`: of the demands on every store, and of conformance cases.
 
 use serde_json::Value as Json;
-use sibcheck_campaign::JudgedRun;
+use sibcheck_campaign::CheckedRun;
 use sibcheck_checkers::{Outcome, history::Name};
 use sibcheck_simulator::{
     plans::{Demand, Denied},
@@ -50,7 +50,7 @@ pub enum CaseResult {
 /// The run of a demand.
 #[derive(Debug)]
 pub struct Ran {
-    pub(super) judged: JudgedRun,
+    pub(super) judged: CheckedRun,
     denied: Option<Denied>,
     /// The number of refused writes, and the number of all writes.
     pub(super) refused: (usize, usize),
@@ -62,7 +62,7 @@ pub struct Ran {
 
 impl Ran {
     /// The run of a demand, with its message trace.
-    pub fn new(demand: &Demand, judged: JudgedRun, trace: &str) -> Self {
+    pub fn new(demand: &Demand, judged: CheckedRun, trace: &str) -> Self {
         let told = &*judged.told;
         Self {
             denied: demand.denied(told),

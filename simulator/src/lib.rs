@@ -17,5 +17,8 @@ pub mod runner;
 pub mod simulation;
 pub mod workloads;
 
+#[cfg(feature = "fuzzing")]
 #[doc(hidden)]
-pub use compat::*;
+pub use compat::fuzzing;
+#[doc(hidden)]
+pub use compat::{clocks, stores, with_store};

@@ -8,16 +8,12 @@
 //! These are the final reads.
 
 #[cfg(feature = "stores")]
-mod built_in;
-#[cfg(feature = "stores")]
-mod compat;
+pub(crate) mod built_in;
 
 #[cfg(feature = "stores")]
-pub use built_in::{AnyRecorded, run_store};
+pub use crate::compat::runner::*;
 #[cfg(feature = "stores")]
-pub use compat::{
-    run, run_registers, run_registers_traced, run_traced, run_transactions, run_transactions_traced,
-};
+pub use built_in::{AnyRecorded, run_store};
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
@@ -36,7 +32,7 @@ use crate::{
         self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Happening, Nanos,
         Purpose, Random, Simulation, Traced, Traffic,
     },
-    workloads::{Begun, Call, Clients, Elsewhere, Heard, Request, RunSetup, Workload},
+    workloads::{Call, Clients, Heard, Invocation, Request, RetryTarget, RunSetup, Workload},
 };
 
 /// How often a client sends one request again. Nodes need a while to elect a leader.
@@ -925,7 +921,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         Call { client, key, op }
     }
 
-    fn invoke(&mut self, call: Call, node: u32, begun: Begun<W>) {
+    fn invoke(&mut self, call: Call, node: u32, begun: Invocation<W>) {
         let Call { client, key, op } = call;
         let identity = self.clients[client].identity;
         let now = self.simulation.now();
@@ -971,7 +967,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// Sends a client's request to another node than before, at once or after a while. Returns false if it was sent on
     /// too often: nodes may name each other in a circle.
-    fn send_on(&mut self, client: usize, op: OpId, elsewhere: Elsewhere) -> bool {
+    fn send_on(&mut self, client: usize, op: OpId, elsewhere: RetryTarget) -> bool {
         let now = self.simulation.now();
         let Some(again) = &mut self.clients[client].again else {
             return false;
@@ -982,11 +978,11 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         again.left -= 1;
         let node = &mut self.history.operations[op.at()].node;
         match elsewhere {
-            Elsewhere::Node(leader) => {
+            RetryTarget::Node(leader) => {
                 *node = leader;
                 self.send_again(client, op);
             }
-            Elsewhere::Later => {
+            RetryTarget::Later => {
                 *node = (*node + 1) % self.plan.nodes;
                 let at = now + Nanos(self.plan.timeout_ns.0 / 2);
                 again.due = at + self.plan.timeout_ns;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use sibcheck_base::interrupt::Interrupt;
-use sibcheck_programs::driver::{FailureKind, NodeFailure, Program, Trials, Undetected};
+use sibcheck_programs::driver::{FailureKind, NodeFailure, Prober, Program, Undetected};
 use sibcheck_simulator::workloads::Dialect;
 
 use super::{Exit, Failure};
@@ -48,9 +48,9 @@ pub(super) fn look_up(program: &Program) -> Result<(), Failure> {
     found.map_err(|failure| Failure::usage(failure.to_string()))
 }
 
-/// Detects the dialects that a program speaks; see [`Trials::dialects`].
+/// Detects the dialects that a program speaks; see [`Prober::dialects`].
 pub(super) fn found_out(
-    trials: &mut Trials,
+    trials: &mut Prober,
     all: bool,
     may_rename: bool,
     interrupt: &Interrupt,

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_campaign::{Allowance, CampaignOn, Effort, without_ladder};
+use sibcheck_campaign::{CampaignOn, Effort, TimeBudget, single_level};
 use sibcheck_reports::Report;
 use sibcheck_simulator::plans::Shape;
 use sibcheck_stores::{Store, StoreName};
@@ -59,7 +59,7 @@ fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
     let mut all = Vec::new();
     let watch = Stopwatch::start();
     for (position, (&store, shape)) in stores.iter().zip(shapes).enumerate() {
-        let rungs = without_ladder(shape.faults.clone(), shape.bursts);
+        let rungs = single_level(shape.faults.clone(), shape.bursts);
         let asked = runs::asked(&arguments.runs, position).unwrap_or(RUNS);
         let share = runs::share(arguments.shard, asked)?;
         let mut campaign = CampaignOn::new(&store, shape, rungs, seed.wrapping_add(share.start));
@@ -75,7 +75,7 @@ fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
         }
         let conducted = conduct(
             &mut campaign,
-            (&store.to_string(), Allowance::alone()),
+            (&store.to_string(), TimeBudget::alone()),
             arguments,
             &listening,
         );

@@ -1,7 +1,7 @@
 //! `sibcheck check --bin`: checks an external program on a ladder of faults.
 
 use sibcheck_base::{files::IfEmpty, stopwatch::Stopwatch};
-use sibcheck_campaign::{Allowance, Effort, Shard, Wanted};
+use sibcheck_campaign::{Effort, Shard, TimeBudget, WantedFaults};
 use sibcheck_checkers::outside::Outside;
 use sibcheck_programs::program_under_test::{Logging, ProgramCampaign, ProgramUnderTest};
 use sibcheck_reports::{Checked, Oddity, ProgramFigures, Report};
@@ -22,7 +22,7 @@ use super::{
 fn set_effort(
     campaign: &mut ProgramCampaign<'_>,
     arguments: &Arguments,
-    allowance: Allowance,
+    allowance: TimeBudget,
 ) -> Result<Option<Vec<u64>>, Failure> {
     campaign.effort = match arguments.duration {
         _ if !arguments.runs.is_empty() => Effort::Planned,
@@ -78,7 +78,7 @@ pub(super) fn check_program(
         let prepared = prepare(arguments, command_line, (&mut detected, dialect), logging)?;
         let remaining = dialects[report.checked.len()..].iter();
         let remaining = remaining.filter(|dialect| dialect.has_shared_state());
-        let allowance = Allowance::of_check(began, dialects.len(), remaining.count());
+        let allowance = TimeBudget::of_check(began, dialects.len(), remaining.count());
         let (checked, command) =
             check_dialect(arguments, prepared, (report.seed, allowance), listening)?;
         // The parts of a check have to list the same dialects.
@@ -133,7 +133,7 @@ fn fitting(arguments: &Arguments, dialects: &[Dialect]) -> Result<Vec<Dialect>, 
 fn check_dialect(
     arguments: &Arguments,
     prepared: Prepared,
-    (seed, allowance): (u64, Allowance),
+    (seed, allowance): (u64, TimeBudget),
     listening: &Listening,
 ) -> Result<(Checked, String), Failure> {
     let Prepared {
@@ -205,7 +205,7 @@ fn whole_command(
 ) -> String {
     let mut shape = campaign.shape.clone();
     // The command line names the faults as given, and the ladder is rebuilt from them.
-    shape.faults = Wanted::Usual.of(&Shape::usual_faults(None, shape.nodes));
+    shape.faults = WantedFaults::Usual.of(&Shape::usual_faults(None, shape.nodes));
     shape.bursts = arguments.bursts;
     let mut flags = shape.flags() + &campaign.subject.flags();
     if !faults.is_empty() {

@@ -3,7 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_campaign::{Allowance, CampaignOn, Effort, Purpose, RunError, Subject};
+use sibcheck_campaign::{CampaignOn, Effort, Purpose, RunError, Subject, TimeBudget};
 use sibcheck_reports::{Checked, ProgramFigures, Proof};
 
 use super::{
@@ -32,7 +32,7 @@ pub(super) struct Conducted {
 /// Makes the runs, in their share of the usual time, and shows their progress under this name.
 pub(super) fn conduct<S: Subject>(
     campaign: &mut CampaignOn<'_, S>,
-    (name, allowance): (&str, Allowance),
+    (name, allowance): (&str, TimeBudget),
     arguments: &Arguments,
     listening: &Listening,
 ) -> Conducted {

@@ -11,7 +11,7 @@ use sibcheck_base::files::{self, Temporary};
 use sibcheck_campaign::RunError;
 use sibcheck_checkers::outside;
 use sibcheck_programs::{
-    driver::{FailureKind, NodeNames, Program, Trials, converse},
+    driver::{FailureKind, NodeNames, Prober, Program, converse},
     program_under_test::{ProgramUnderTest, Purpose, settle_time},
 };
 use sibcheck_reports::{
@@ -94,7 +94,7 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
         program.dialect = if let Some(given) = &arguments.dialect {
             given.dialect.clone()
         } else {
-            let mut trials = Trials::new(&program, arguments.nodes);
+            let mut trials = Prober::new(&program, arguments.nodes);
             let may_rename = arguments.node_names.is_none();
             let found =
                 bin::found_out(&mut trials, false, may_rename, &listening.interrupt)?.remove(0);

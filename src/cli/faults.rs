@@ -5,7 +5,7 @@ use sibcheck_simulator::{
     plans::Shape,
     simulation::FaultName,
     with_words,
-    workloads::{Dialect, Wording, Workload},
+    workloads::{Dialect, Schema, Workload},
 };
 use sibcheck_stores::StoreName;
 
@@ -107,7 +107,7 @@ pub(super) fn asked_by_name(asked: &[String]) -> Vec<FaultName> {
 /// When `leave` is asked for and the dialect does not describe it.
 pub(super) fn refuse_leaving(asked: &[String], dialect: &Dialect) -> Result<(), Failure> {
     let says_how = with_words!(dialect.words(), W, words => {
-        <<W as Workload>::Words as Wording<_>>::members(words).is_some()
+        <<W as Workload>::Words as Schema<_>>::members(words).is_some()
     });
     if asked_by_name(asked).contains(&FaultName::Leave) && !says_how {
         return Err(Failure::usage(format!(

@@ -41,7 +41,7 @@ use clap::{
     error::{ContextKind, ContextValue, ErrorKind},
 };
 use sibcheck_checkers::outside::Outside;
-use sibcheck_process::{GUARD_COMMAND, GUARDIAN_COMMAND, exec_guarded, guard_over};
+use sibcheck_process::{GUARD_COMMAND, GUARDIAN_COMMAND, exec_guarded, run_guardian};
 use sibcheck_reports::ReportContent;
 
 use format::{GivenFormat, tell_failure};
@@ -134,7 +134,7 @@ fn become_a_node() {
         Some(word) if word == GUARD_COMMAND => {}
         Some(word) if word == GUARDIAN_COMMAND => {
             let token = words.next().unwrap_or_default();
-            guard_over(&token.to_string_lossy());
+            run_guardian(&token.to_string_lossy());
             std::process::exit(0);
         }
         _ => return,

@@ -3,16 +3,16 @@
 use std::{path::PathBuf, time::Duration};
 
 use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{Rung, Wanted, ladder, without_ladder};
+use sibcheck_campaign::{FaultLevel, WantedFaults, fault_levels, single_level};
 use sibcheck_programs::{
-    driver::{NodeNames, Program, Trials, Vocabulary},
+    driver::{NodeNames, Prober, Program, Vocabulary},
     program_under_test::{Logging, ProgramUnderTest, settle_time, size_runs},
 };
 use sibcheck_simulator::{
     plans::{Shape, Time},
     simulation::FaultName,
     with_words,
-    workloads::{Dialect, Wording, Words, Workload, WorkloadName, siblings},
+    workloads::{AnySchema, Dialect, Schema, Workload, WorkloadName, siblings},
 };
 
 use super::{
@@ -27,7 +27,7 @@ use super::{
 pub(super) struct Detected {
     /// Its dialect and its names are those under which it was detected.
     program: Program,
-    probes: Trials,
+    probes: Prober,
     pub(super) dialects: Vec<Dialect>,
 }
 
@@ -35,12 +35,12 @@ pub(super) struct Detected {
 pub(super) struct Prepared {
     pub(super) subject: ProgramUnderTest,
     /// Questions to a cluster of the usual size, for a program that is checked on one node.
-    pub(super) cluster: Trials,
+    pub(super) cluster: Prober,
     /// The bounds of its plans.
     pub(super) shape: Shape,
     /// The faults by the names that the command line uses.
     pub(super) faults: Vec<String>,
-    pub(super) rungs: Vec<Rung>,
+    pub(super) rungs: Vec<FaultLevel>,
     pub(super) vocabulary: Vocabulary,
     /// Why its clock could not be taken over, if that was tried.
     pub(super) clock_refused: Option<String>,
@@ -76,7 +76,7 @@ pub(super) fn detect(
         )
     };
     bin::look_up(&program)?;
-    let mut probes = Trials::new(&program, given.nodes);
+    let mut probes = Prober::new(&program, given.nodes);
     let dialects = if let Some(given) = &arguments.dialect {
         vec![given.dialect.clone()]
     } else {
@@ -130,7 +130,7 @@ pub(super) fn prepare(
     let (restless, clock_refused) = choose_time(arguments, probes, &mut program, &mut shape)?;
     let faults = faults(arguments, &program, &shape);
     let rungs = rungs(arguments, &faults, &shape);
-    let cluster = Trials::new(&program, Shape::NODES);
+    let cluster = Prober::new(&program, Shape::NODES);
     let named = arguments
         .dialect
         .as_ref()
@@ -165,7 +165,7 @@ pub(super) fn prepare(
 /// checked on one node, returns whether it turns out to be replicated.
 fn choose_cluster(
     arguments: &Arguments,
-    probes: &mut Trials,
+    probes: &mut Prober,
     program: &mut Program,
 ) -> Result<Option<bool>, Failure> {
     let dialect = &program.dialect;
@@ -216,28 +216,28 @@ fn faults(arguments: &Arguments, program: &Program, shape: &Shape) -> Vec<String
         return arguments.faults.clone();
     }
     let is_durable =
-        shape.recovery.is_some() && Trials::new(program, shape.nodes).survives_crashes();
+        shape.recovery.is_some() && Prober::new(program, shape.nodes).survives_crashes();
     let retries = program.dialect.retries_writes();
     if !is_durable && !retries {
         return Vec::new();
     }
-    let mut faults = Wanted::Usual.of(&shape.faults);
+    let mut faults = WantedFaults::Usual.of(&shape.faults);
     faults.extend(is_durable.then_some(FaultName::Crash));
     faults.extend(retries.then_some(FaultName::ClientLoss));
     faults.iter().map(|fault| fault.name().to_owned()).collect()
 }
 
 /// The rungs of the ladder, with the faults that may occur on each.
-fn rungs(arguments: &Arguments, faults: &[String], shape: &Shape) -> Vec<Rung> {
+fn rungs(arguments: &Arguments, faults: &[String], shape: &Shape) -> Vec<FaultLevel> {
     let wanted = match faults {
-        [] => Wanted::Usual,
-        [all] if all == "all" => Wanted::All,
-        named => Wanted::Named(asked_by_name(named)),
+        [] => WantedFaults::Usual,
+        [all] if all == "all" => WantedFaults::All,
+        named => WantedFaults::Named(asked_by_name(named)),
     };
     if arguments.no_ladder {
-        return without_ladder(wanted.of(&shape.faults), arguments.bursts);
+        return single_level(wanted.of(&shape.faults), arguments.bursts);
     }
-    ladder(&wanted, &shape.faults, arguments.bursts)
+    fault_levels(&wanted, &shape.faults, arguments.bursts)
 }
 
 /// The folder with those of the nodes, which stays if something in it is worth a look.
@@ -290,7 +290,7 @@ fn demand_claim(arguments: &Arguments, dialect: &Dialect, shape: &Shape) -> Resu
 /// Refuses `--mix-contexts` where it would change nothing.
 fn demand_contexts(dialect: &Dialect, keys: u32) -> Result<(), Failure> {
     let carries = |dialect: &Dialect| match dialect.words() {
-        Words::Siblings(words) => words.contexts() == siblings::Contexts::Carried,
+        AnySchema::Siblings(words) => words.contexts() == siblings::Contexts::Carried,
         _ => false,
     };
     if !carries(dialect) {
@@ -309,14 +309,14 @@ fn demand_contexts(dialect: &Dialect, keys: u32) -> Result<(), Failure> {
 /// Whether unusual keys and values are sent in a dialect.
 fn sends_anything(dialect: &Dialect) -> bool {
     with_words!(dialect.words(), W, words => {
-        <<W as Workload>::Words as Wording<_>>::sends_anything(words)
+        <<W as Workload>::Words as Schema<_>>::sends_anything(words)
     })
 }
 
 /// Finds out what the program accepts, unless the command line says it, and leaves out the rest.
 fn vocabulary(
     arguments: &Arguments,
-    trials: &mut Trials,
+    trials: &mut Prober,
     shape: &mut Shape,
     program: &Program,
 ) -> Vocabulary {
@@ -337,7 +337,7 @@ fn vocabulary(
 /// and why its clock could not be taken over, if that was tried.
 fn choose_time(
     arguments: &Arguments,
-    trials: &Trials,
+    trials: &Prober,
     program: &mut Program,
     shape: &mut Shape,
 ) -> Result<(bool, Option<String>), Failure> {

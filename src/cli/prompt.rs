@@ -19,7 +19,7 @@ const LONGEST: u64 = 8 << 20;
 /// Where lines come from.
 pub(super) enum Lines {
     /// A person at a terminal.
-    Typed(Box<Editor<Words, MemHistory>>),
+    Typed(Box<Editor<AnySchema, MemHistory>>),
     /// A file or a pipe.
     Read(StdinLock<'static>),
 }
@@ -48,7 +48,7 @@ impl Lines {
         }
         let config = Config::builder().auto_add_history(true).build();
         let mut editor = Editor::with_history(config, MemHistory::new()).map_err(refused)?;
-        editor.set_helper(Some(Words::default()));
+        editor.set_helper(Some(AnySchema::default()));
         Ok(Self::Typed(Box::new(editor)))
     }
 
@@ -67,7 +67,7 @@ impl Lines {
             Self::Typed(editor) => editor,
         };
         if let Some(words) = editor.helper_mut() {
-            *words = Words::of(play);
+            *words = AnySchema::of(play);
         }
         match editor.readline(prompt) {
             Ok(line) => Ok(Line::Of(line)),
@@ -109,13 +109,13 @@ fn read(input: &mut impl BufRead) -> Result<Line, Failure> {
 
 /// The words that are offered as completions.
 #[derive(Default)]
-pub(super) struct Words {
+pub(super) struct AnySchema {
     /// The first words of a line.
     commands: Vec<&'static str>,
     others: Vec<String>,
 }
 
-impl Words {
+impl AnySchema {
     /// The names of nodes, keys and clients, and the options of commands.
     fn of<N: Playable>(play: &SteppedCluster<N>) -> Self {
         let nodes = (0..play.nodes()).map(|node| node_name(node).to_string());
@@ -156,7 +156,7 @@ impl Words {
     }
 }
 
-impl Completer for Words {
+impl Completer for AnySchema {
     type Candidate = String;
 
     fn complete(
@@ -169,13 +169,13 @@ impl Completer for Words {
     }
 }
 
-impl Hinter for Words {
+impl Hinter for AnySchema {
     type Hint = String;
 }
 
-impl Highlighter for Words {}
-impl Validator for Words {}
-impl Helper for Words {}
+impl Highlighter for AnySchema {}
+impl Validator for AnySchema {}
+impl Helper for AnySchema {}
 
 #[cfg(test)]
 mod tests {
@@ -189,7 +189,7 @@ mod tests {
         for line in ["put cart x as carol", "put 'a b' x", "put \u{1b}c x"] {
             session.answer(line, 80).unwrap();
         }
-        let words = Words::of(session.play());
+        let words = AnySchema::of(session.play());
         let complete = |typed| words.complete(typed);
         assert_eq!(
             complete("re"),

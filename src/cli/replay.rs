@@ -11,7 +11,7 @@ use sibcheck_campaign::{RunError, Shard};
 use sibcheck_checkers::Outcome;
 use sibcheck_programs::{
     driver::{NodeNames, Program},
-    program_under_test::{FirstSighting, ProgramUnderTest, Purpose},
+    program_under_test::{FirstFailure, ProgramUnderTest, Purpose},
 };
 use sibcheck_reports::{Replayed, ReportContent};
 use sibcheck_simulator::{plans::PlanFile, workloads::Dialect};
@@ -122,7 +122,7 @@ fn shrink(
     if observed.judged.told.outcome() != Outcome::Violated && observed.failure.is_none() {
         return Ok(path.to_owned());
     }
-    let sighting = FirstSighting {
+    let sighting = FirstFailure {
         seed: plan.network.seed,
         command: String::new(),
         plan,

@@ -6,7 +6,7 @@ use std::{
 };
 
 use sibcheck_base::files;
-use sibcheck_campaign::JudgedRun;
+use sibcheck_campaign::CheckedRun;
 use sibcheck_checkers::{Outcome, outside};
 use sibcheck_programs::program_under_test::Observed;
 use sibcheck_reports::{Report, ReportContent, json, page};
@@ -52,7 +52,7 @@ impl<'a> Sightings<'a> {
 }
 
 /// The line that is printed as soon as something is found. `how` tells how to see it again.
-pub(super) fn found_line(subject: &str, judged: &JudgedRun, how: &str) -> String {
+pub(super) fn found_line(subject: &str, judged: &CheckedRun, how: &str) -> String {
     let what = judged.gravest().map_or_else(
         || "a node failed".to_owned(),
         |invariant| invariant.to_string(),

@@ -2,7 +2,7 @@
 
 use std::{path::Path, time::Duration};
 
-use sibcheck_campaign::{FirstSighting, Subject, look_again};
+use sibcheck_campaign::{FirstFailure, Subject, reproduce_and_shrink};
 use sibcheck_checkers::{
     Outcome,
     outside::{self, Outside},
@@ -31,7 +31,7 @@ pub(super) fn follow_up<S: Subject>(
     subject: &S,
     handling: Handling<'_>,
     listening: &Listening,
-    sighting: FirstSighting,
+    sighting: FirstFailure,
 ) -> Proof {
     let first_seen = Seen {
         plan: &sighting.plan,
@@ -63,7 +63,7 @@ pub(super) fn follow_up<S: Subject>(
         listening.found(found);
     }
     let mut shrinking = Shrinking::default();
-    let again = look_again(
+    let again = reproduce_and_shrink(
         subject,
         &sighting,
         handling.shrink_for,

@@ -4,13 +4,35 @@
 mod frozen_reports;
 
 pub use sibcheck_base::{interrupt, stopwatch};
-pub use sibcheck_campaign as campaign;
 #[cfg(feature = "programs")]
-pub use sibcheck_programs::{program_under_test, services};
+pub use sibcheck_programs::services;
 pub use sibcheck_reports::picture;
 pub use sibcheck_simulator::{choices, plans, protocol, runner, simulation};
 #[cfg(feature = "command-line")]
 pub use {sibcheck_demo as demo, sibcheck_reports::exit};
+
+/// Campaigns.
+pub mod campaign {
+    pub use sibcheck_campaign::*;
+    #[deprecated = "renamed"]
+    pub use sibcheck_campaign::{
+        CheckedRun as JudgedRun, FaultLevel as Rung, FirstFailure as FirstSighting,
+        MAX_SHRINK_TIME as LONGEST_SHRINKING, Reproduction as Again, WantedFaults as Wanted,
+        fault_levels as ladder, reproduce_and_shrink as look_again, single_level as without_ladder,
+    };
+}
+
+/// A program as the subject of a campaign.
+#[cfg(feature = "programs")]
+pub mod program_under_test {
+    #[deprecated = "renamed"]
+    pub use sibcheck_campaign::{
+        FaultLevel as Rung, FirstFailure as FirstSighting, Reproduction as Again,
+        WantedFaults as Wanted, fault_levels as ladder, reproduce_and_shrink as look_again,
+        single_level as without_ladder,
+    };
+    pub use sibcheck_programs::program_under_test::*;
+}
 
 /// Saved cases of the corpus.
 #[cfg(feature = "command-line")]
@@ -42,6 +64,26 @@ pub mod nodes {
     #[cfg(feature = "command-line")]
     pub use sibcheck_server::*;
     pub use sibcheck_simulator::nodes::*;
+
+    /// The driver of programs.
     #[cfg(feature = "programs")]
-    pub use {sibcheck_process as process, sibcheck_programs::driver as external};
+    pub mod external {
+        pub use sibcheck_programs::driver::*;
+        #[deprecated = "renamed"]
+        pub use sibcheck_programs::driver::{
+            IsolatedBehaviour as Alone, Prober as Trials, Uncheckable as NotJudged,
+            UnsupportedKind as NotTaken, probe_isolated as left_alone,
+        };
+    }
+
+    /// Process control.
+    #[cfg(feature = "programs")]
+    pub mod process {
+        pub use sibcheck_process::*;
+        #[deprecated = "renamed"]
+        pub use sibcheck_process::{
+            DEFAULT_IDLE_TIMEOUT as DEFAULT_PATIENCE, StderrTail as LastWords,
+            WaitOutcome as Waited, await_startup as let_start_together, run_guardian as guard_over,
+        };
+    }
 }

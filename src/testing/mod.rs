@@ -53,7 +53,8 @@ use std::{
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignOn, Effort, FirstSighting, Gap, Observed, Subject, Tally, look_again, without_ladder,
+    CampaignOn, Effort, FirstFailure, Gap, Observed, Subject, Tally, reproduce_and_shrink,
+    single_level,
 };
 use sibcheck_checkers::{
     AnyJudged, Judged, Object, Promise,
@@ -221,7 +222,7 @@ impl Check {
         };
         let shape = Shape::with_nodes(like, self.nodes.unwrap_or(Shape::NODES));
         let shape = self.within(shape);
-        let rungs = without_ladder(shape.faults.clone(), false);
+        let rungs = single_level(shape.faults.clone(), false);
         self.campaign(CampaignOn::new(&subject, shape, rungs, 1), USUAL_RUNS)
     }
 
@@ -314,9 +315,9 @@ impl Check {
     }
 
     /// Shrinks and saves what was found, and tells it.
-    fn problem<S: Subject>(&self, subject: &S, first: &FirstSighting) -> Problem {
+    fn problem<S: Subject>(&self, subject: &S, first: &FirstFailure) -> Problem {
         let quiet = &mut |_, _| {};
-        let again = look_again(
+        let again = reproduce_and_shrink(
             subject,
             first,
             Some(SHRINKING),

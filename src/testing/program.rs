@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use sibcheck_campaign::{CampaignOn, Tally, Wanted, ladder};
+use sibcheck_campaign::{CampaignOn, Tally, WantedFaults, fault_levels};
 use sibcheck_programs::{
     driver::Program,
     program_under_test::{ProgramUnderTest, settle_time},
@@ -36,12 +36,12 @@ impl Check {
         let shape = Shape::of_program(dialect, self.nodes.unwrap_or(1));
         let mut shape = self.within(shape);
         let wanted = match &self.faults {
-            Some(faults) => Wanted::Named(faults.clone()),
-            None => Wanted::Usual,
+            Some(faults) => WantedFaults::Named(faults.clone()),
+            None => WantedFaults::Usual,
         };
         shape.faults = wanted.of(&shape.faults);
         settle_time(&mut program, None, &mut shape).map_err(Problem::unknown)?;
-        let rungs = ladder(&wanted, &shape.faults, false);
+        let rungs = fault_levels(&wanted, &shape.faults, false);
         let subject = ProgramUnderTest::new(program);
         self.campaign(
             CampaignOn::new(&subject, shape, rungs, 1),

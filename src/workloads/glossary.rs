@@ -5,7 +5,7 @@ use std::fmt::{self, Write};
 use serde_json::Value as Json;
 use sibcheck_simulator::{
     with_words,
-    workloads::{Dialect, Field, Wording as _},
+    workloads::{Dialect, Field, Schema as _},
 };
 
 use super::samples::{Sample, samples_of};

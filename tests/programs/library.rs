@@ -10,7 +10,8 @@ use sibcheck::{
     nodes::external::Program,
     plans::Shape,
     program_under_test::{
-        Effort, FirstSighting, ProgramCampaign, ProgramUnderTest, Wanted, ladder, look_again,
+        Effort, FirstFailure, ProgramCampaign, ProgramUnderTest, WantedFaults, fault_levels,
+        reproduce_and_shrink,
     },
     simulation::FaultName,
     workloads::Dialect,
@@ -33,10 +34,10 @@ fn subject(node: &str, jobs: usize) -> ProgramUnderTest {
 fn campaign(
     subject: &ProgramUnderTest,
     jobs: usize,
-) -> (ProgramCampaign<'_>, Option<FirstSighting>) {
+) -> (ProgramCampaign<'_>, Option<FirstFailure>) {
     let shape = Shape::of_program(Dialect::Vc, 1);
-    let wanted = Wanted::Named(vec![FaultName::Pause]);
-    let rungs = ladder(&wanted, &shape.faults, true);
+    let wanted = WantedFaults::Named(vec![FaultName::Pause]);
+    let rungs = fault_levels(&wanted, &shape.faults, true);
     let mut campaign = ProgramCampaign::new(subject, shape, rungs, 1);
     campaign.effort = Effort::Planned;
     campaign.jobs = jobs;
@@ -90,7 +91,7 @@ fn what_is_found_is_looked_for_again_and_made_smaller() {
         first.command
     );
     let mut tries = 0;
-    let again = look_again(
+    let again = reproduce_and_shrink(
         &subject,
         &first,
         Some(Duration::from_mins(2)),

@@ -7,7 +7,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use sibcheck::{
-    campaign::JudgedRun,
+    campaign::CheckedRun,
     nodes::external::Program,
     plans::{Kinds, Plan, STRATA, SeededChoices, Shape, Step, Stratum, generate},
     program_under_test::{ProgramUnderTest, Purpose},
@@ -104,7 +104,7 @@ fn a_delete_of_what_its_client_never_saw_is_caught_from_every_seed_on() {
         assert_eq!(observed.failure, None);
         observed.judged
     };
-    let violated = |judged: &JudgedRun| judged.told.outcome() == Outcome::Violated;
+    let violated = |judged: &CheckedRun| judged.told.outcome() == Outcome::Violated;
     let flags = ["--delete-all", "--no-deleted-leaves", "--winner-only"];
     of_each(&flags, |flag| {
         for first in [0, 33] {

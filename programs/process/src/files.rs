@@ -76,7 +76,7 @@ pub(super) fn append_to(path: &Path) -> io::Result<File> {
 
 /// The part of a program's stderr that reports show.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LastWords {
+pub struct StderrTail {
     /// The line that names the error, if it comes before the last lines: in the stack traces of
     /// many languages the message comes first.
     pub error: Option<String>,
@@ -86,19 +86,19 @@ pub struct LastWords {
 
 /// The last lines of a file, truncated, and the line that names the error if it comes before them;
 /// empty if the file cannot be read.
-pub(super) fn last_words(path: &Path) -> LastWords {
+pub(super) fn last_words(path: &Path) -> StderrTail {
     let bytes = files::read_end(path, TAIL_BYTES).unwrap_or_default();
     of_text(&String::from_utf8_lossy(&bytes))
 }
 
-fn of_text(text: &str) -> LastWords {
+fn of_text(text: &str) -> StderrTail {
     let lines: Vec<&str> = text.lines().collect();
     let (before, tail) = lines.split_at(lines.len().saturating_sub(TAIL_LINES));
     let cut =
         |line: &&str| Outside(line.chars().take(TAIL_LINE_CHARS).collect::<String>()).to_string();
     let named_below = tail.iter().any(|line| names_an_error(line));
     let error = before.iter().rev().find(|line| names_an_error(line));
-    LastWords {
+    StderrTail {
         error: error.filter(|_| !named_below).map(cut),
         tail: tail.iter().map(cut).collect(),
     }
@@ -152,6 +152,6 @@ mod tests {
         let python = "an old error\n".to_owned() + &"noise\n".repeat(20) + "ValueError: x\n";
         assert_eq!(of_text(&python).error, None);
         assert_eq!(of_text("fine\n").error, None);
-        assert_eq!(of_text(""), LastWords::default());
+        assert_eq!(of_text(""), StderrTail::default());
     }
 }

@@ -100,7 +100,7 @@ impl Guardian {
 
 /// Runs the guardian: returns when the process that started it is gone and no process of its nodes is
 /// left.
-pub fn guard_over(token: &str) {
+pub fn run_guardian(token: &str) {
     let mut groups = BTreeSet::new();
     for line in io::stdin().lock().lines() {
         let Ok(line) = line else { break };

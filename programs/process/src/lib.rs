@@ -26,15 +26,15 @@ mod threads;
 mod tracer;
 mod waking;
 
-pub use files::LastWords;
+pub use files::StderrTail;
 pub use files::locate;
-pub use guardian::{GUARDIAN_COMMAND, guard_over};
+pub use guardian::{GUARDIAN_COMMAND, run_guardian};
 pub use idle::supported;
 pub use lines::{
     Limits, Line, MAX_BYTES_PER_BURST, MAX_BYTES_PER_RUN, MAX_LINE_BYTES, MAX_LINES_PER_BURST,
     MAX_LINES_PER_RUN, Storm,
 };
-pub use running::{Ended, Process, await_any, let_start_together};
+pub use running::{Ended, Process, await_any, await_startup};
 pub use tracer::{Leaks, Tracing};
 
 use std::{
@@ -60,7 +60,7 @@ pub const GUARD_COMMAND: &str = "__exec-guarded";
 
 /// How long a program may take to become idle before [`Idle::Never`] is returned, unless
 /// [`Process::set_patience`] says otherwise. It usually takes 20 to 100 microseconds.
-pub const DEFAULT_PATIENCE: Duration = Duration::from_millis(500);
+pub const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// What to start, and where.
 #[derive(Clone, Debug)]
@@ -77,7 +77,7 @@ pub struct Launch {
     /// The node's name in messages, such as `n1`.
     pub name: String,
     /// A program that passes its arguments to [`exec_guarded`], normally `/proc/self/exe`. It
-    /// ensures that the node dies with this process. It also becomes the guardian ([`guard_over`])
+    /// ensures that the node dies with this process. It also becomes the guardian ([`run_guardian`])
     /// that ends the node's children when this process dies. `None` starts the program directly.
     pub guard: Option<PathBuf>,
     /// Aborts every wait for the program once it is raised.
@@ -112,7 +112,7 @@ pub enum Unsettled {
 
 /// How a wait ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Waited {
+pub enum WaitOutcome {
     /// The program wrote at least one line and is idle again.
     Wrote,
     /// The time is over, or the patience after a first line, and the program is still running.
@@ -206,7 +206,7 @@ pub enum ExternalError {
         /// Its exit status, if known.
         status: Option<ExitStatus>,
         /// The last lines of its stderr.
-        last_words: LastWords,
+        last_words: StderrTail,
         /// The file with all of its stderr.
         stderr_file: PathBuf,
     },
@@ -252,7 +252,7 @@ fn shown_status(status: Option<ExitStatus>) -> String {
     status.map_or_else(|| "status unknown".to_owned(), |status| status.to_string())
 }
 
-fn shown_words(words: &LastWords) -> String {
+fn shown_words(words: &StderrTail) -> String {
     if words.tail.is_empty() {
         return "; it wrote nothing to stderr".to_owned();
     }
@@ -269,7 +269,7 @@ fn shown_words(words: &LastWords) -> String {
 ///
 /// The kernel ties this to the **thread** that called [`Process::spawn`], not to its process: spawn
 /// from a thread that lives as long as the nodes are needed. It applies to the program alone. Its
-/// own children do not inherit it (the guardian ends them, see [`guard_over`]), and a program with
+/// own children do not inherit it (the guardian ends them, see [`run_guardian`]), and a program with
 /// set-user-id or file capabilities loses it.
 pub fn exec_guarded(expected_parent: u32, argv: &[OsString]) -> io::Error {
     let Some((program, arguments)) = argv.split_first() else {

@@ -18,8 +18,8 @@ use rustix::{
 use sibcheck_base::{interrupt::Interrupt, node_clock::NodeClock, time::nanos};
 
 use super::{
-    DATA_DIR_VARIABLE, DEFAULT_PATIENCE, ExternalError, Idle, Launch, Limits, Line, Unsettled,
-    Waited,
+    DATA_DIR_VARIABLE, DEFAULT_IDLE_TIMEOUT, ExternalError, Idle, Launch, Limits, Line, Unsettled,
+    WaitOutcome,
     crowd::{self, Crowd},
     files::{last_words, locate},
     guardian::Guardian,
@@ -208,7 +208,7 @@ impl Process {
             chunk: vec![0; CHUNK_BYTES].into_boxed_slice(),
             watch: None,
             tracer: None,
-            patience: DEFAULT_PATIENCE,
+            patience: DEFAULT_IDLE_TIMEOUT,
             started: now(),
             crowd: Crowd::default(),
             paused: false,
@@ -504,7 +504,11 @@ impl Process {
     /// # Errors
     ///
     /// As [`Process::deliver`].
-    pub fn wait(&mut self, up_to: Duration, out: &mut Vec<Line>) -> Result<Waited, ExternalError> {
+    pub fn wait(
+        &mut self,
+        up_to: Duration,
+        out: &mut Vec<Line>,
+    ) -> Result<WaitOutcome, ExternalError> {
         self.check_alive()?;
         self.lines.begin_burst();
         if let Some(watch) = &mut self.watch {
@@ -525,8 +529,8 @@ impl Process {
                 let deadline = deadline + held_up_for;
                 let settled = self.settle_until(deadline.min(now() + self.patience), out)?;
                 return Ok(match settled {
-                    Idle::Reached | Idle::Paused => Waited::Wrote,
-                    Idle::Never(_) => Waited::Busy,
+                    Idle::Reached | Idle::Paused => WaitOutcome::Wrote,
+                    Idle::Never(_) => WaitOutcome::Busy,
                 });
             }
             if self.has_ended() {
@@ -534,7 +538,7 @@ impl Process {
             }
             self.check_interrupt()?;
             if for_ever {
-                return Ok(Waited::ForEver);
+                return Ok(WaitOutcome::ForEver);
             }
             let mut left = (deadline + held_up_for).saturating_duration_since(now());
             if left.is_zero() && !up_to.is_zero() {
@@ -543,7 +547,11 @@ impl Process {
             }
             if left.is_zero() {
                 let rests = matches!(self.look_anew(), Ok(None | Some(Activity::Asleep)));
-                return Ok(if rests { Waited::Silent } else { Waited::Busy });
+                return Ok(if rests {
+                    WaitOutcome::Silent
+                } else {
+                    WaitOutcome::Busy
+                });
             }
             let moment = now();
             self.nap(left);
@@ -1131,7 +1139,7 @@ pub fn await_any(processes: &[&Process], span: Duration) {
 /// # Errors
 ///
 /// When a program can no longer be traced.
-pub fn let_start_together<'p>(
+pub fn await_startup<'p>(
     processes: impl IntoIterator<Item = &'p mut Process>,
     patience: Duration,
 ) -> Result<(), ExternalError> {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
-use sibcheck_process::{ExternalError, Idle, Line, Process, Waited};
+use sibcheck_process::{ExternalError, Idle, Line, Process, WaitOutcome};
 
 use super::failures;
 use super::{
@@ -27,7 +27,7 @@ fn wait_for(
     let mut left = patience;
     while !enough(lines) && !left.is_zero() {
         let slice = SLICE.min(left);
-        if process.wait(slice, lines)? == Waited::ForEver {
+        if process.wait(slice, lines)? == WaitOutcome::ForEver {
             break;
         }
         left -= slice;

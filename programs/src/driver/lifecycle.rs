@@ -3,7 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use sibcheck_base::files;
-use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, Unsettled, Waited, now};
+use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, Unsettled, WaitOutcome, now};
 use sibcheck_simulator::{nodes::Output, simulation::Death, workloads::Workload};
 
 use super::{
@@ -238,7 +238,7 @@ impl<W: Workload> External<'_, W> {
         self.storm.timer(node);
         let waited = self.wait_for(node, span, &mut out);
         all.extend(out.into_iter().map(|output| (node, output)));
-        waited != Waited::ForEver
+        waited != WaitOutcome::ForEver
     }
 
     /// Waits up to `span` of real time for a node's output, and routes it.
@@ -247,19 +247,22 @@ impl<W: Workload> External<'_, W> {
         node: u32,
         span: Duration,
         out: &mut Vec<Output<Wire>>,
-    ) -> Waited {
+    ) -> WaitOutcome {
         let Some(process) = self.members[node as usize].process.as_mut() else {
-            return Waited::ForEver;
+            return WaitOutcome::ForEver;
         };
         let mut lines = Vec::new();
         let result = process.wait(span, &mut lines);
         self.route_written(node, &lines, result.is_err(), out);
-        if matches!(result, Ok(Waited::Wrote | Waited::Silent | Waited::ForEver)) {
+        if matches!(
+            result,
+            Ok(WaitOutcome::Wrote | WaitOutcome::Silent | WaitOutcome::ForEver)
+        ) {
             self.take_unfinished_line(node, !self.time.is_real(), out);
         }
         result.unwrap_or_else(|error| {
             self.fail_process(&error);
-            Waited::ForEver
+            WaitOutcome::ForEver
         })
     }
 

@@ -37,13 +37,13 @@ pub use conversation::converse;
 pub use deviations::{Deviation, Tolerated};
 pub use names::{BadNames, NodeNames};
 pub use probes::{
-    Followers, NotJudged, NotTaken, Survey, Trials, Undetected, UnknownRequest, Vocabulary,
+    Followers, Prober, Survey, Uncheckable, Undetected, UnknownRequest, UnsupportedKind, Vocabulary,
 };
 #[expect(deprecated, reason = "they stay for those who use them")]
 pub use probes::{detect, kinds_not_taken};
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
-pub use timers::{Alone, PERIODS, left_alone};
+pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
 pub use wire::Wire;
 
 use std::{
@@ -63,7 +63,7 @@ use sibcheck_simulator::{
     nodes::{Grace, Nodes, Output},
     plans::{Plan, Time},
     simulation::{Address, Death, Nanos},
-    workloads::{Request, Speaker, Topology, Wording as _, Workload},
+    workloads::{Codec, Request, Schema as _, Topology, Workload},
 };
 use sibcheck_stores::Change;
 
@@ -105,7 +105,7 @@ pub struct External<'p, W: Workload> {
     speaker: W::Speaker<'p>,
     folder: PathBuf,
     /// The requests by id.
-    asked: BTreeMap<u32, Asked<<W::Speaker<'p> as Speaker<'p, W>>::Question>>,
+    asked: BTreeMap<u32, Asked<<W::Speaker<'p> as Codec<'p, W>>::Question>>,
     /// The requests of each client by their `msg_id`, which counts from 1 for each client as in Maelstrom.
     numbered: BTreeMap<u32, Vec<u32>>,
     /// The clients by name.

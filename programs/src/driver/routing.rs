@@ -9,7 +9,7 @@ use sibcheck_process::Line;
 use sibcheck_simulator::{
     protocol::ErrorCode,
     simulation::Address,
-    workloads::{Dialect, Speaker as _, Wording as _, Workload},
+    workloads::{Codec as _, Dialect, Schema as _, Workload},
 };
 
 use super::failures;

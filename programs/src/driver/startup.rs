@@ -7,11 +7,11 @@
 use std::{ops::Range, time::Duration};
 
 use serde_json::{Value as Json, json};
-use sibcheck_process::{ExternalError, Waited, let_start_together, now};
+use sibcheck_process::{ExternalError, WaitOutcome, await_startup, now};
 use sibcheck_simulator::{
     nodes::{Nodes as _, Output},
     simulation::Address,
-    workloads::{Wording as _, Workload},
+    workloads::{Schema as _, Workload},
 };
 
 use super::{External, INITIATOR, Member, Starting, Wire};
@@ -38,7 +38,7 @@ impl<W: Workload> External<'_, W> {
         let starting = &mut self.members[nodes.start as usize..nodes.end as usize];
         if traced {
             let processes = starting.iter_mut().flat_map(|member| &mut member.process);
-            let_start_together(processes, self.program.start_patience)?;
+            await_startup(processes, self.program.start_patience)?;
         }
         for node in nodes.clone() {
             self.send_init(node)?;
@@ -150,17 +150,17 @@ impl<W: Workload> External<'_, W> {
                 left = timeout;
             }
             let waited = match deadline {
-                Some(_) => Waited::Silent,
+                Some(_) => WaitOutcome::Silent,
                 None => self.poll(nodes, node, SLICE.min(left)),
             };
             let is_ready = self.members[node as usize].is_ready();
-            if is_ready || waited != Waited::Busy && relays < MAX_RELAYS && self.relay(nodes) {
+            if is_ready || waited != WaitOutcome::Busy && relays < MAX_RELAYS && self.relay(nodes) {
                 relays += 1;
                 continue;
             }
             let goes_on = match deadline {
                 Some(deadline) => self.fire_next(nodes, deadline),
-                None => waited != Waited::ForEver && !left.is_zero(),
+                None => waited != WaitOutcome::ForEver && !left.is_zero(),
             };
             if !goes_on {
                 return self.failure.is_none().then_some(node);
@@ -170,21 +170,21 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Waits up to `span` of real time for a node, and for the others if only they can make it go on.
-    fn poll(&mut self, nodes: &Range<u32>, node: u32, span: Duration) -> Waited {
+    fn poll(&mut self, nodes: &Range<u32>, node: u32, span: Duration) -> WaitOutcome {
         let mut waited = self.with_outbox(node, |this, out| this.wait_for(node, span, out));
-        if waited == Waited::Busy || self.members[node as usize].is_ready() {
+        if waited == WaitOutcome::Busy || self.members[node as usize].is_ready() {
             return waited;
         }
         for other in nodes.clone().filter(|other| *other != node) {
-            let span = if waited == Waited::ForEver {
+            let span = if waited == WaitOutcome::ForEver {
                 span
             } else {
                 Duration::ZERO
             };
             if self.with_outbox(other, |this, out| this.wait_for(other, span, out))
-                != Waited::ForEver
+                != WaitOutcome::ForEver
             {
-                waited = Waited::Silent;
+                waited = WaitOutcome::Silent;
             }
         }
         waited

@@ -14,7 +14,7 @@ use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, Tracing, now}
 use sibcheck_simulator::{
     simulation::{Nanos, NodeClock},
     with_words,
-    workloads::{Request, Speaker, Topology, Wording as _, Workload},
+    workloads::{Codec, Request, Schema as _, Topology, Workload},
 };
 
 use crate::services::Services;
@@ -48,7 +48,7 @@ const RESTLESS: &str = "a node on a clock of ours did not come to rest; it may c
 
 /// The behaviour of a node that hears nothing from its peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Alone {
+pub struct IsolatedBehaviour {
     /// The median time between its own activities; `None` for a node that only reacts to messages.
     pub period: Option<Nanos>,
     /// Whether it acknowledges every write. If false, it must hear from others first, or its output did not
@@ -61,7 +61,7 @@ pub struct Alone {
 /// # Errors
 ///
 /// When the program cannot run on a simulated clock, with the reason as a sentence.
-pub fn left_alone(program: &Program, nodes: u32) -> Result<Alone, String> {
+pub fn probe_isolated(program: &Program, nodes: u32) -> Result<IsolatedBehaviour, String> {
     let folder = program.folder.join("timers");
     let found = with_words!(program.dialect.words(), W, words => {
         watch::<W>(program, words, nodes, &folder)
@@ -69,7 +69,7 @@ pub fn left_alone(program: &Program, nodes: u32) -> Result<Alone, String> {
     // The folder is useful only after a failure, and nothing here counts as one.
     let _ = fs::remove_dir_all(&folder);
     match found {
-        Ok(Some(watched)) => Ok(Alone {
+        Ok(Some(watched)) => Ok(IsolatedBehaviour {
             period: median_gap(&watched.moments),
             answers: watched.answers,
         }),
@@ -81,7 +81,7 @@ pub fn left_alone(program: &Program, nodes: u32) -> Result<Alone, String> {
             ..
         }) => Err(format!("{source}; {remedy}")),
         // The real run will report this error.
-        Err(_) => Ok(Alone {
+        Err(_) => Ok(IsolatedBehaviour {
             period: None,
             answers: true,
         }),

@@ -31,8 +31,8 @@ mod time;
 pub use logging::Logging;
 pub use run_size::size_runs;
 pub use sibcheck_campaign::{
-    Again, Effort, FirstSighting, Observed, Purpose, Repeats, Rung, Wanted, had_no_effect, ladder,
-    look_again, without_ladder,
+    Effort, FaultLevel, FirstFailure, Observed, Purpose, Repeats, Reproduction, WantedFaults,
+    fault_levels, had_no_effect, reproduce_and_shrink, single_level,
 };
 pub use time::{NeedsVirtualTime, settle_time};
 
@@ -53,7 +53,7 @@ use sibcheck_process::{self as process, Leaks};
 use sibcheck_simulator::{
     plans::{Plan, Schedule, SeededChoices, Shape},
     runner, with_words,
-    workloads::{Dialect, Wording as _, Workload},
+    workloads::{Dialect, Schema as _, Workload},
 };
 
 use crate::driver::{Deviation, External, FailureKind, NodeFailure, Program, Tolerated};

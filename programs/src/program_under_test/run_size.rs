@@ -18,7 +18,7 @@ use sibcheck_simulator::{
     plans::{Shape, Time, generate},
     simulation::Nanos,
     with_words,
-    workloads::{Wording, Workload},
+    workloads::{Schema, Workload},
 };
 
 use super::{ProgramUnderTest, Purpose};
@@ -91,7 +91,7 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
         groups(start, usual.saturating_sub(start))
     };
     let has_keys = with_words!(subject.dialect().words(), W, words => {
-        <<W as Workload>::Words as Wording<_>>::has_keys(words)
+        <<W as Workload>::Words as Schema<_>>::has_keys(words)
     });
     if !has_keys {
         // All clients use one object, and each answer may hold all that was sent.

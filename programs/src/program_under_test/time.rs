@@ -8,7 +8,7 @@ use sibcheck_simulator::{
     workloads::Workload as _,
 };
 
-use crate::driver::{Alone, Followers, Program, Trials, left_alone};
+use crate::driver::{Followers, IsolatedBehaviour, Prober, Program, probe_isolated};
 
 /// The requested faults need virtual time, which is not available.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -32,7 +32,7 @@ const TRIES_AGAIN: Nanos = Nanos::from_millis(1_000);
 /// How the nodes of a cluster do without their leader, if they agree with each other before they answer.
 fn followers(program: &Program, nodes: u32) -> Option<Followers> {
     let agrees_first = with_workload!(program.dialect.workload(), W => W::AGREES_FIRST);
-    (agrees_first && nodes > 1).then(|| Trials::new(program, nodes).followers())?
+    (agrees_first && nodes > 1).then(|| Prober::new(program, nodes).followers())?
 }
 
 /// Chooses the kind of time for the runs of a program, and detects the period of its timers unless the shape
@@ -78,8 +78,8 @@ pub fn settle_time(
         }
         return Ok(None);
     }
-    match left_alone(program, shape.nodes) {
-        Ok(Alone { period, answers }) => {
+    match probe_isolated(program, shape.nodes) {
+        Ok(IsolatedBehaviour { period, answers }) => {
             // Both settings are given together, or detected together.
             shape.agrees_first |= shape.period.is_none() && !answers;
             let silent = shape.faults.contains(&FaultName::ServiceLoss);

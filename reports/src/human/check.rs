@@ -15,8 +15,8 @@ use sibcheck_checkers::{
     sorting::Order,
 };
 use sibcheck_programs::{
-    driver::{NotTaken, UnknownRequest},
-    program_under_test::Rung,
+    driver::{UnknownRequest, UnsupportedKind},
+    program_under_test::FaultLevel,
 };
 use sibcheck_simulator::plans::{Kind, Shape, Time};
 
@@ -333,7 +333,7 @@ fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
 }
 
 /// The rung on which a program first failed. `faultless` is true if the shrunk plan fails without any fault.
-fn first_failure(rungs: &[Rung], faultless: bool) -> Option<String> {
+fn first_failure(rungs: &[FaultLevel], faultless: bool) -> Option<String> {
     let first = rungs.iter().position(|rung| rung.failed)?;
     let name = rungs[first].name;
     let below: Vec<_> = rungs[..first].iter().map(|rung| rung.name).collect();
@@ -346,9 +346,9 @@ fn first_failure(rungs: &[Rung], faultless: bool) -> Option<String> {
 }
 
 /// Each kind with the program's reaction. Kinds with the same reaction are listed together.
-fn kinds_not_taken(not_taken: &[NotTaken]) -> String {
+fn kinds_not_taken(not_taken: &[UnsupportedKind]) -> String {
     let mut reactions: Vec<(String, &str)> = Vec::new();
-    for NotTaken { kind, how } in not_taken {
+    for UnsupportedKind { kind, how } in not_taken {
         match reactions.last_mut() {
             Some((kinds, same)) if *same == how => {
                 // Writing to a string cannot fail.
@@ -365,7 +365,7 @@ fn kinds_not_taken(not_taken: &[NotTaken]) -> String {
 
 /// The result of a rung. Runs that held, inconclusive ones, and those in which the rung's faults affected
 /// nothing are counted separately.
-fn rung_result(rung: &Rung) -> String {
+fn rung_result(rung: &FaultLevel) -> String {
     if rung.failed {
         return format!("failed in run {}", rung.done() + 1);
     }
@@ -394,12 +394,13 @@ mod tests {
 
     #[test]
     fn a_fault_is_named_only_if_it_takes_one() {
-        let rung = |name, failed| Rung {
+        let rung = |name, failed| FaultLevel {
             failed,
-            ..Rung::new(name, Vec::new(), Vec::new())
+            ..FaultLevel::new(name, Vec::new(), Vec::new())
         };
         let rungs = [rung("no faults", false), rung("partitions", true)];
-        let told = |rungs: &[Rung], faultless| first_failure(rungs, faultless).unwrap_or_default();
+        let told =
+            |rungs: &[FaultLevel], faultless| first_failure(rungs, faultless).unwrap_or_default();
         assert!(told(&rungs, false).starts_with("first failed with partitions; it held below"));
         assert!(told(&rungs, true).starts_with("found with partitions, but it takes no fault"));
         assert!(told(&rungs[1..], true).starts_with("first failed on the lowest rung"));

@@ -6,7 +6,7 @@ use sibcheck_checkers::{
     Outcome,
     outside::{self, Outside, OutsideLines},
 };
-use sibcheck_programs::program_under_test::Rung;
+use sibcheck_programs::program_under_test::FaultLevel;
 use sibcheck_simulator::simulation::FaultName;
 
 use crate::{
@@ -101,7 +101,7 @@ fn whole(checked: &Checked) -> Markup {
 }
 
 /// The levels of faults, with what held on each and what was not exercised.
-fn levels(rungs: &[Rung]) -> Markup {
+fn levels(rungs: &[FaultLevel]) -> Markup {
     html! {
         table.levels {
             caption { "Each level adds a kind of fault to those above" }

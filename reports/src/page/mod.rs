@@ -20,7 +20,7 @@ pub use commands::{HtmlReport, of_findings};
 
 use crate::words::thousands;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use sibcheck_campaign::{JudgedRun, Observed};
+use sibcheck_campaign::{CheckedRun, Observed};
 use sibcheck_checkers::{AnyJudged, Outcome, judged::Violated, outside::OutsideLines};
 
 use crate::picture::Trace;
@@ -115,7 +115,7 @@ fn trace(judged: &dyn AnyJudged, text: &str) -> Trace {
 }
 
 /// The messages and faults of one run.
-fn run(judged: &JudgedRun) -> Markup {
+fn run(judged: &CheckedRun) -> Markup {
     let traffic = &judged.run.traffic;
     let fates = [
         ("sent", traffic.sent),

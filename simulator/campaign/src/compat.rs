@@ -6,10 +6,10 @@ use sibcheck_simulator::plans::{Plan, Shape, Shrunk};
 use sibcheck_stores::{Store, StoreName};
 
 use super::{
-    CampaignOn, Effort, JudgedRun, Observed, Purpose, RunError, Subject, Tally,
-    again::{Finding, shrink},
+    CampaignOn, CheckedRun, Effort, Observed, Purpose, RunError, Subject, Tally,
     of_store::run_and_check,
-    without_ladder,
+    reproduce::{Finding, shrink},
+    single_level,
 };
 
 /// Runs a plan on a store in this process, and judges the history.
@@ -17,7 +17,7 @@ use super::{
 /// # Errors
 ///
 /// When the recorded history contradicts itself, which is a bug of this program.
-pub fn run_and_judge(store: StoreName, plan: &Plan) -> Result<JudgedRun, RunError> {
+pub fn run_and_judge(store: StoreName, plan: &Plan) -> Result<CheckedRun, RunError> {
     Ok(run_and_check(store.into(), plan, false)?.0)
 }
 
@@ -29,7 +29,7 @@ pub fn run_and_judge(store: StoreName, plan: &Plan) -> Result<JudgedRun, RunErro
 pub fn run_and_judge_traced(
     store: StoreName,
     plan: &Plan,
-) -> Result<(JudgedRun, String), RunError> {
+) -> Result<(CheckedRun, String), RunError> {
     run_and_check(store.into(), plan, true)
 }
 
@@ -87,7 +87,7 @@ pub struct Failure {
 
 impl Campaign {
     fn on_the_store(&self) -> CampaignOn<'_, StoreName> {
-        let rungs = without_ladder(self.shape.faults.clone(), self.shape.bursts);
+        let rungs = single_level(self.shape.faults.clone(), self.shape.bursts);
         let mut campaign = CampaignOn::new(&self.store, self.shape.clone(), rungs, self.seed);
         campaign.effort = Effort::Planned;
         campaign.jobs = self.threads;

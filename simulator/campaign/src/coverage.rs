@@ -7,7 +7,7 @@ use std::fmt;
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{plans::Shape, simulation::FaultName, workloads::Dialect};
 
-use super::{Rung, Tally, had_no_effect};
+use super::{FaultLevel, Tally, had_no_effect};
 use crate::SERVICE_REQUESTS;
 
 /// Something that the claim depends on, and that no run exercised.
@@ -52,7 +52,7 @@ pub struct Coverage<'a> {
     pub tally: &'a Tally,
     /// The levels of faults, each of which has to be exercised.
     #[doc(hidden)]
-    pub levels: &'a [Rung],
+    pub levels: &'a [FaultLevel],
     /// Further faults that have to be exercised.
     #[doc(hidden)]
     pub faults: &'a [FaultName],
@@ -91,7 +91,7 @@ impl Coverage<'_> {
         gaps
     }
 
-    fn gap_of(&self, level: &Rung) -> Option<Gap> {
+    fn gap_of(&self, level: &FaultLevel) -> Option<Gap> {
         let is_finished = !level.failed && level.planned > 0 && level.done() == level.planned;
         if !is_finished || self.is_covered_above(level) {
             return None;
@@ -110,7 +110,7 @@ impl Coverage<'_> {
     }
 
     /// Whether the highest level, which has the faults of all lower ones, has tested what this one adds.
-    fn is_covered_above(&self, level: &Rung) -> bool {
+    fn is_covered_above(&self, level: &FaultLevel) -> bool {
         let highest = self.levels.last();
         highest.is_some_and(|highest| highest.name != level.name && highest.held > 0)
             && level.own.iter().all(|fault| self.was_exercised(*fault))
@@ -150,7 +150,7 @@ impl Coverage<'_> {
 
     /// Whether all that a level adds can affect only messages between nodes, and there were none so far.
     #[doc(hidden)]
-    pub fn is_dormant(&self, level: &Rung) -> bool {
+    pub fn is_dormant(&self, level: &FaultLevel) -> bool {
         // Requests to services are reordered, too.
         let has_target = |fault: &FaultName| {
             !needs_messages(*fault) || *fault == FaultName::Reorder && self.uses_services()

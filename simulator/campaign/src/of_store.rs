@@ -6,14 +6,14 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use super::{JudgedRun, Observed, Purpose, RunError, Subject, judged};
+use super::{CheckedRun, Observed, Purpose, RunError, Subject, judged};
 
 /// Runs a plan on a store and checks the history. The trace is empty unless `traced`.
 pub(crate) fn run_and_check(
     store: Store,
     plan: &Plan,
     traced: bool,
-) -> Result<(JudgedRun, String), RunError> {
+) -> Result<(CheckedRun, String), RunError> {
     let (recorded, trace) = run_store(store, plan, traced);
     let run = match recorded {
         AnyRecorded::Siblings(recorded) => judged(plan, recorded),

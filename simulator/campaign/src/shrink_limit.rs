@@ -12,7 +12,7 @@ const SHRINKING: Duration = Duration::from_secs(10);
 const SHRINKING_TRIES: u64 = 150;
 
 /// The time limit for those minimum tries.
-pub const LONGEST_SHRINKING: Duration = Duration::from_secs(25);
+pub const MAX_SHRINK_TIME: Duration = Duration::from_secs(25);
 
 /// For a failed node, shrinking stops after this many tries in a row without progress. Such failures are
 /// seldom races, and each run may have to wait until the node times out.
@@ -43,7 +43,7 @@ impl ShrinkLimit {
     pub fn go_on(&mut self, tries: u64, smallest: usize) -> bool {
         let limit = match self.given {
             Some(given) => given,
-            None if self.violation && tries < SHRINKING_TRIES => LONGEST_SHRINKING,
+            None if self.violation && tries < SHRINKING_TRIES => MAX_SHRINK_TIME,
             None => SHRINKING,
         };
         if smallest < self.stands.0 {

@@ -3,7 +3,7 @@
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::plans::{Plan, SeededChoices, Shape, generate};
 
-use super::{JudgedRun, RunError};
+use super::{CheckedRun, RunError};
 use crate::{FailureKind, NodeFailure};
 
 /// Something on which plans are run.
@@ -99,7 +99,7 @@ pub enum Purpose {
 #[derive(Clone, Debug)]
 pub struct Observed {
     /// The run and its verdict. If a node failed, they cover what was recorded until then.
-    pub judged: JudgedRun,
+    pub judged: CheckedRun,
     /// The trace: a JSON object for each message, one a line.
     pub trace: String,
     /// What each node wrote to stderr, by its name.
@@ -114,8 +114,8 @@ impl Observed {
     #[doc(hidden)]
     pub fn in_process(
         purpose: Purpose,
-        run: impl FnOnce() -> Result<JudgedRun, RunError>,
-        run_traced: impl FnOnce() -> Result<(JudgedRun, String), RunError>,
+        run: impl FnOnce() -> Result<CheckedRun, RunError>,
+        run_traced: impl FnOnce() -> Result<(CheckedRun, String), RunError>,
     ) -> Result<Self, RunError> {
         let mut observed = Self {
             judged: run()?,

@@ -9,11 +9,11 @@ use sibcheck_simulator::{
     plans::Plan,
     simulation::{FaultName, Traffic},
     with_words,
-    workloads::Wording as _,
+    workloads::Schema as _,
 };
 use sibcheck_stores::Load;
 
-use super::JudgedRun;
+use super::CheckedRun;
 
 /// The situation of a request from a node to a service. It is listed only if it arose.
 pub const SERVICE_REQUESTS: &str = "requests to services";
@@ -169,8 +169,8 @@ impl Tally {
         }
     }
 
-    pub(crate) fn count(&mut self, plan: &Plan, judged: &JudgedRun) {
-        let JudgedRun { run, told } = judged;
+    pub(crate) fn count(&mut self, plan: &Plan, judged: &CheckedRun) {
+        let CheckedRun { run, told } = judged;
         *self.outcomes.entry(told.outcome()).or_default() += 1;
         self.operations += run.planned as u64;
         self.final_reads += (told.operations() - run.planned) as u64;
@@ -218,7 +218,7 @@ impl Tally {
     }
 
     /// Counts the writes of the longest texts.
-    fn count_big_writes(&mut self, plan: &Plan, judged: &JudgedRun) {
+    fn count_big_writes(&mut self, plan: &Plan, judged: &CheckedRun) {
         let length = |value: &Json| value.as_str().map_or(0, str::len);
         let longest = plan.values.iter().map(length).max().unwrap_or(0);
         let steps = judged.run.steps.iter();
@@ -234,7 +234,7 @@ impl Tally {
         }
     }
 
-    fn count_faults(&mut self, plan: &Plan, judged: &JudgedRun) {
+    fn count_faults(&mut self, plan: &Plan, judged: &CheckedRun) {
         let run = &judged.run;
         for (fault, record) in plan.faults.iter().zip(&run.faults) {
             let count = self.faults.entry(fault.what.name()).or_default();

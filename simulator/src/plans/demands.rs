@@ -13,7 +13,7 @@ use sibcheck_checkers_core::{
 
 use crate::{
     simulation::{Latency, Nanos, NetworkPlan},
-    workloads::{Act, Acts, Dialect, Script, Topology, Wording, Workload, with_words},
+    workloads::{Act, Acts, Dialect, Schema, Script, Topology, Workload, with_words},
 };
 
 use super::{

@@ -10,7 +10,7 @@ use crate::{
     choices::{Choices, narrow},
     simulation::{Distribution, Fault, FaultKind, Latency, Link, Nanos, NetworkPlan, Purpose},
     workloads::{
-        Act, Acts, Dialect, Drawing, Values, Wording, Workload, siblings, with_words, with_workload,
+        Act, Acts, Dialect, Drawing, Schema, Values, Workload, siblings, with_words, with_workload,
     },
 };
 
@@ -288,7 +288,7 @@ fn generate_of<W: Workload>(
     choices: &mut impl Choices,
     origin: String,
 ) -> Plan {
-    let has_keys = words.is_none_or(Wording::has_keys);
+    let has_keys = words.is_none_or(Schema::has_keys);
     let keys = if has_keys { shape.keys.max(1) } else { 1 };
     let nodes = shape.nodes.max(1);
     let groups = shape.groups.clamp(1, keys.min(shape.clients.max(1)));
@@ -334,7 +334,7 @@ fn generate_of<W: Workload>(
     };
     plan.wait_for(shape);
     plan.timeout_ns = plan.timeout_ns + patience;
-    if words.is_none_or(Wording::sends_anything) {
+    if words.is_none_or(Schema::sends_anything) {
         draw_vocabulary(&mut plan, shape, stratum, choices);
     }
     if shape.conditions.mixes_contexts {
@@ -403,7 +403,7 @@ fn overtaking<W: Workload>(shape: &Shape, period: Nanos) -> Latency {
 
 /// The first keys of a workload, or a nameless one if there is only one object.
 pub(super) fn plain_keys<W: Workload>(words: Option<&W::Words>, count: usize) -> Vec<Key> {
-    if words.is_none_or(Wording::has_keys) {
+    if words.is_none_or(Schema::has_keys) {
         let own = |at| words.and_then(|words| words.plain_key(at));
         (0..count)
             .map(|at| own(at).unwrap_or_else(|| W::plain_key(at)))

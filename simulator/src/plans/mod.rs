@@ -8,7 +8,6 @@
 //! refused in advance, since only the run shows that they do.
 
 mod blank;
-mod compat;
 mod demands;
 mod faults;
 mod file;
@@ -28,15 +27,15 @@ mod vocabulary;
 #[cfg(feature = "fuzzing")]
 pub use crate::choices::ByteChoices;
 pub use crate::choices::{Choices, SeededChoices};
+pub use crate::compat::plans::*;
 pub use crate::workloads::Act;
-pub use compat::read_plan;
 pub use demands::{Demand, Denied, demands};
 pub use file::{PlanError, PlanFile, write_plan};
 pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
 pub use schedule::Schedule;
 pub use shape::{Conditions, Shape};
-pub use shrink::{Position, Shrinker, Shrunk, Sighting, shrink};
+pub use shrink::{Position, ShrinkHints, Shrinker, Shrunk, shrink};
 pub use strata::{STRATA, Stratum, fewest_runs};
 #[cfg(feature = "fuzzing")]
 pub use strategy::{PlanStrategy, plans};

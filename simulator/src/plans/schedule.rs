@@ -11,7 +11,7 @@ use super::{Plan, Shape, Step, Time, faults, file::MOST_KEYS, generate};
 use crate::{
     choices::{Choices, narrow},
     simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, PartitionShape, Purpose},
-    workloads::{Wording as _, WorkloadName, with_words},
+    workloads::{Schema as _, WorkloadName, with_words},
 };
 
 /// The time from the last request to the final reads.

@@ -9,7 +9,7 @@ use sibcheck_stores::StoreName;
 use crate::{
     simulation::{Distribution, FaultName, Nanos},
     workloads::{
-        Dialect, Topology, Wording as _, Workload, WorkloadName, with_words, with_workload,
+        Dialect, Schema as _, Topology, Workload, WorkloadName, with_words, with_workload,
     },
 };
 

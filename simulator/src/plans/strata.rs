@@ -9,7 +9,7 @@ use sibcheck_stores::StoreName;
 
 use crate::{
     simulation::{Latency, Nanos, NetworkPlan},
-    workloads::{Drawing, Habit, Workload, with_words, with_workload},
+    workloads::{ClientProfile, Drawing, Workload, with_words, with_workload},
 };
 
 use super::Shape;
@@ -64,10 +64,10 @@ impl Stratum {
         match seed % STRATA {
             0 if shape.nodes > 1 => Self::Staying,
             1 if shape.nodes > 1 => Self::Roaming,
-            2 if shape.nodes > 1 && suits(Habit::Outrunning) => Self::Outrunning,
+            2 if shape.nodes > 1 && suits(ClientProfile::Outrunning) => Self::Outrunning,
             3 => Self::HotKey,
-            4 if suits(Habit::Alike) => Self::Alike,
-            5 if suits(Habit::Deleting) => Self::Deleting,
+            4 if suits(ClientProfile::Alike) => Self::Alike,
+            5 if suits(ClientProfile::Deleting) => Self::Deleting,
             // These stores remove tombstones, and might do so too early.
             6 | 7 if shape.store.is_some_and(StoreName::members_change) => Self::Emptying,
             _ => Self::Free,
@@ -75,13 +75,13 @@ impl Stratum {
     }
 
     /// The habit that it prescribes for the clients' operations, if any.
-    pub(super) const fn habit(self) -> Option<Habit> {
+    pub(super) const fn habit(self) -> Option<ClientProfile> {
         match self {
             Self::Free | Self::Staying | Self::Roaming | Self::HotKey => None,
-            Self::Outrunning => Some(Habit::Outrunning),
-            Self::Alike => Some(Habit::Alike),
-            Self::Deleting => Some(Habit::Deleting),
-            Self::Emptying => Some(Habit::Emptying),
+            Self::Outrunning => Some(ClientProfile::Outrunning),
+            Self::Alike => Some(ClientProfile::Alike),
+            Self::Deleting => Some(ClientProfile::Deleting),
+            Self::Emptying => Some(ClientProfile::Emptying),
         }
     }
 

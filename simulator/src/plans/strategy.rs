@@ -6,7 +6,7 @@ use proptest::{
     test_runner::TestRunner,
 };
 
-use super::{Plan, SeededChoices, Shape, Shrinker, Sighting, generate};
+use super::{Plan, SeededChoices, Shape, ShrinkHints, Shrinker, generate};
 
 /// A proptest strategy for plans within a shape; see [`plans`].
 #[derive(Clone, Debug)]
@@ -28,7 +28,7 @@ impl Strategy for PlanStrategy {
         let origin = format!("proptest, seed {seed}");
         let plan = generate(&self.shape, &mut SeededChoices::new(seed), origin);
         Ok(PlanTree {
-            shrinker: Shrinker::new(plan, &Sighting::default()),
+            shrinker: Shrinker::new(plan, &ShrinkHints::default()),
         })
     }
 }
@@ -48,7 +48,7 @@ impl ValueTree for PlanTree {
 
     fn simplify(&mut self) -> bool {
         // A failed property does not say when its steps ran.
-        self.shrinker.accept(&Sighting::default());
+        self.shrinker.accept(&ShrinkHints::default());
         self.shrinker.propose().is_some()
     }
 

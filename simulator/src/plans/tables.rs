@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 use sibcheck_stores::Key;
 
-use crate::workloads::{Wording as _, Workload, with_words, with_workload};
+use crate::workloads::{Schema as _, Workload, with_words, with_workload};
 
 use super::Plan;
 

@@ -9,6 +9,7 @@ mod maelstrom;
 mod message;
 mod template;
 
+pub use crate::compat::protocol::*;
 #[cfg(feature = "programs")]
 pub use conformance::{Case, CaseError};
 #[cfg(feature = "programs")]
@@ -16,6 +17,6 @@ pub use difference::{Compared, Difference, Field};
 pub use error_code::ErrorCode;
 pub use maelstrom::{SERVICES, Workload, WorkloadProbe, workload_probes};
 pub use message::{Envelope, Malformed, error_body, object, parse_line};
-pub use template::{Pointer, StatusWords, Template, kind};
+pub use template::{Pointer, StatusSchema, Template, kind};
 
 pub(crate) use template::{Filling, Numbers, Placeholder, is_one_of, there};

@@ -302,7 +302,7 @@ fn filled(json: &Json, filling: &Filling<'_>) -> Json {
 /// How the status in an answer tells whether a write was carried out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct StatusWords {
+pub struct StatusSchema {
     /// The place of the status in the answer. If there is no status, the write was carried out.
     pub at: Pointer,
     /// Statuses of writes that were carried out.
@@ -311,7 +311,7 @@ pub struct StatusWords {
     pub refused: Vec<Json>,
 }
 
-impl StatusWords {
+impl StatusSchema {
     /// Whether an answer says that the write was carried out.
     ///
     /// # Errors

@@ -37,7 +37,7 @@ pub fn run_store(store: Store, plan: &Plan, traced: bool) -> (AnyRecorded, Strin
     )
 }
 
-pub(super) fn run_on<W: Workload, N: Serves<W>>(
+pub(crate) fn run_on<W: Workload, N: Serves<W>>(
     store: Store,
     plan: &Plan,
     traced: bool,

@@ -15,11 +15,11 @@ use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers_core::{Claim, calls::Model};
 
 use super::{
-    Act, Wording as _, Words, Workload, WorkloadName, calls,
+    Act, AnySchema, Schema as _, Workload, WorkloadName, calls,
     registers::{self, Task},
     siblings, with_words,
 };
-use crate::protocol::{Placeholder, StatusWords, Template};
+use crate::protocol::{Placeholder, StatusSchema, Template};
 
 /// A vocabulary for requests and answers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub enum Dialect {
     /// The words of another workload of Maelstrom's.
     Calls(Model),
     /// A dialect that a file describes.
-    Custom(Arc<Words>),
+    Custom(Arc<AnySchema>),
 }
 
 impl fmt::Display for Dialect {
@@ -97,7 +97,7 @@ impl<'de> Deserialize<'de> for Dialect {
 
             fn visit_map<A: de::MapAccess<'de>>(self, words: A) -> Result<Dialect, A::Error> {
                 let words = Map::<String, Json>::deserialize(MapAccessDeserializer::new(words))?;
-                let words = Words::from_json(words).map_err(de::Error::custom)?;
+                let words = AnySchema::from_json(words).map_err(de::Error::custom)?;
                 Dialect::custom(words).map_err(de::Error::custom)
             }
         }
@@ -148,31 +148,32 @@ impl Dialect {
     }
 
     /// Its words.
-    pub fn words(&self) -> &Words {
+    pub fn words(&self) -> &AnySchema {
         macro_rules! built_in {
             ($workload:ident, $words:path) => {{
-                static WORDS: LazyLock<Words> =
-                    LazyLock::new(|| Words::$workload(Box::new($words())));
+                static WORDS: LazyLock<AnySchema> =
+                    LazyLock::new(|| AnySchema::$workload(Box::new($words())));
                 &WORDS
             }};
         }
         match self {
-            Self::Vc => built_in!(Siblings, siblings::words::vc),
-            Self::Dvv => built_in!(Siblings, siblings::words::dvv),
-            Self::Vv => built_in!(Siblings, siblings::words::vv),
-            Self::Kv => built_in!(Siblings, siblings::words::kv),
-            Self::Mv => built_in!(Siblings, siblings::words::mv),
-            Self::LinKv => built_in!(Registers, registers::words::lin_kv),
+            Self::Vc => built_in!(Siblings, siblings::schema::vc),
+            Self::Dvv => built_in!(Siblings, siblings::schema::dvv),
+            Self::Vv => built_in!(Siblings, siblings::schema::vv),
+            Self::Kv => built_in!(Siblings, siblings::schema::kv),
+            Self::Mv => built_in!(Siblings, siblings::schema::mv),
+            Self::LinKv => built_in!(Registers, registers::schema::lin_kv),
             Self::Store(task) => {
-                static WORDS: LazyLock<[Words; Task::ALL.len()]> = LazyLock::new(|| {
-                    Task::ALL
-                        .map(|task| Words::Registers(Box::new(registers::words::of_task(task))))
+                static WORDS: LazyLock<[AnySchema; Task::ALL.len()]> = LazyLock::new(|| {
+                    Task::ALL.map(|task| {
+                        AnySchema::Registers(Box::new(registers::schema::of_task(task)))
+                    })
                 });
                 &WORDS[*task as usize]
             }
             Self::Calls(model) => {
-                static WORDS: LazyLock<[Words; Model::ALL.len()]> = LazyLock::new(|| {
-                    Model::ALL.map(|model| Words::Calls(Box::new(calls::Words::of(model))))
+                static WORDS: LazyLock<[AnySchema; Model::ALL.len()]> = LazyLock::new(|| {
+                    Model::ALL.map(|model| AnySchema::Calls(Box::new(calls::Schema::of(model))))
                 });
                 &WORDS[*model as usize]
             }
@@ -188,7 +189,7 @@ impl Dialect {
     /// The object, if clients only ask for it and get an answer.
     pub fn model(&self) -> Option<Model> {
         match self.words() {
-            Words::Calls(words) => Some(words.model),
+            AnySchema::Calls(words) => Some(words.model),
             _ => None,
         }
     }
@@ -205,7 +206,7 @@ impl Dialect {
 
     /// Whether clients send a write again after a timeout, since it has a sequence number.
     pub fn retries_writes(&self) -> bool {
-        matches!(self.words(), Words::Registers(words) if words.write.request.has(Placeholder::Sequence))
+        matches!(self.words(), AnySchema::Registers(words) if words.write.request.has(Placeholder::Sequence))
     }
 
     /// The claims by which its programs can be judged, the usual one first.
@@ -249,7 +250,8 @@ impl Dialect {
         };
         let Object { object } = toml::from_str(text).map_err(syntax)?;
         let workload = WorkloadName::of_object(object.as_deref())?;
-        let words = toml::Deserializer::parse(text).and_then(|read| Words::read(workload, read));
+        let words =
+            toml::Deserializer::parse(text).and_then(|read| AnySchema::read(workload, read));
         Self::custom(words.map_err(syntax)?)
     }
 
@@ -258,7 +260,7 @@ impl Dialect {
     /// # Errors
     ///
     /// When the words are not consistent with each other.
-    pub fn custom(words: Words) -> Result<Self, DialectError> {
+    pub fn custom(words: AnySchema) -> Result<Self, DialectError> {
         let name = words.name();
         let unreadable = |letter: char| letter.is_whitespace() || outside::acts(letter);
         if name.is_empty() || name.contains(unreadable) {
@@ -300,7 +302,7 @@ impl WorkloadName {
     }
 }
 
-impl Words {
+impl AnySchema {
     /// Reads the words of a dialect from a plan.
     fn from_json(mut words: Map<String, Json>) -> Result<Self, String> {
         let object = words.get("object").and_then(Json::as_str);
@@ -338,7 +340,7 @@ impl DialectError {
     }
 
     /// Checks that a status distinguishes writes that were carried out from those that were not.
-    pub(super) fn status(place: &str, status: &StatusWords) -> Result<(), Self> {
+    pub(super) fn status(place: &str, status: &StatusSchema) -> Result<(), Self> {
         if status.applied.is_empty() && status.refused.is_empty() {
             let what = "name the statuses of writes that were carried out as applied, and of those that were not as refused";
             return Err(Self::meaning(place, what));

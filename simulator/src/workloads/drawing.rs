@@ -11,10 +11,10 @@ pub trait Drawing<W: Workload> {
     fn draw(choices: &mut impl Choices) -> Self;
 
     /// Whether a habit has any effect with these words of a program's dialect and this claim.
-    fn suits(habit: Habit, words: Option<&W::Words>, claim: Claim) -> bool;
+    fn suits(habit: ClientProfile, words: Option<&W::Words>, claim: Claim) -> bool;
 
     /// Applies a habit.
-    fn lay_down(&mut self, habit: Habit);
+    fn lay_down(&mut self, habit: ClientProfile);
 
     /// Excludes acts that the dialect of a program has no words for, or that leave its claim undecided.
     fn leave_out(&mut self, words: &W::Words, claim: Claim);
@@ -38,7 +38,7 @@ pub trait Drawing<W: Workload> {
 
 /// A behaviour that a plan can impose on all its clients, so that it is not left to chance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Habit {
+pub enum ClientProfile {
     /// Clients take an answer from one node and use it at once at another, which may not have the same data
     /// yet.
     Outrunning,

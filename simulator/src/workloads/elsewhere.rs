@@ -2,7 +2,7 @@
 
 /// Where a client sends a request again that its node has not carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Elsewhere {
+pub enum RetryTarget {
     /// To the node at this position.
     Node(u32),
     /// To the next node, after a while: nobody may lead yet.

@@ -11,14 +11,14 @@ use super::DialectError;
 /// The bodies of the two requests. Each is sent to the node that is to join or to leave.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct MemberWords {
+pub struct MembershipSchema {
     /// Become a member of the cluster again.
     pub join: Template,
     /// Leave the cluster.
     pub leave: Template,
 }
 
-impl MemberWords {
+impl MembershipSchema {
     /// The body of a request, without its id.
     pub fn body(&self, change: Change) -> Map<String, Json> {
         let template = match change {

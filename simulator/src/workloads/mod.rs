@@ -5,7 +5,7 @@
 //! - what a client may do in one step ([`Acts`]), and how such steps are generated ([`Drawing`]) and
 //!   simplified;
 //! - what clients remember and record, and what they request next ([`Clients`]);
-//! - how requests and answers are worded ([`Wording`], [`Speaker`]): its dialects;
+//! - how requests and answers are worded ([`Schema`], [`Codec`]): its dialects;
 //! - the scripts with which every store is tested first ([`Workload::demands`]), and the claims by which it
 //!   can be judged;
 //! - the object of its histories, which determines the checker.
@@ -24,12 +24,13 @@ pub mod siblings;
 mod topology;
 mod values;
 
+pub use crate::compat::workloads::*;
 pub use calls::Calls;
 pub use dialect::{Dialect, DialectError, UnknownDialect};
-pub use drawing::{Drawing, Habit};
-pub use elsewhere::Elsewhere;
+pub use drawing::{ClientProfile, Drawing};
+pub use elsewhere::RetryTarget;
 pub use glossary::Field;
-pub use members::MemberWords;
+pub use members::MembershipSchema;
 pub use registers::Registers;
 pub use script::{Line, Script};
 pub use siblings::Siblings;
@@ -62,13 +63,13 @@ pub trait Workload: Copy + Debug + 'static {
     /// How clients must behave with certain nodes.
     type Behaviour: Copy + Debug + Default;
     /// The words of a dialect.
-    type Words: Wording<Self::Act>;
+    type Words: Schema<Self::Act>;
     /// The clients of one run.
     type Clients: Clients<Self>;
     /// How acts are generated for one plan.
     type Drawing: Drawing<Self>;
     /// Translates one dialect for one run.
-    type Speaker<'p>: Speaker<'p, Self>;
+    type Speaker<'p>: Codec<'p, Self>;
 
     /// Whether stores compare values. If so, values that some languages treat as equal are not written.
     const COMPARES_VALUES: bool = false;
@@ -97,7 +98,7 @@ pub trait Workload: Copy + Debug + 'static {
     fn plain_value(at: usize, of_program: bool) -> Json;
 
     /// The situations that must arise for a test to mean much, by name, each with the text that is shown if
-    /// it did not. `words` are those of a program's dialect; there are none for stores in this process.
+    /// it did not. `schema` are those of a program's dialect; there are none for stores in this process.
     fn wanted(words: Option<&Self::Words>, nodes: u32) -> Vec<(&'static str, &'static str)>;
 
     /// The scripts with which every store of a dialect is tested first, by name, in a cluster of this size.
@@ -133,7 +134,7 @@ pub trait Acts: Copy + Debug + Eq + Serialize + DeserializeOwned {
 }
 
 /// The words of a dialect.
-pub trait Wording<A>: Clone + Debug + Eq + Serialize + DeserializeOwned {
+pub trait Schema<A>: Clone + Debug + Eq + Serialize + DeserializeOwned {
     /// The name of the dialect in reports.
     fn name(&self) -> &str;
 
@@ -166,7 +167,7 @@ pub trait Wording<A>: Clone + Debug + Eq + Serialize + DeserializeOwned {
     fn is_spoken(&self, answer: &Json) -> bool;
 
     /// How a node is told to join or to leave, if the dialect has words for that.
-    fn members(&self) -> Option<&MemberWords>;
+    fn members(&self) -> Option<&MembershipSchema>;
 
     /// Its messages with their fields, for the documentation.
     fn messages(&self) -> Vec<(String, Vec<Field>)>;
@@ -241,7 +242,7 @@ pub struct Call {
 
 /// An operation that a client begins: what is recorded, and what is requested.
 #[derive(Debug)]
-pub struct Begun<W: Workload> {
+pub struct Invocation<W: Workload> {
     /// The action as it is recorded until the answer arrives.
     pub action: W::Object,
     /// The content of the request.
@@ -269,10 +270,10 @@ pub trait Clients<W: Workload> {
     fn tables(&mut self) -> <W::Object as Actions>::Tables;
 
     /// Begins a client's step.
-    fn begin(&mut self, call: Call, act: W::Act, log: &[Operation<W::Object>]) -> Begun<W>;
+    fn begin(&mut self, call: Call, act: W::Act, log: &[Operation<W::Object>]) -> Invocation<W>;
 
     /// Begins a client's final read of a key.
-    fn final_read(&mut self, call: Call) -> Begun<W>;
+    fn final_read(&mut self, call: Call) -> Invocation<W>;
 
     /// Marks these reads as ordinary ones: they were not the final reads after all.
     fn take_back(&mut self, final_reads: &mut [Operation<W::Object>]);
@@ -299,7 +300,7 @@ pub trait Clients<W: Workload> {
 
     /// Where the client sends its request again because of this reply, as the node has not carried it out. `None` for
     /// any other reply.
-    fn sent_on(&mut self, _reply: &W::Reply) -> Option<Elsewhere> {
+    fn sent_on(&mut self, _reply: &W::Reply) -> Option<RetryTarget> {
         None
     }
 
@@ -314,7 +315,7 @@ pub trait Clients<W: Workload> {
         call: Call,
         status: Status,
         log: &[Operation<W::Object>],
-    ) -> Option<Begun<W>>;
+    ) -> Option<Invocation<W>>;
 
     /// Handles an operation whose outcome its client will never know. True if the client continues under
     /// another name, with nothing remembered.
@@ -344,7 +345,7 @@ pub struct Request<W: Workload = Siblings> {
 }
 
 /// Translates one dialect for one run: requests to message bodies, and answers to replies.
-pub trait Speaker<'p, W: Workload>: Sized {
+pub trait Codec<'p, W: Workload>: Sized {
     /// What has to be known of a request to understand its answer.
     type Question;
 
@@ -414,7 +415,7 @@ macro_rules! workloads {
 
         /// The words of a dialect, of any workload.
         #[derive(Clone, Debug, PartialEq, Eq)]
-        pub enum Words {
+        pub enum AnySchema {
             $(#[doc = $object] $variant(Box<<$variant as Workload>::Words>),)*
         }
 
@@ -465,7 +466,7 @@ macro_rules! workloads {
         macro_rules! with_words {
             ($d words:expr, $d workload:ident, $d of:ident => $d body:expr) => {
                 match $d words {
-                    $($d crate::workloads::Words::$variant($d of) => {
+                    $($d crate::workloads::AnySchema::$variant($d of) => {
                         #[allow(dead_code, reason = "not every use needs the name")]
                         type $d workload = $d crate::workloads::$variant;
                         $d body
@@ -496,7 +497,7 @@ macro_rules! workloads {
         }
 
         /// Serialized in the form of their workload, which follows from the object that they name.
-        impl Serialize for Words {
+        impl Serialize for AnySchema {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                 match self {
                     $(Self::$variant(words) => words.serialize(serializer),)*
@@ -504,7 +505,7 @@ macro_rules! workloads {
             }
         }
 
-        impl Words {
+        impl AnySchema {
             /// Reads the words of a dialect of this workload.
             fn read<'de, D: Deserializer<'de>>(
                 name: WorkloadName,
@@ -579,7 +580,7 @@ impl Act {
     }
 }
 
-impl Words {
+impl AnySchema {
     /// The name of the dialect in reports.
     pub fn name(&self) -> &str {
         with_words!(self, W, words => words.name())

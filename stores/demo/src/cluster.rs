@@ -10,7 +10,7 @@ mod requests;
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
-use sibcheck_campaign::{JudgedRun, judged};
+use sibcheck_campaign::{CheckedRun, judged};
 use sibcheck_checkers_core::{history, shown};
 use sibcheck_simulator::{
     nodes::{InProcess, Nodes, Serves, node_name},
@@ -371,7 +371,7 @@ impl<N: Steppable> SteppedCluster<N> {
     /// # Errors
     ///
     /// When there was no request yet, or when the history contradicts itself, which is a bug of this program.
-    pub fn judge(&self) -> Result<JudgedRun, Refusal> {
+    pub fn judge(&self) -> Result<CheckedRun, Refusal> {
         let plan = self.plan()?;
         let mut recorded = drive(&plan, &mut Simulated::<N>::new(self.store, &plan));
         for (client, name) in recorded.history.clients.iter_mut().zip(self.names()) {

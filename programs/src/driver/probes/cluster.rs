@@ -13,13 +13,13 @@ use std::{
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{
-    ExternalError, Idle, Launch, Line, Process, Tracing, Unsettled, Waited, await_any,
-    let_start_together, now,
+    ExternalError, Idle, Launch, Line, Process, Tracing, Unsettled, WaitOutcome, await_any,
+    await_startup, now,
 };
 use sibcheck_simulator::{
     simulation::{Leadership, NodeClock},
     with_words,
-    workloads::{Topology, Wording as _},
+    workloads::{Schema as _, Topology},
 };
 
 use crate::driver::failures;
@@ -137,7 +137,7 @@ impl Cluster {
         }
         if simulated {
             let processes = members.iter_mut().map(|member| &mut member.process);
-            let_start_together(processes, program.start_patience).map_err(not_started)?;
+            await_startup(processes, program.start_patience).map_err(not_started)?;
         }
         let mut cluster = Self {
             leadership: Leadership::new(nodes),
@@ -468,7 +468,7 @@ impl Cluster {
             let waited = self.members[node].process.wait(Duration::ZERO, &mut lines);
             wrote |= !lines.is_empty();
             let process = &self.members[node].process;
-            may_act |= !matches!(waited, Ok(Waited::ForEver)) || process.leaves_input_unread();
+            may_act |= !matches!(waited, Ok(WaitOutcome::ForEver)) || process.leaves_input_unread();
             self.hear(node, &lines, waited.map(|_| Idle::Reached))?;
         }
         if wrote {

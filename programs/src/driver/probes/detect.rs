@@ -12,12 +12,12 @@ use sibcheck_simulator::{
     plans::Shape,
     protocol::{ErrorCode, Workload, workload_probes},
     with_words,
-    workloads::{Dialect, Topology, Wording as _, Workload as _},
+    workloads::{Dialect, Schema as _, Topology, Workload as _},
 };
 
 use crate::driver::{FailureKind, NodeFailure, NodeNames, deviations};
 
-use super::{Program, Trials, halt::Halt, likely, vocabulary::Talk};
+use super::{Prober, Program, halt::Halt, likely, vocabulary::Talk};
 
 /// Why no dialect was detected.
 #[derive(Debug)]
@@ -25,12 +25,12 @@ pub enum Undetected {
     /// The node failed before the first request, or at every request.
     Failed(NodeFailure),
     /// The node works, but speaks a workload that cannot be judged yet.
-    NotJudged(NotJudged),
+    NotJudged(Uncheckable),
 }
 
 /// A healthy node that cannot be judged.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NotJudged {
+pub struct Uncheckable {
     /// The workload that it speaks.
     workload: Workload,
 }
@@ -40,7 +40,7 @@ const JUDGED: &str = "judged are stores of siblings, in the dialects vc, vv, dvv
      dialect lin-kv, or in one that a file describes (docs/custom-dialects.md), and Maelstrom's other workloads \
      except those of transactions";
 
-impl fmt::Display for NotJudged {
+impl fmt::Display for Uncheckable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -50,14 +50,14 @@ impl fmt::Display for NotJudged {
     }
 }
 
-/// Detects which dialect a program speaks, by asking a single node; see [`Trials::detect`].
+/// Detects which dialect a program speaks, by asking a single node; see [`Prober::detect`].
 ///
 /// # Errors
 ///
-/// As [`Trials::detect`].
+/// As [`Prober::detect`].
 #[deprecated(note = "use `Trials::detect`, which asks a whole cluster")]
 pub fn detect(program: &Program) -> Result<Dialect, Undetected> {
-    Trials::new(program, 1).detect()
+    Prober::new(program, 1).detect()
 }
 
 /// The result of asking nodes for a dialect.
@@ -95,7 +95,7 @@ const NOTHING: &str = "no answer came";
 /// still have to elect a leader.
 const ROUNDS: usize = 3;
 
-impl Trials {
+impl Prober {
     /// Detects which dialect the program speaks. If it speaks none, the requests of Maelstrom's workloads are
     /// tried, to distinguish a healthy program from a broken one. About half of all programs crash on an
     /// unknown request, and then get a new cluster.
@@ -382,7 +382,7 @@ impl Trials {
     }
 
     /// Tries the requests of Maelstrom's workloads that cannot be judged.
-    fn ask_for_workload(&mut self) -> Result<Option<NotJudged>, NodeFailure> {
+    fn ask_for_workload(&mut self) -> Result<Option<Uncheckable>, NodeFailure> {
         let patience = self.patience();
         for probe in workload_probes() {
             let is_judged = |workload: &Workload| {
@@ -412,7 +412,7 @@ impl Trials {
             };
             let bodies: Vec<&Json> = answers.iter().collect();
             if let Some(workload) = probe.recognise(&bodies) {
-                return Ok(Some(NotJudged { workload }));
+                return Ok(Some(Uncheckable { workload }));
             }
             if answers.is_empty() && self.simulated {
                 self.end();

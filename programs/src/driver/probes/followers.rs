@@ -10,7 +10,7 @@ use sibcheck_simulator::{simulation::Nanos, with_words, workloads::Workload};
 
 use crate::driver::timers::{median_gap, rounded, within_periods};
 
-use super::{Trials, cluster::Cluster, halt::Halt, vocabulary::Talk};
+use super::{Prober, cluster::Cluster, halt::Halt, vocabulary::Talk};
 
 /// How long the cluster is left alone, in simulated time.
 const LEFT_ALONE: Duration = Duration::from_secs(10);
@@ -38,7 +38,7 @@ pub struct Followers {
     pub at_once: bool,
 }
 
-impl Trials {
+impl Prober {
     /// Finds out how the nodes do without their leader. `None` if the program cannot run on a simulated clock
     /// or fails; then the real runs will show why.
     pub fn followers(&mut self) -> Option<Followers> {

@@ -10,7 +10,7 @@ use memchr::memmem;
 use sibcheck_process::locate;
 use sibcheck_simulator::{
     with_words,
-    workloads::{Dialect, Wording as _},
+    workloads::{Dialect, Schema as _},
 };
 
 use super::Program;

@@ -17,12 +17,12 @@ mod vocabulary;
 
 #[expect(deprecated, reason = "it stays for those who use it")]
 pub use detect::detect;
-pub use detect::{NotJudged, Undetected};
+pub use detect::{Uncheckable, Undetected};
 pub use followers::Followers;
 pub use survey::Survey;
 #[expect(deprecated, reason = "it stays for those who use it")]
 pub use vocabulary::kinds_not_taken;
-pub use vocabulary::{NotTaken, UnknownRequest, Vocabulary};
+pub use vocabulary::{UnknownRequest, UnsupportedKind, Vocabulary};
 
 use std::{fs, time::Duration};
 
@@ -43,7 +43,7 @@ const REAL_TIME_BETWEEN_ATTEMPTS: Duration = Duration::from_millis(50);
 
 /// Questions to a program under test.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub struct Trials {
+pub struct Prober {
     program: Program,
     nodes: u32,
     /// Whether the program is asked on a simulated clock, which some programs do not allow.
@@ -62,7 +62,7 @@ pub struct Trials {
     started: u32,
 }
 
-impl Trials {
+impl Prober {
     /// Questions to a program that will be checked on this many nodes. Nothing is started yet.
     pub fn new(program: &Program, nodes: u32) -> Self {
         let folder = program.folder.join("trials");
@@ -190,7 +190,7 @@ impl Trials {
     }
 }
 
-impl Drop for Trials {
+impl Drop for Prober {
     fn drop(&mut self) {
         // The processes end before their folder is removed, which fails if something was kept there.
         self.cluster = None;

@@ -9,7 +9,7 @@ use sibcheck_simulator::{with_words, workloads::Workload};
 use crate::driver::NodeNames;
 
 use super::{
-    Trials,
+    Prober,
     cluster::Cluster,
     halt::Halt,
     vocabulary::{ROUNDS, Talk},
@@ -45,7 +45,7 @@ impl Survey {
     }
 }
 
-impl Trials {
+impl Prober {
     /// Whether nodes send messages to each other, by themselves or when a client writes or reads.
     pub fn talk_to_each_other(&mut self) -> bool {
         self.survey().talks_to_peers

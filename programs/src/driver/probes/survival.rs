@@ -2,9 +2,9 @@
 
 use sibcheck_simulator::{with_words, workloads::Workload};
 
-use super::{Trials, vocabulary::Talk};
+use super::{Prober, vocabulary::Talk};
 
-impl Trials {
+impl Prober {
     /// Whether a value is still there after all nodes were killed and started again. A cluster that keeps
     /// everything in memory forgets it, and promises nothing else.
     pub fn survives_crashes(&mut self) -> bool {

@@ -3,20 +3,20 @@
 //! Each task adds a way to read or to write. One request tells whether the program knows it; that a write is carried out once
 //! shows only after several.
 
-use sibcheck_simulator::workloads::{Dialect, Words, registers::Task};
+use sibcheck_simulator::workloads::{AnySchema, Dialect, registers::Task};
 
-use super::Trials;
+use super::Prober;
 
 /// How often nodes are asked before a request counts as unknown. They may still have to elect a leader.
 const ATTEMPTS: usize = 6;
 
-impl Trials {
+impl Prober {
     /// The tasks that a program does which speaks `lin-kv`.
     pub fn tasks(&mut self) -> Vec<Task> {
         let mut done = Vec::new();
         for task in Task::ALL {
             let dialect = Dialect::Store(task);
-            let Words::Registers(words) = dialect.words() else {
+            let AnySchema::Registers(words) = dialect.words() else {
                 continue;
             };
             let (patience, between) = (self.patience(), self.between_attempts());
@@ -62,7 +62,7 @@ impl Trials {
 
     /// Whether a write in this dialect is ignored if it has the `msg_id` of the one before.
     fn ignores_copy(&mut self, dialect: &Dialect) -> bool {
-        let Words::Registers(words) = dialect.words() else {
+        let AnySchema::Registers(words) = dialect.words() else {
             return false;
         };
         let [first, second, copy, read] = &words.asks_for_task(Task::Retries)[..] else {

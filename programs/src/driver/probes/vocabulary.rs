@@ -19,17 +19,17 @@ use sibcheck_checkers_core::{numbers::make_numbers_exact, shown};
 use sibcheck_simulator::{
     plans::{Kind, Table},
     with_words,
-    workloads::{Request, Speaker, Workload},
+    workloads::{Codec, Request, Workload},
 };
 use sibcheck_stores::Key;
 
 use crate::driver::FailureKind;
 
-use super::{BETWEEN_ATTEMPTS, Program, Trials, cluster::Cluster, halt::Halt};
+use super::{BETWEEN_ATTEMPTS, Prober, Program, cluster::Cluster, halt::Halt};
 
 /// A kind of keys or values that a program does not accept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NotTaken {
+pub struct UnsupportedKind {
     /// The kind.
     pub kind: Kind,
     /// The result, in a few words.
@@ -50,7 +50,7 @@ pub struct UnknownRequest {
 pub struct Vocabulary {
     /// The kinds of keys and values that it does not accept, in the order of [`Kind::ALL`]; all kinds, if it
     /// does not even accept plain ones.
-    pub not_taken: Vec<NotTaken>,
+    pub not_taken: Vec<UnsupportedKind>,
     /// The request that it does not know, if any: compare-and-set.
     pub unknown: Option<UnknownRequest>,
 }
@@ -77,13 +77,13 @@ const CLIENT: &str = "c1";
 const OPTIONAL: &str = "compare-and-set";
 
 /// The kinds of keys and values that a program does not accept when a single node of it is asked; see
-/// [`Trials::vocabulary`].
+/// [`Prober::vocabulary`].
 #[deprecated(note = "use `Trials::vocabulary`, which asks a whole cluster")]
-pub fn kinds_not_taken(program: &Program, go_on: impl Fn() -> bool) -> Vec<NotTaken> {
-    Trials::new(program, 1).vocabulary(go_on).not_taken
+pub fn kinds_not_taken(program: &Program, go_on: impl Fn() -> bool) -> Vec<UnsupportedKind> {
+    Prober::new(program, 1).vocabulary(go_on).not_taken
 }
 
-impl Trials {
+impl Prober {
     /// Finds out what the program accepts of the words of its dialect. `go_on` is called between kinds, and
     /// stops the search when it returns false.
     pub fn vocabulary(&mut self, go_on: impl Fn() -> bool) -> Vocabulary {
@@ -145,7 +145,7 @@ impl Trials {
             };
             vocabulary
                 .not_taken
-                .extend(how.map(|how| NotTaken { kind, how }));
+                .extend(how.map(|how| UnsupportedKind { kind, how }));
         }
         vocabulary
     }
@@ -223,7 +223,7 @@ pub(super) struct Talk<'p, W: Workload> {
 type Tried<T> = Result<Result<T, String>, Halt>;
 
 impl<'p, W: Workload> Talk<'p, W> {
-    pub(super) fn new(words: &'p W::Words, values: &'p [Json], trials: &Trials) -> Self {
+    pub(super) fn new(words: &'p W::Words, values: &'p [Json], trials: &Prober) -> Self {
         let names = (0..trials.nodes).map(|node| trials.program.names.of(node));
         let names: Vec<_> = names.collect();
         Self {

@@ -44,7 +44,7 @@ pub type Position = (usize, usize);
 /// What a failed run shows about its plan. Any of it may be missing; it only reduces the number of
 /// tries.
 #[derive(Clone, Debug, Default)]
-pub struct Sighting {
+pub struct ShrinkHints {
     /// When the client began and ended each step.
     pub times: BTreeMap<Position, (Nanos, Nanos)>,
     /// Sets of steps that may be enough for the failure, the smallest first.
@@ -63,7 +63,7 @@ pub struct Shrinker {
     /// The plan that is edited: the best one, or during random changes the last one that failed.
     script: Script,
     /// What the last failed run showed.
-    sighting: Sighting,
+    sighting: ShrinkHints,
     candidate: Option<Plan>,
     /// Digests of the plans that were proposed before.
     seen: BTreeSet<u64>,
@@ -210,7 +210,7 @@ const MOST_REPETITIONS: usize = 100;
 
 impl Shrinker {
     /// Starts with a failing plan.
-    pub fn new(failing: Plan, sighting: &Sighting) -> Self {
+    pub fn new(failing: Plan, sighting: &ShrinkHints) -> Self {
         let mut shrinker = Self {
             script: Script::new(&failing, sighting),
             sighting: sighting.clone(),
@@ -272,7 +272,7 @@ impl Shrinker {
     }
 
     /// Accepts the last proposal, which still fails. `sighting` is what its run showed.
-    pub fn accept(&mut self, sighting: &Sighting) {
+    pub fn accept(&mut self, sighting: &ShrinkHints) {
         let Some(plan) = self.candidate.take() else {
             return;
         };
@@ -352,8 +352,8 @@ pub struct Shrunk {
 /// to continue.
 pub fn shrink(
     failing: Plan,
-    sighting: &Sighting,
-    mut fails: impl FnMut(&Plan) -> Option<Sighting>,
+    sighting: &ShrinkHints,
+    mut fails: impl FnMut(&Plan) -> Option<ShrinkHints>,
     mut go_on: impl FnMut(u64) -> bool,
 ) -> Shrunk {
     let mut tries = 0;
@@ -394,8 +394,8 @@ mod tests {
     #[test]
     fn shrinking_leaves_only_what_the_failure_needs() {
         assert!(deletes(&plan()) >= 2, "the seed should give two deletes");
-        let fails = |plan: &Plan| (deletes(plan) >= 2).then(Sighting::default);
-        let shrunk = shrink(plan(), &Sighting::default(), fails, |_| true);
+        let fails = |plan: &Plan| (deletes(plan) >= 2).then(ShrinkHints::default);
+        let shrunk = shrink(plan(), &ShrinkHints::default(), fails, |_| true);
         assert_eq!(shrunk.plan.operations(), 2);
         assert!(shrunk.plan.faults.is_empty());
         assert!(shrunk.plan.clients.len() <= 2);
@@ -404,9 +404,9 @@ mod tests {
 
     #[test]
     fn a_bound_on_tries_is_kept() {
-        let fails = |_: &Plan| Some(Sighting::default());
+        let fails = |_: &Plan| Some(ShrinkHints::default());
         assert_eq!(
-            shrink(plan(), &Sighting::default(), fails, |tries| tries < 7).tries,
+            shrink(plan(), &ShrinkHints::default(), fails, |tries| tries < 7).tries,
             7
         );
     }

@@ -12,7 +12,7 @@ use sibcheck_base::sorting::Order;
 use crate::simulation::{Latency, Nanos, Random};
 
 use super::super::{Act, Plan, Step, Time};
-use super::Sighting;
+use super::ShrinkHints;
 
 /// An operation of a script.
 #[derive(Clone, Debug)]
@@ -78,7 +78,7 @@ fn legs(act: Act) -> u64 {
 
 impl Script {
     /// Converts a plan into a script. O(steps × log steps).
-    pub(super) fn new(plan: &Plan, sighting: &Sighting) -> Self {
+    pub(super) fn new(plan: &Plan, sighting: &ShrinkHints) -> Self {
         let leg = Nanos(plan.network.client_latency.round_trip().0 / 2);
         let mut lines = Vec::with_capacity(plan.clients.iter().map(Vec::len).sum());
         for (client, steps) in plan.clients.iter().enumerate() {
@@ -282,11 +282,11 @@ mod tests {
     fn script(seed: u64) -> Script {
         let shape = Shape::new(StoreName::Dotted);
         let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
-        Script::new(&plan, &Sighting::default())
+        Script::new(&plan, &ShrinkHints::default())
     }
 
     fn read_again(script: &Script) -> Script {
-        Script::new(&script.to_plan(), &Sighting::default())
+        Script::new(&script.to_plan(), &ShrinkHints::default())
     }
 
     #[test]

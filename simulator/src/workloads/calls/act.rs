@@ -3,11 +3,11 @@
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use sibcheck_checkers_core::{Claim, calls::Call};
 
-use super::{Calls, Spec, Words, spec};
+use super::{Calls, Schema, Spec, spec};
 use crate::{
     choices::Choices,
     simulation::Purpose,
-    workloads::{Acts, Drawing, Habit, Values},
+    workloads::{Acts, ClientProfile, Drawing, Values},
 };
 
 /// What a client does in one step: it makes a request.
@@ -111,18 +111,18 @@ impl Drawing<Calls> for Mix {
     }
 
     /// An answer can be followed up at another node if clients can see there what was done.
-    fn suits(habit: Habit, words: Option<&Words>, _claim: Claim) -> bool {
+    fn suits(habit: ClientProfile, words: Option<&Schema>, _claim: Claim) -> bool {
         let spec: Option<&Spec> = words.map(|words| spec(words.model));
         match habit {
-            Habit::Outrunning => spec.is_some_and(Spec::shows),
-            Habit::Alike => spec.is_some_and(|spec| spec.sends_anything),
-            Habit::Deleting | Habit::Emptying => false,
+            ClientProfile::Outrunning => spec.is_some_and(Spec::shows),
+            ClientProfile::Alike => spec.is_some_and(|spec| spec.sends_anything),
+            ClientProfile::Deleting | ClientProfile::Emptying => false,
         }
     }
 
-    fn lay_down(&mut self, _habit: Habit) {}
+    fn lay_down(&mut self, _habit: ClientProfile) {}
 
-    fn leave_out(&mut self, words: &Words, _claim: Claim) {
+    fn leave_out(&mut self, words: &Schema, _claim: Claim) {
         let spec = spec(words.model);
         let factors = self.factors.iter().copied().cycle();
         let requests = words.requests().zip(factors);

@@ -3,18 +3,18 @@
 use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 
-use super::{RequestWords, Spec, value};
+use super::{RequestSchema, Spec, value};
 use crate::workloads::Topology;
 
 pub(super) const SPEC: Spec = Spec {
     requests: &[
-        RequestWords {
+        RequestSchema {
             call: Call::Broadcast,
             weight: 1,
             asks: &[("message", "any JSON", "the message")],
             answers: None,
         },
-        RequestWords {
+        RequestSchema {
             call: Call::Read,
             weight: 1,
             asks: &[],

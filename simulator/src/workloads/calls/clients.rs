@@ -11,7 +11,7 @@ use sibcheck_checkers_core::{
 use sibcheck_stores::Key;
 
 use super::{Act, Ask, Calls, Moment, spec};
-use crate::workloads::{self, Begun, RunSetup};
+use crate::workloads::{self, Invocation, RunSetup};
 
 /// One operation, as it is recorded.
 type Operation = history::Operation<Action>;
@@ -72,7 +72,7 @@ impl workloads::Clients<Calls> for Clients {
         }
     }
 
-    fn begin(&mut self, call: workloads::Call, act: Act, _log: &[Operation]) -> Begun<Calls> {
+    fn begin(&mut self, call: workloads::Call, act: Act, _log: &[Operation]) -> Invocation<Calls> {
         let value = act.value.and_then(|value| self.values.get(value as usize));
         let value = value.cloned().unwrap_or_default();
         let more_keys = act.more_keys.unwrap_or(0);
@@ -82,7 +82,7 @@ impl workloads::Clients<Calls> for Clients {
         self.request(call, (act.call, more_keys), &value, false)
     }
 
-    fn final_read(&mut self, call: workloads::Call) -> Begun<Calls> {
+    fn final_read(&mut self, call: workloads::Call) -> Invocation<Calls> {
         if call.key == 0 {
             // Its client begins anew.
             self.next.remove(&call.client);
@@ -158,7 +158,7 @@ impl workloads::Clients<Calls> for Clients {
         call: workloads::Call,
         status: Status,
         log: &[Operation],
-    ) -> Option<Begun<Calls>> {
+    ) -> Option<Invocation<Calls>> {
         let polled = &log.get(call.op.at())?.action;
         if !polled.last || status != Status::Ok {
             return None;
@@ -206,7 +206,7 @@ impl Clients {
         (call, more_keys): (Call, u8),
         value: &Json,
         last: bool,
-    ) -> Begun<Calls> {
+    ) -> Invocation<Calls> {
         let spec = spec(self.model);
         let nothing = BTreeMap::new();
         let key = self.keys.get(who.key as usize).map_or("", Key::as_str);
@@ -234,7 +234,7 @@ impl Clients {
             },
             |asked| (call, asked),
         );
-        Begun {
+        Invocation {
             action: Action {
                 call,
                 asked: Data::from(asked.clone()),

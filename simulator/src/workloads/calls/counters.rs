@@ -3,17 +3,17 @@
 use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 
-use super::{RequestWords, Spec, g_set, value};
+use super::{RequestSchema, Spec, g_set, value};
 
 pub(super) const GROWING: Spec = Spec {
     requests: &[
-        RequestWords {
+        RequestSchema {
             call: Call::Add,
             weight: 1,
             asks: &[("delta", "integer", "the number to add")],
             answers: None,
         },
-        RequestWords {
+        RequestSchema {
             call: Call::Read,
             weight: 1,
             asks: &[],

@@ -7,11 +7,11 @@ use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers_core::calls::{Call, Model};
 
-use super::{RequestWords, spec};
+use super::{RequestSchema, spec};
 use crate::{
-    protocol::{Filling, Numbers, Placeholder, Pointer, StatusWords, Template, is_one_of, there},
+    protocol::{Filling, Numbers, Placeholder, Pointer, StatusSchema, Template, is_one_of, there},
     workloads::{
-        DialectError, Field, MemberWords,
+        DialectError, Field, MembershipSchema,
         glossary::{answer_to, part, request},
     },
 };
@@ -55,7 +55,7 @@ pub struct Description {
     topology: Option<GreetingWords>,
     /// Telling a node to join or to leave, if the dialect has words for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub members: Option<MemberWords>,
+    pub members: Option<MembershipSchema>,
 }
 
 /// A request and its answer.
@@ -78,7 +78,7 @@ struct CallWords {
     offset: Option<Pointer>,
     /// How an answer tells whether the request was carried out. If left out, every answer but an error means yes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    status: Option<StatusWords>,
+    status: Option<StatusSchema>,
 }
 
 /// What a node is told when it has started.
@@ -183,7 +183,9 @@ impl Description {
             DialectError::needs(place, &topology.request, Placeholder::Topology)?;
             refuse_others(place, &topology.request, &[Placeholder::Topology])?;
         }
-        self.members.as_ref().map_or(Ok(()), MemberWords::validate)
+        self.members
+            .as_ref()
+            .map_or(Ok(()), MembershipSchema::validate)
     }
 
     /// The body of a request, without its id.
@@ -312,7 +314,7 @@ fn refuse_others(
 }
 
 impl CallWords {
-    fn validate(&self, object: Model, asked: &RequestWords) -> Result<(), DialectError> {
+    fn validate(&self, object: Model, asked: &RequestSchema) -> Result<(), DialectError> {
         let call = asked.call;
         let place = |key: &str| format!("{call}.{key}");
         for placeholder in needed(call) {

@@ -3,10 +3,10 @@
 use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 
-use super::{Moment, RequestWords, Spec};
+use super::{Moment, RequestSchema, Spec};
 
 pub(super) const SPEC: Spec = Spec {
-    requests: &[RequestWords {
+    requests: &[RequestSchema {
         call: Call::Echo,
         weight: 1,
         asks: &[("echo", "any JSON", "anything")],

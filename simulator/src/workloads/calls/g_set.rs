@@ -3,17 +3,17 @@
 use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 
-use super::{RequestWords, Spec, value};
+use super::{RequestSchema, Spec, value};
 
 pub(super) const SPEC: Spec = Spec {
     requests: &[
-        RequestWords {
+        RequestSchema {
             call: Call::Add,
             weight: 1,
             asks: &[("element", "any JSON", "the element")],
             answers: None,
         },
-        RequestWords {
+        RequestSchema {
             call: Call::Read,
             weight: 1,
             asks: &[],

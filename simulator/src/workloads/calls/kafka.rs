@@ -3,11 +3,11 @@
 use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 
-use super::{Moment, RequestWords, Spec};
+use super::{Moment, RequestSchema, Spec};
 
 pub(super) const SPEC: Spec = Spec {
     requests: &[
-        RequestWords {
+        RequestSchema {
             call: Call::Send,
             weight: 4,
             asks: &[
@@ -16,7 +16,7 @@ pub(super) const SPEC: Spec = Spec {
             ],
             answers: Some(("offset", "integer", "its place in the log")),
         },
-        RequestWords {
+        RequestSchema {
             call: Call::Poll,
             weight: 4,
             asks: &[("offsets", "object", "for each log the offset to begin with")],
@@ -26,7 +26,7 @@ pub(super) const SPEC: Spec = Spec {
                 "for each log a list of offsets with their messages",
             )),
         },
-        RequestWords {
+        RequestSchema {
             call: Call::CommitOffsets,
             weight: 1,
             asks: &[(
@@ -36,7 +36,7 @@ pub(super) const SPEC: Spec = Spec {
             )],
             answers: None,
         },
-        RequestWords {
+        RequestSchema {
             call: Call::ListCommittedOffsets,
             weight: 1,
             asks: &[("keys", "list", "the logs")],

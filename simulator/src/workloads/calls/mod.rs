@@ -7,22 +7,23 @@
 mod act;
 mod broadcast;
 mod clients;
+mod codec;
 mod counters;
 mod described;
 mod echo;
 mod g_set;
 mod kafka;
 mod queue;
-mod speaker;
+mod schema;
 mod transactions;
 mod unique_ids;
-mod words;
 
+pub use crate::compat::calls::*;
 pub use act::{Act, Mix};
 pub use clients::{Clients, Reply};
+pub use codec::Codec;
 pub use described::Description;
-pub use speaker::Speaker;
-pub use words::Words;
+pub use schema::Schema;
 
 use std::collections::BTreeMap;
 
@@ -53,7 +54,7 @@ pub struct Ask {
 type FieldWords = (&'static str, &'static str, &'static str);
 
 /// A request of a workload.
-struct RequestWords {
+struct RequestSchema {
     call: Call,
     /// How often clients make it, in proportion to the others.
     weight: u64,
@@ -68,7 +69,7 @@ type Greeting = fn(&[&str], Topology) -> Map<String, Json>;
 
 /// A workload.
 struct Spec {
-    requests: &'static [RequestWords],
+    requests: &'static [RequestSchema],
     /// The request that shows everything: it is made at every node in the end.
     last: Call,
     /// Whether clients use several keys.
@@ -126,7 +127,7 @@ fn spec(model: Model) -> &'static Spec {
 }
 
 impl Spec {
-    fn words(&self, call: Call) -> Option<&RequestWords> {
+    fn words(&self, call: Call) -> Option<&RequestSchema> {
         self.requests.iter().find(|words| words.call == call)
     }
 
@@ -142,7 +143,7 @@ impl Spec {
 }
 
 /// What stores in this process can be asked for.
-const IN_PROCESS: Words = Words::of(Model::Transactions);
+const IN_PROCESS: Schema = Schema::of(Model::Transactions);
 
 impl Workload for Calls {
     type Object = Action;
@@ -150,20 +151,20 @@ impl Workload for Calls {
     type Ask = Ask;
     type Reply = Reply;
     type Behaviour = Model;
-    type Words = Words;
+    type Words = Schema;
     type Clients = Clients;
     type Drawing = Mix;
-    type Speaker<'p> = Speaker;
+    type Speaker<'p> = Codec;
 
     fn claims(nodes: u32) -> Vec<Claim> {
         Self::claims_of(&IN_PROCESS, nodes)
     }
 
-    fn words_in_process() -> Option<Words> {
+    fn words_in_process() -> Option<Schema> {
         Some(IN_PROCESS)
     }
 
-    fn claims_of(words: &Words, _nodes: u32) -> Vec<Claim> {
+    fn claims_of(words: &Schema, _nodes: u32) -> Vec<Claim> {
         words.model.claims().to_vec()
     }
 
@@ -176,7 +177,7 @@ impl Workload for Calls {
         (at + 1).into()
     }
 
-    fn wanted(words: Option<&Words>, nodes: u32) -> Vec<(&'static str, &'static str)> {
+    fn wanted(words: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
         let mut wanted = vec![(ANSWERED, "no request was answered")];
         if spec(words.unwrap_or(&IN_PROCESS).model).shows() {
             wanted.push((RETURNED, "no read returned anything"));
@@ -189,7 +190,7 @@ impl Workload for Calls {
     }
 
     /// Every request once, in the order in which they are listed.
-    fn demands(words: &Words, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+    fn demands(words: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
         let spec = spec(words.model);
         let every = |mut script: Script<Act>, node| {
             for request in words.requests() {

@@ -3,17 +3,17 @@
 use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 
-use super::{RequestWords, Spec};
+use super::{RequestSchema, Spec};
 
 pub(super) const SPEC: Spec = Spec {
     requests: &[
-        RequestWords {
+        RequestSchema {
             call: Call::Enqueue,
             weight: 1,
             asks: &[("value", "any JSON", "the element")],
             answers: None,
         },
-        RequestWords {
+        RequestSchema {
             call: Call::Dequeue,
             weight: 1,
             asks: &[],

@@ -4,7 +4,7 @@ use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 use sibcheck_stores::Key;
 
-use super::{Moment, RequestWords, Spec};
+use super::{Moment, RequestSchema, Spec};
 
 const ASKS: &[super::FieldWords] = &[(
     "operations",
@@ -20,13 +20,13 @@ const ANSWERS: Option<super::FieldWords> = Some((
 
 pub(super) const SPEC: Spec = Spec {
     requests: &[
-        RequestWords {
+        RequestSchema {
             call: Call::TxnExecute,
             weight: 4,
             asks: ASKS,
             answers: ANSWERS,
         },
-        RequestWords {
+        RequestSchema {
             call: Call::TxnRead,
             weight: 2,
             asks: ASKS,

@@ -3,10 +3,10 @@
 use serde_json::json;
 use sibcheck_checkers_core::calls::Call;
 
-use super::{RequestWords, Spec};
+use super::{RequestSchema, Spec};
 
 pub(super) const SPEC: Spec = Spec {
-    requests: &[RequestWords {
+    requests: &[RequestSchema {
         call: Call::Generate,
         weight: 1,
         asks: &[],

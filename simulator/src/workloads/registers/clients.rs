@@ -9,10 +9,10 @@ use sibcheck_checkers_core::{
     registers::history::{Action, Clock, Interner, Tables, Time, ValueId},
 };
 
-use super::{Act, Ask, Behaviour, Expectation, Registers, speaker::most_stale_ms};
+use super::{Act, Ask, Behaviour, Expectation, Registers, codec::most_stale_ms};
 use crate::{
     simulation::Nanos,
-    workloads::{self, Begun, Call, Elsewhere, RunSetup},
+    workloads::{self, Call, Invocation, RetryTarget, RunSetup},
 };
 
 /// One operation, as it is recorded.
@@ -32,7 +32,7 @@ pub enum Reply {
     /// The node reported an error after which the request may still take effect.
     Uncertain,
     /// The node has done nothing, since another one leads.
-    NotLeading(Elsewhere),
+    NotLeading(RetryTarget),
 }
 
 /// The clients of one run.
@@ -86,11 +86,11 @@ impl workloads::Clients<Registers> for Clients {
         }
     }
 
-    fn begin(&mut self, call: Call, act: Act, _log: &[Operation]) -> Begun<Registers> {
+    fn begin(&mut self, call: Call, act: Act, _log: &[Operation]) -> Invocation<Registers> {
         match act {
             Act::Read => self.read(call),
             Act::Write { value } => self.write(value),
-            Act::Delete => Begun {
+            Act::Delete => Invocation {
                 action: Action::Write(self.initial),
                 ask: Ask::Delete,
             },
@@ -105,7 +105,7 @@ impl workloads::Clients<Registers> for Clients {
         }
     }
 
-    fn final_read(&mut self, call: Call) -> Begun<Registers> {
+    fn final_read(&mut self, call: Call) -> Invocation<Registers> {
         self.final_reads.push(call.op);
         self.read(call)
     }
@@ -156,13 +156,13 @@ impl workloads::Clients<Registers> for Clients {
         Some(Status::Ok)
     }
 
-    fn sent_on(&mut self, reply: &Reply) -> Option<Elsewhere> {
+    fn sent_on(&mut self, reply: &Reply) -> Option<RetryTarget> {
         let Reply::NotLeading(elsewhere) = *reply else {
             return None;
         };
         match elsewhere {
-            Elsewhere::Node(_) => self.sent_on += 1,
-            Elsewhere::Later => self.put_off += 1,
+            RetryTarget::Node(_) => self.sent_on += 1,
+            RetryTarget::Later => self.put_off += 1,
         }
         Some(elsewhere)
     }
@@ -180,7 +180,12 @@ impl workloads::Clients<Registers> for Clients {
         all.into_iter().filter(|(_, times)| *times > 0).collect()
     }
 
-    fn go_on(&mut self, call: Call, status: Status, log: &[Operation]) -> Option<Begun<Registers>> {
+    fn go_on(
+        &mut self,
+        call: Call,
+        status: Status,
+        log: &[Operation],
+    ) -> Option<Invocation<Registers>> {
         let value = self.updating.remove(&call.client)?;
         let read = log.get(call.op.at())?;
         match (status, read.action) {
@@ -203,12 +208,12 @@ impl workloads::Clients<Registers> for Clients {
 }
 
 impl Clients {
-    fn read(&mut self, call: Call) -> Begun<Registers> {
+    fn read(&mut self, call: Call) -> Invocation<Registers> {
         if self.bounds {
             let most = Nanos::from_millis(most_stale_ms(call.op.0));
             self.most_stale.insert(call.op, most.0);
         }
-        Begun {
+        Invocation {
             action: Action::Read(None),
             ask: Ask::Read,
         }
@@ -238,17 +243,17 @@ impl Clients {
             .unwrap_or_default()
     }
 
-    fn write(&mut self, position: u32) -> Begun<Registers> {
+    fn write(&mut self, position: u32) -> Invocation<Registers> {
         let value = self.planned(position);
-        Begun {
+        Invocation {
             action: Action::Write(self.value(value.clone())),
             ask: Ask::Write(value),
         }
     }
 
-    fn compare_and_set(&mut self, expected: ValueId, position: u32) -> Begun<Registers> {
+    fn compare_and_set(&mut self, expected: ValueId, position: u32) -> Invocation<Registers> {
         let (from, to) = (self.names.named(expected).clone(), self.planned(position));
-        Begun {
+        Invocation {
             action: Action::CompareAndSet {
                 expected,
                 new: self.value(to.clone()),

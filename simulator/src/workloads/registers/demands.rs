@@ -1,11 +1,11 @@
 //! The scripts with which every store of registers is tested first.
 
-use super::{Act, Expectation, Wording};
+use super::{Act, Expectation, Schema};
 use crate::workloads::Script;
 
 /// The scripts for every store of a dialect. All steps use one key, except where a script shows that keys are
 /// independent.
-pub(super) fn demands(words: &Wording, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+pub(super) fn demands(words: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
     let script = Script::default;
     let read = |script: Script<Act>, client| script.act(client, 0, Act::Read);
     let write = |mut script: Script<Act>, client, key| {

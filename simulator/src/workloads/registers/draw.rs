@@ -2,11 +2,11 @@
 
 use sibcheck_checkers_core::Claim;
 
-use super::{Act, Expectation, Registers, Wording};
+use super::{Act, Expectation, Registers, Schema};
 use crate::{
     choices::Choices,
     simulation::Purpose,
-    workloads::{Drawing, Habit, Values},
+    workloads::{ClientProfile, Drawing, Values},
 };
 
 /// How likely each kind of operation is in one plan.
@@ -46,22 +46,26 @@ impl Drawing<Registers> for Mix {
     }
 
     /// False for habits of deleting if the dialect has no words for deletes.
-    fn suits(habit: Habit, words: Option<&Wording>, _claim: Claim) -> bool {
+    fn suits(habit: ClientProfile, words: Option<&Schema>, _claim: Claim) -> bool {
         match habit {
-            Habit::Outrunning | Habit::Alike => true,
-            Habit::Deleting | Habit::Emptying => words.is_some_and(|words| words.delete.is_some()),
+            ClientProfile::Outrunning | ClientProfile::Alike => true,
+            ClientProfile::Deleting | ClientProfile::Emptying => {
+                words.is_some_and(|words| words.delete.is_some())
+            }
         }
     }
 
-    fn lay_down(&mut self, habit: Habit) {
+    fn lay_down(&mut self, habit: ClientProfile) {
         match habit {
-            Habit::Outrunning => {}
-            Habit::Alike => self.again_percent = 40,
-            Habit::Deleting | Habit::Emptying => self.delete = self.write.div_ceil(2),
+            ClientProfile::Outrunning => {}
+            ClientProfile::Alike => self.again_percent = 40,
+            ClientProfile::Deleting | ClientProfile::Emptying => {
+                self.delete = self.write.div_ceil(2)
+            }
         }
     }
 
-    fn leave_out(&mut self, words: &Wording, _claim: Claim) {
+    fn leave_out(&mut self, words: &Schema, _claim: Claim) {
         if words.delete.is_none() {
             self.delete = 0;
         }

@@ -3,19 +3,20 @@
 
 mod act;
 mod clients;
+mod codec;
 mod demands;
 mod draw;
 mod redirect;
-mod speaker;
+pub(crate) mod schema;
 mod task;
-pub(crate) mod words;
 
+pub use crate::compat::registers::*;
 pub use act::{Act, Expectation};
 pub use clients::{Clients, Reply};
+pub use codec::{Codec, RequestKind, SentRequest};
 pub use draw::Mix;
-pub use speaker::{Asked, Question, Speaker};
+pub use schema::{CasSchema, KeyForm, ReadSchema, Schema, WriteSchema};
 pub use task::Task;
-pub use words::{CasWords, KeyForm, ReadWords, Wording, WriteWords};
 
 use compact_str::format_compact;
 use serde_json::Value as Json;
@@ -49,10 +50,10 @@ impl Workload for Registers {
     type Ask = Ask;
     type Reply = Reply;
     type Behaviour = Behaviour;
-    type Words = Wording;
+    type Words = Schema;
     type Clients = Clients;
     type Drawing = Mix;
-    type Speaker<'p> = Speaker<'p>;
+    type Speaker<'p> = Codec<'p>;
 
     /// Some languages treat `true`, `1` and `1.0` as equal, and in JSON the last two are one number.
     const COMPARES_VALUES: bool = true;
@@ -74,7 +75,7 @@ impl Workload for Registers {
         (at + 1).into()
     }
 
-    fn wanted(words: Option<&Wording>, nodes: u32) -> Vec<(&'static str, &'static str)> {
+    fn wanted(words: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
         let mut wanted = vec![
             (situations::RETURNED, "no read returned a value"),
             (situations::WRITTEN, "no write was acknowledged"),
@@ -98,7 +99,7 @@ impl Workload for Registers {
         wanted
     }
 
-    fn demands(words: &Wording, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+    fn demands(words: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
         demands::demands(words, nodes)
     }
 }

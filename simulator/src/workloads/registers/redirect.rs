@@ -15,7 +15,7 @@
 use serde_json::{Map, Value as Json};
 use sibcheck_clocks::Actor;
 
-use crate::{protocol::ErrorCode, workloads::Elsewhere};
+use crate::{protocol::ErrorCode, workloads::RetryTarget};
 
 /// Parts of words for a node that decides for the others.
 const LEADS: [&str; 5] = ["leader", "primary", "master", "redirect", "coordinator"];
@@ -35,7 +35,7 @@ const TEXTS: [&str; 5] = ["text", "message", "msg", "reason", "error"];
 
 /// Where an answer sends its client: to the leader that it names, or elsewhere if it only says that its node does not
 /// lead. `None` if it is no such answer.
-pub(super) fn leader(body: &Map<String, Json>, nodes: &[Actor]) -> Option<Elsewhere> {
+pub(super) fn leader(body: &Map<String, Json>, nodes: &[Actor]) -> Option<RetryTarget> {
     let kind = plain(body.get("type").and_then(Json::as_str).unwrap_or(""));
     let says_so = TYPES.iter().any(|known| kind.contains(known));
     let refuses = kind == "error"
@@ -60,7 +60,7 @@ pub(super) fn leader(body: &Map<String, Json>, nodes: &[Actor]) -> Option<Elsewh
     let has_text = texts.peek().is_some();
     let by_text = || texts.find_map(|text| last_named(text, nodes));
     let found = by_field.or_else(by_text);
-    let known = found.map_or(Elsewhere::Later, Elsewhere::Node);
+    let known = found.map_or(RetryTarget::Later, RetryTarget::Node);
     (says_so || names_field || has_text).then_some(known)
 }
 
@@ -122,7 +122,7 @@ mod tests {
             found(json!({"type": "redirect", "to": "x", "leader_id": "n2"})),
             found(json!({"type": "not_leader", "message": "try n2"})),
         ] {
-            assert_eq!(second, Some(Elsewhere::Node(1)));
+            assert_eq!(second, Some(RetryTarget::Node(1)));
         }
         for nobody in [
             error(json!({"code": 11, "text": "no leader yet"})),
@@ -130,7 +130,7 @@ mod tests {
             found(json!({"type": "NotLeader"})),
             error(json!({"code": 11, "leader": "n9"})),
         ] {
-            assert_eq!(nobody, Some(Elsewhere::Later));
+            assert_eq!(nobody, Some(RetryTarget::Later));
         }
         for other in [
             error(json!({"code": 11, "text": "busy"})),

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     simulation::Nanos,
-    workloads::{self, Begun, Call, Heard, RunSetup},
+    workloads::{self, Call, Heard, Invocation, RunSetup},
 };
 
 /// Writes that reached their coordinator with a context that depends on a write at another node, of which the
@@ -91,7 +91,7 @@ impl workloads::Clients<Siblings> for Clients {
 
     fn tables(&mut self) {}
 
-    fn begin(&mut self, call: Call, act: Act, log: &[Operation]) -> Begun<Siblings> {
+    fn begin(&mut self, call: Call, act: Act, log: &[Operation]) -> Invocation<Siblings> {
         match act {
             Act::Read => self.read(call, false),
             Act::Resolve { value } => {
@@ -103,7 +103,7 @@ impl workloads::Clients<Siblings> for Clients {
         }
     }
 
-    fn final_read(&mut self, call: Call) -> Begun<Siblings> {
+    fn final_read(&mut self, call: Call) -> Invocation<Siblings> {
         self.read(call, true)
     }
 
@@ -185,7 +185,12 @@ impl workloads::Clients<Siblings> for Clients {
         Some(Status::Ok)
     }
 
-    fn go_on(&mut self, call: Call, status: Status, log: &[Operation]) -> Option<Begun<Siblings>> {
+    fn go_on(
+        &mut self,
+        call: Call,
+        status: Status,
+        log: &[Operation],
+    ) -> Option<Invocation<Siblings>> {
         let value = self.resolving.remove(&call.client)?;
         if status != Status::Ok {
             return None;
@@ -278,13 +283,13 @@ impl Clients {
         self.taken.push(None);
     }
 
-    fn read(&mut self, _call: Call, last: bool) -> Begun<Siblings> {
+    fn read(&mut self, _call: Call, last: bool) -> Invocation<Siblings> {
         self.note_begin();
         let read = Read {
             last,
             ..Read::default()
         };
-        Begun {
+        Invocation {
             action: Action::Read(read),
             ask: Ask::Read,
         }
@@ -296,7 +301,7 @@ impl Clients {
         value: Option<u32>,
         context: ContextChoice,
         log: &[Operation],
-    ) -> Begun<Siblings> {
+    ) -> Invocation<Siblings> {
         let rests_on = match context {
             ContextChoice::OneSibling(position) => {
                 self.one_sibling(call, position, value.is_none(), log)
@@ -398,7 +403,7 @@ impl Clients {
         value: Option<u32>,
         (sources, context): (Vec<OpId>, Context),
         resolving: bool,
-    ) -> Begun<Siblings> {
+    ) -> Invocation<Siblings> {
         self.note_begin();
         let written = TaggedValue {
             tag: call.op.0.into(),
@@ -422,7 +427,7 @@ impl Clients {
             context: readable.map(|clock| self.reports.clock(&clock)),
             version: None,
         };
-        Begun {
+        Invocation {
             action: Action::Write(Box::new(write)),
             ask: Ask::Write {
                 value: written,

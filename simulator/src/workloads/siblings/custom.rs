@@ -3,7 +3,7 @@
 //! `docs/custom-dialects.md` tells how to write one. Each key alone is checked when it is parsed,
 //! so that errors name its line. This module checks that the keys are consistent with each other.
 
-use super::{Contexts, ReadWords, Wording, WriteWords};
+use super::{Contexts, ReadSchema, Schema, WriteSchema};
 use crate::{
     protocol::{Placeholder, Template},
     workloads::DialectError,
@@ -13,7 +13,7 @@ fn wrong(place: &str, what: impl Into<String>) -> DialectError {
     DialectError::meaning(place, what)
 }
 
-pub(super) fn validate(wording: &Wording) -> Result<(), DialectError> {
+pub(super) fn validate(wording: &Schema) -> Result<(), DialectError> {
     check_read(&wording.read, wording)?;
     check_write("write", &wording.write, wording)?;
     for (place, words) in [("resolve", &wording.resolve), ("delete", &wording.delete)] {
@@ -36,7 +36,7 @@ pub(super) fn validate(wording: &Wording) -> Result<(), DialectError> {
     check_contexts(wording)
 }
 
-fn check_contexts(wording: &Wording) -> Result<(), DialectError> {
+fn check_contexts(wording: &Schema) -> Result<(), DialectError> {
     let read = &wording.read;
     match wording.contexts() {
         Contexts::Carried if read.context.is_none() && read.clock.is_none() => Err(wrong(
@@ -55,7 +55,7 @@ fn check_contexts(wording: &Wording) -> Result<(), DialectError> {
     }
 }
 
-fn check_read(read: &ReadWords, wording: &Wording) -> Result<(), DialectError> {
+fn check_read(read: &ReadSchema, wording: &Schema) -> Result<(), DialectError> {
     let place = "read.request";
     needs(place, &read.request, Placeholder::Key)?;
     let of_writes = [Placeholder::Value, Placeholder::Context, Placeholder::Clock];
@@ -79,7 +79,7 @@ fn check_read(read: &ReadWords, wording: &Wording) -> Result<(), DialectError> {
     Ok(())
 }
 
-fn check_write(table: &str, words: &WriteWords, wording: &Wording) -> Result<(), DialectError> {
+fn check_write(table: &str, words: &WriteSchema, wording: &Schema) -> Result<(), DialectError> {
     let place = |key: &str| format!("{table}.{key}");
     let request = &words.request;
     needs(&place("request"), request, Placeholder::Key)?;

@@ -1,6 +1,6 @@
 //! The scripts with which every sibling store is tested first.
 
-use super::{Act, ContextChoice, Contexts, Wording};
+use super::{Act, ContextChoice, Contexts, Schema};
 use crate::workloads::Script;
 
 /// Builds one script. All steps use the same key, unless another is named.
@@ -40,7 +40,7 @@ impl Demand {
 }
 
 /// The scripts for every store of a dialect.
-pub(super) fn demands(wording: &Wording) -> Vec<(&'static str, Script<Act>)> {
+pub(super) fn demands(wording: &Schema) -> Vec<(&'static str, Script<Act>)> {
     use ContextChoice::{Blind, OneSibling};
     let script = Demand::default;
     let mut scripts = vec![

@@ -2,11 +2,11 @@
 
 use sibcheck_checkers_core::Claim;
 
-use super::{Act, ContextChoice, Contexts, Siblings, Wording};
+use super::{Act, ContextChoice, Contexts, Schema, Siblings};
 use crate::{
     choices::Choices,
     simulation::Purpose,
-    workloads::{Drawing, Habit, Values},
+    workloads::{ClientProfile, Drawing, Values},
 };
 
 /// How likely each kind of operation is in one plan.
@@ -33,7 +33,7 @@ const CONTEXTS: [ContextChoice; 5] = [
 ];
 
 /// True if a program can delete keys and its claim can still be decided.
-fn deletes(wording: &Wording, claim: Claim) -> bool {
+fn deletes(wording: &Schema, claim: Claim) -> bool {
     let undecided = wording.tombstones().may_be_left_out() && claim == Claim::Linearizable;
     wording.delete.is_some() && !undecided
 }
@@ -60,31 +60,35 @@ impl Drawing<Siblings> for Mix {
 
     /// False if a habit would change nothing: using contexts at other nodes if writes carry none, and
     /// deleting if there are no words for it or it would leave linearizability undecided.
-    fn suits(habit: Habit, words: Option<&Wording>, claim: Claim) -> bool {
+    fn suits(habit: ClientProfile, words: Option<&Schema>, claim: Claim) -> bool {
         match habit {
-            Habit::Outrunning => words.is_none_or(|words| words.contexts() != Contexts::Absent),
-            Habit::Alike => true,
-            Habit::Deleting | Habit::Emptying => words.is_none_or(|words| deletes(words, claim)),
+            ClientProfile::Outrunning => {
+                words.is_none_or(|words| words.contexts() != Contexts::Absent)
+            }
+            ClientProfile::Alike => true,
+            ClientProfile::Deleting | ClientProfile::Emptying => {
+                words.is_none_or(|words| deletes(words, claim))
+            }
         }
     }
 
-    fn lay_down(&mut self, habit: Habit) {
+    fn lay_down(&mut self, habit: ClientProfile) {
         match habit {
-            Habit::Outrunning => {}
-            Habit::Alike => self.equal_values_percent = 60,
-            Habit::Deleting => {
+            ClientProfile::Outrunning => {}
+            ClientProfile::Alike => self.equal_values_percent = 60,
+            ClientProfile::Deleting => {
                 self.delete = self.write.div_ceil(2);
                 // In the order of [`CONTEXTS`].
                 self.contexts = [1, 1, 5, 2, 0];
             }
-            Habit::Emptying => {
+            ClientProfile::Emptying => {
                 self.delete = self.write;
                 self.contexts = [1, 8, 1, 0, 0];
             }
         }
     }
 
-    fn leave_out(&mut self, wording: &Wording, claim: Claim) {
+    fn leave_out(&mut self, wording: &Schema, claim: Claim) {
         // With a program, only the value tells which write it comes from, so values must differ.
         self.equal_values_percent = 0;
         if wording.delete.is_none() {

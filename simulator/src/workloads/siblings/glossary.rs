@@ -2,14 +2,14 @@
 
 use serde_json::Value as Json;
 
-use super::{Contexts, Wording, WriteWords};
+use super::{Contexts, Schema, WriteSchema};
 use crate::{
     protocol::Pointer,
     workloads::glossary::{CLOCK, Field, answer_to, part, request},
 };
 
 /// The messages of a dialect, each with its fields.
-pub(super) fn messages(wording: &Wording) -> Vec<(String, Vec<Field>)> {
+pub(super) fn messages(wording: &Schema) -> Vec<(String, Vec<Field>)> {
     let mut messages = Vec::new();
     let writes = [Some(&wording.write), wording.resolve.as_ref()];
     for words in writes.into_iter().flatten() {
@@ -23,7 +23,7 @@ pub(super) fn messages(wording: &Wording) -> Vec<(String, Vec<Field>)> {
     messages
 }
 
-fn written(words: &WriteWords) -> Vec<Field> {
+fn written(words: &WriteSchema) -> Vec<Field> {
     let list = |values: &[Json]| {
         let values: Vec<_> = values.iter().map(|value| format!("`{value}`")).collect();
         values.join(", ")
@@ -46,7 +46,7 @@ fn written(words: &WriteWords) -> Vec<Field> {
     parts.into_iter().flatten().collect()
 }
 
-fn siblings(wording: &Wording) -> Vec<Field> {
+fn siblings(wording: &Schema) -> Vec<Field> {
     let read = &wording.read;
     let list = read.values.path();
     let item = |pointer: Option<&Pointer>, form, meaning: &str| {

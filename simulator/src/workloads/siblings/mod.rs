@@ -3,21 +3,22 @@
 mod act;
 mod ask;
 mod clients;
+mod codec;
 mod custom;
 mod demands;
 mod draw;
 mod glossary;
 mod reports;
-mod speaker;
+pub(crate) mod schema;
 mod speech;
-pub(crate) mod words;
 
+pub use crate::compat::siblings::*;
 pub use act::{Act, ContextChoice};
 pub use ask::{Ask, ClientBehaviour, Context, Reply, TaggedValue};
 pub use clients::{CONTEXTS_AHEAD, Clients};
+pub use codec::{Codec, RequestKind};
 pub use draw::Mix;
-pub use speaker::{Question, Speaker};
-pub use words::{ContextForm, Contexts, ReadWords, Wording, WriteWords};
+pub use schema::{ContextForm, Contexts, ReadSchema, Schema, WriteSchema};
 
 pub use reports::RecordedValues;
 pub(crate) use reports::{Reports, reported};
@@ -39,10 +40,10 @@ impl Workload for Siblings {
     type Ask = Ask;
     type Reply = Reply;
     type Behaviour = ClientBehaviour;
-    type Words = Wording;
+    type Words = Schema;
     type Clients = Clients;
     type Drawing = Mix;
-    type Speaker<'p> = Speaker<'p>;
+    type Speaker<'p> = Codec<'p>;
 
     /// The default claim is linearizability for a single node, and eventual consistency for a
     /// cluster.
@@ -71,7 +72,7 @@ impl Workload for Siblings {
         }
     }
 
-    fn wanted(words: Option<&Wording>, nodes: u32) -> Vec<(&'static str, &'static str)> {
+    fn wanted(words: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
         if words.is_some_and(|words| words.contexts() == Contexts::Absent) {
             return Vec::new();
         }
@@ -84,7 +85,7 @@ impl Workload for Siblings {
         std::iter::once(concurrent).chain(several).collect()
     }
 
-    fn demands(words: &Wording, _nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+    fn demands(words: &Schema, _nodes: u32) -> Vec<(&'static str, Script<Act>)> {
         demands::demands(words)
     }
 }

@@ -4,7 +4,7 @@ use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::history::{Data, Read, Sibling, Value, Version};
 use sibcheck_clocks::{Actor, ClockForm, Dot, DottedVersionVector, VectorClock};
 
-use super::{Context, Contexts, Reply, Wording, WriteWords, reported};
+use super::{Context, Contexts, Reply, Schema, WriteSchema, reported};
 use crate::protocol::{ErrorCode, Pointer, is_one_of, kind, there};
 
 /// What a request asked for.
@@ -19,7 +19,7 @@ pub(crate) enum Asking {
 impl Asking {
     /// The words of a write, a resolving write or a delete. The latter two use the words of a write
     /// if they have none of their own.
-    pub(crate) fn words(self, wording: &Wording) -> &WriteWords {
+    pub(crate) fn words(self, wording: &Schema) -> &WriteSchema {
         let own = match self {
             Self::Read | Self::Write => None,
             Self::Resolve => wording.resolve.as_ref(),
@@ -29,7 +29,7 @@ impl Asking {
     }
 
     /// The type of the request.
-    pub(crate) fn kind(self, wording: &Wording) -> &str {
+    pub(crate) fn kind(self, wording: &Schema) -> &str {
         match self {
             Self::Read => wording.read.request.kind(),
             _ => self.words(wording).request.kind(),
@@ -51,7 +51,7 @@ pub(crate) struct Heard {
 
 /// Reads answers in one dialect.
 pub(crate) struct Listener<'a> {
-    pub(crate) wording: &'a Wording,
+    pub(crate) wording: &'a Schema,
     /// The names of the slots of clocks that are written as arrays.
     pub(crate) slots: &'a [Actor],
     pub(crate) heard: &'a mut Heard,
@@ -129,7 +129,7 @@ impl Listener<'_> {
         Ok(Some(dot))
     }
 
-    fn written(&mut self, words: &WriteWords, body: &Map<String, Json>) -> Result<Reply, String> {
+    fn written(&mut self, words: &WriteSchema, body: &Map<String, Json>) -> Result<Reply, String> {
         if let Some(status) = &words.status
             && !status.is_applied(body)?
         {
@@ -302,7 +302,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::workloads::siblings::words;
+    use crate::workloads::siblings::schema;
 
     fn body(json: Json) -> Map<String, Json> {
         match json {
@@ -311,7 +311,7 @@ mod tests {
         }
     }
 
-    fn answer(wording: &Wording, asking: Asking, json: Json) -> Result<Reply, String> {
+    fn answer(wording: &Schema, asking: Asking, json: Json) -> Result<Reply, String> {
         let mut listener = Listener {
             wording,
             slots: &["n1".into(), "n2".into()],
@@ -321,7 +321,7 @@ mod tests {
     }
 
     /// How many siblings there are, and the context as it would be sent.
-    fn read(wording: &Wording, json: Json) -> Result<(usize, Option<Json>), String> {
+    fn read(wording: &Schema, json: Json) -> Result<(usize, Option<Json>), String> {
         match answer(wording, Asking::Read, json)? {
             Reply::Siblings { read, context, .. } => {
                 let context = context.map(|context| match context {
@@ -336,15 +336,15 @@ mod tests {
 
     #[test]
     fn loose_forms_are_understood() {
-        let none = read(&words::vc(), json!({"values": null}));
+        let none = read(&schema::vc(), json!({"values": null}));
         assert_eq!(none, Ok((0, Some(json!({})))));
         let array = json!({"values": [{"value": 1, "vc": [0, 2]}]});
-        assert_eq!(read(&words::vv(), array), Ok((1, Some(json!({"n2": 2})))));
+        assert_eq!(read(&schema::vv(), array), Ok((1, Some(json!({"n2": 2})))));
     }
 
     #[test]
     fn what_cannot_be_understood_is_told_with_its_place() {
-        let fault = |json| read(&words::vc(), json).unwrap_err();
+        let fault = |json| read(&schema::vc(), json).unwrap_err();
         assert_eq!(fault(json!({})), "it has no \"values\"");
         assert!(fault(json!({"values": {}})).contains("an object, not an array"));
         let third = json!({"values": [{"value": 1, "vc": {}}, {"value": 2}]});
@@ -353,7 +353,7 @@ mod tests {
 
     #[test]
     fn errors_without_a_usable_code_leave_the_outcome_open() {
-        let outcome = |json| answer(&words::dvv(), Asking::Write, json).unwrap();
+        let outcome = |json| answer(&schema::dvv(), Asking::Write, json).unwrap();
         let error = |code: Json| json!({"type": "error", "code": code});
         assert!(matches!(outcome(error(json!(12))), Reply::Refused));
         for code in [json!(13), json!("12"), json!(null), json!(999)] {
@@ -363,12 +363,12 @@ mod tests {
 
     #[test]
     fn a_key_that_does_not_exist_has_no_siblings() {
-        for wording in [words::vc(), words::dvv(), words::kv()] {
+        for wording in [schema::vc(), schema::dvv(), schema::kv()] {
             let none = read(&wording, json!({"type": "error", "code": 20}));
             assert_eq!(none, Ok((0, Some(json!({})))));
         }
         let write = answer(
-            &words::vc(),
+            &schema::vc(),
             Asking::Write,
             json!({"type": "error", "code": 20}),
         );
@@ -379,7 +379,7 @@ mod tests {
     fn a_context_is_made_of_a_contiguous_dot_only() {
         let context = |counter: u64| {
             let json = json!({"dot": ["n1", counter], "version_vector": {}});
-            match answer(&words::dvv(), Asking::Write, json).unwrap() {
+            match answer(&schema::dvv(), Asking::Write, json).unwrap() {
                 Reply::Written { context, .. } => context,
                 other => panic!("{other:?}"),
             }
@@ -391,15 +391,15 @@ mod tests {
     fn strings_are_opaque_and_join_nothing() {
         let vc = |vc: &[&str], context: Json| {
             let values: Vec<Json> = vc.iter().map(|vc| json!({"value": vc, "vc": vc})).collect();
-            read(&words::vc(), json!({"values": values, "context": context})).unwrap()
+            read(&schema::vc(), json!({"values": values, "context": context})).unwrap()
         };
         assert_eq!(vc(&["b64="], Json::Null), (1, Some(json!("b64="))));
         assert_eq!(vc(&["a", "b"], json!("both")), (2, Some(json!("both"))));
         let values = json!([{"value": 1, "vc": "a"}, {"value": 2, "vc": "b"}]);
         let answer_body = json!({"values": values});
-        assert_eq!(read(&words::vc(), answer_body.clone()), Ok((2, None)));
+        assert_eq!(read(&schema::vc(), answer_body.clone()), Ok((2, None)));
         // Each clock is a context of its own.
-        match answer(&words::vc(), Asking::Read, answer_body).unwrap() {
+        match answer(&schema::vc(), Asking::Read, answer_body).unwrap() {
             Reply::Siblings { each, .. } => {
                 let each: Vec<Json> = each
                     .into_iter()
@@ -413,8 +413,8 @@ mod tests {
             other => panic!("{other:?}"),
         }
         let dvv = json!({"values": [{"value": 1, "dot": ["n1", 1]}], "context": "all"});
-        assert_eq!(read(&words::dvv(), dvv), Ok((1, Some(json!("all")))));
-        match answer(&words::vc(), Asking::Write, json!({"vc": "mine"})).unwrap() {
+        assert_eq!(read(&schema::dvv(), dvv), Ok((1, Some(json!("all")))));
+        match answer(&schema::vc(), Asking::Write, json!({"vc": "mine"})).unwrap() {
             Reply::Written { version, context } => {
                 assert!(version.is_none() && matches!(context, Some(Context::Opaque(_))));
             }
@@ -424,7 +424,7 @@ mod tests {
 
     #[test]
     fn a_put_is_carried_out_or_refused_and_nothing_between() {
-        let put = |json| answer(&words::kv(), Asking::Write, json);
+        let put = |json| answer(&schema::kv(), Asking::Write, json);
         for status in ["written", "conflict"] {
             let told = put(json!({"type": "kv_put_ok", "status": status})).unwrap();
             assert!(matches!(told, Reply::Written { .. }), "{status}");
@@ -441,7 +441,7 @@ mod tests {
         assert!(odd.starts_with("its \"status\" is \"maybe\""), "{odd}");
         assert_eq!(
             read(
-                &words::mv(),
+                &schema::mv(),
                 json!({"values": [{"value": 1, "vclock": {"n1": 1}}]})
             ),
             Ok((1, None))

@@ -41,7 +41,7 @@ use randomness::{RandomFiles, Randomness};
 use storage::Storage;
 use timers::{Due, Notice, Timers};
 use vdso::Page;
-use waits::{Begun, BrokenOff, Wait};
+use waits::{BrokenOff, Invocation, Wait};
 pub(crate) use x86_64::waits_for_ever;
 use x86_64::{self as calls, Registers};
 
@@ -828,24 +828,24 @@ impl Tracer {
         });
         let (clock, now) = (&self.clock, self.now);
         match waits::begin(&mut registers, memory, clock, now, broken_off, in_vain) {
-            Begun::Over(result) => {
+            Invocation::Over(result) => {
                 registers.skip(result);
                 set_and_run(number, registers)
             }
-            Begun::Waits(wait) => {
+            Invocation::Waits(wait) => {
                 ptrace::setregs(pid, registers.0)?;
                 if let Some(thread) = self.threads.get_mut(&number) {
                     thread.doing = Doing::Waiting(wait);
                 }
                 resumed(resume(number, Resume::ToSyscall, 0))
             }
-            Begun::Polls => {
+            Invocation::Polls => {
                 if let Some(thread) = self.threads.get_mut(&number) {
                     thread.polls += 1;
                 }
                 resumed(resume(number, Resume::Run, 0))
             }
-            Begun::Through => {
+            Invocation::Through => {
                 let call = registers.call();
                 let name = calls::NOT_COVERED
                     .iter()

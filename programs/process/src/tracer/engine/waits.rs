@@ -96,7 +96,7 @@ pub(super) struct BrokenOff {
 }
 
 /// What to do with a call that may wait.
-pub(super) enum Begun {
+pub(super) enum Invocation {
     /// It waits, without its limit in the kernel.
     Waits(Wait),
     /// It does not wait for a time: let it through unchanged.
@@ -135,11 +135,11 @@ pub(super) fn begin(
     now: Run,
     broken_off: Option<BrokenOff>,
     in_vain: Option<u32>,
-) -> Begun {
+) -> Invocation {
     let (call, arguments) = (registers.call(), registers.arguments());
     let mut inside = *registers;
     let Some((limit, kind)) = without_limit(&mut inside, memory) else {
-        return Begun::Through;
+        return Invocation::Through;
     };
     let polls = matches!(limit, Some(Limit::Span(0)))
         && matches!(kind, Kind::Poll { .. } | Kind::Select { .. } | Kind::Epoll);
@@ -147,14 +147,14 @@ pub(super) fn begin(
     let until = match (again, limit) {
         (Some(broken), _) => broken.until,
         (None, Some(Limit::Span(0))) if matches!(kind, Kind::Sleep { .. }) => {
-            return Begun::Over(0);
+            return Invocation::Over(0);
         }
         (None, _) if polls => match in_vain {
             Some(times) => clock.after(now, FIRST_POLL << times.min(MOST_DOUBLINGS)),
-            None => return Begun::Polls,
+            None => return Invocation::Polls,
         },
         // It does not wait, or the kernel will return the right error.
-        (None, None | Some(Limit::Span(0))) => return Begun::Through,
+        (None, None | Some(Limit::Span(0))) => return Invocation::Through,
         (None, Some(Limit::Span(span))) if span < SHORT && matches!(kind, Kind::Sleep { .. }) => {
             clock.after(now, SHORTEST)
         }
@@ -163,12 +163,12 @@ pub(super) fn begin(
     };
     if let Kind::Sleep { .. } = kind {
         if clock.when(until) <= now {
-            return Begun::Over(0);
+            return Invocation::Over(0);
         }
         inside.set_call(calls::PAUSE);
     }
     *registers = inside;
-    Begun::Waits(Wait {
+    Invocation::Waits(Wait {
         until,
         began: now,
         kind,

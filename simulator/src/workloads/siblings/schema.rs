@@ -1,6 +1,6 @@
 //! The wording of a dialect of sibling stores, as data: requests, and the places of the parts of answers.
 //!
-//! Built-in dialects and those that a file describes are values of one type, [`Wording`], so both are spoken
+//! Built-in dialects and those that a file describes are values of one type, [`Schema`], so both are spoken
 //! in the same way.
 
 use serde::{Deserialize, Serialize};
@@ -10,14 +10,14 @@ use sibcheck_clocks::ClockForm;
 
 use super::{Act, custom, glossary};
 use crate::{
-    protocol::{ErrorCode, Filling, Numbers, Placeholder, Pointer, StatusWords, Template},
-    workloads::{self, DialectError, Field, MemberWords, glossary::answer_to},
+    protocol::{ErrorCode, Filling, Numbers, Placeholder, Pointer, StatusSchema, Template},
+    workloads::{self, DialectError, Field, MembershipSchema, glossary::answer_to},
 };
 
 /// A dialect: its requests and where the parts of its answers are.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Wording {
+pub struct Schema {
     /// The name of the dialect in reports.
     pub name: String,
     /// The form in which contexts are sent, or that they are opaque. If left out, contexts are sent in the
@@ -25,18 +25,18 @@ pub struct Wording {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clocks: Option<ContextForm>,
     /// Reading all siblings of a key.
-    pub read: ReadWords,
+    pub read: ReadSchema,
     /// Writing a value.
-    pub write: WriteWords,
+    pub write: WriteSchema,
     /// Writing one value in place of the siblings just read, if the dialect has separate words for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub resolve: Option<WriteWords>,
+    pub resolve: Option<WriteSchema>,
     /// Deleting a key, if the dialect has words for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub delete: Option<WriteWords>,
+    pub delete: Option<WriteSchema>,
     /// Telling a node to join or to leave, if the dialect has words for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub members: Option<MemberWords>,
+    pub members: Option<MembershipSchema>,
 }
 
 /// How contexts are written.
@@ -71,7 +71,7 @@ impl ContextForm {
 /// A read and its answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct ReadWords {
+pub struct ReadSchema {
     /// The body of the request.
     pub request: Template,
     /// The types that an answer may have; any, when there are none.
@@ -101,7 +101,7 @@ pub struct ReadWords {
 /// A write or a delete and its answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct WriteWords {
+pub struct WriteSchema {
     /// The body of the request.
     pub request: Template,
     /// The body of the request when there is no context. If left out, `request` with an empty context.
@@ -124,7 +124,7 @@ pub struct WriteWords {
     pub context: Option<Pointer>,
     /// How an answer tells whether the write was carried out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub status: Option<StatusWords>,
+    pub status: Option<StatusSchema>,
 }
 
 /// Where the causality of a write comes from.
@@ -138,7 +138,7 @@ pub enum Contexts {
     Absent,
 }
 
-impl Wording {
+impl Schema {
     /// Where the causality of a write comes from.
     pub fn contexts(&self) -> Contexts {
         if self.write.request.has(Placeholder::Clock) {
@@ -174,7 +174,7 @@ impl Wording {
     }
 
     /// True when a tombstone tells which delete it comes from.
-    pub(super) fn shows(&self, delete: &WriteWords) -> bool {
+    pub(super) fn shows(&self, delete: &WriteSchema) -> bool {
         self.read.tombstone.is_some() && delete.request.has(Placeholder::Value)
     }
 
@@ -192,7 +192,7 @@ impl Wording {
     }
 }
 
-impl workloads::Wording<Act> for Wording {
+impl workloads::Schema<Act> for Schema {
     fn name(&self) -> &str {
         &self.name
     }
@@ -229,7 +229,7 @@ impl workloads::Wording<Act> for Wording {
                 && answer.as_object().and_then(ErrorCode::of) == Some(ErrorCode::KeyDoesNotExist)
     }
 
-    fn members(&self) -> Option<&MemberWords> {
+    fn members(&self) -> Option<&MembershipSchema> {
         self.members.as_ref()
     }
 
@@ -295,8 +295,8 @@ impl workloads::Wording<Act> for Wording {
     }
 }
 
-fn read(request: Json, value: &str) -> ReadWords {
-    ReadWords {
+fn read(request: Json, value: &str) -> ReadSchema {
+    ReadSchema {
         request: Template::new(request),
         answers: Vec::new(),
         values: Pointer::new("/values"),
@@ -309,8 +309,8 @@ fn read(request: Json, value: &str) -> ReadWords {
     }
 }
 
-fn write(request: Json) -> WriteWords {
-    WriteWords {
+fn write(request: Json) -> WriteSchema {
+    WriteSchema {
         request: Template::new(request),
         blind: None,
         answers: Vec::new(),
@@ -322,8 +322,8 @@ fn write(request: Json) -> WriteWords {
     }
 }
 
-fn built_in(name: &str, read: ReadWords, write: WriteWords) -> Wording {
-    Wording {
+fn built_in(name: &str, read: ReadSchema, write: WriteSchema) -> Schema {
+    Schema {
         name: name.to_owned(),
         clocks: None,
         read,
@@ -335,15 +335,15 @@ fn built_in(name: &str, read: ReadWords, write: WriteWords) -> Wording {
 }
 
 /// The wording of `vc` and `vv`, which differ in the prefix only.
-fn clock_a_value(prefix: &str) -> Wording {
-    let read = ReadWords {
+fn clock_a_value(prefix: &str) -> Schema {
+    let read = ReadSchema {
         clock: Some(Pointer::new("/vc")),
         ..read(
             json!({"type": format!("{prefix}_read"), "key": "${key}"}),
             "/value",
         )
     };
-    let write = WriteWords {
+    let write = WriteSchema {
         clock: Some(Pointer::new("/vc")),
         ..write(json!({
             "type": format!("{prefix}_write"),
@@ -356,13 +356,13 @@ fn clock_a_value(prefix: &str) -> Wording {
 }
 
 /// `dvv`; see [`Dialect`](crate::workloads::Dialect).
-pub(crate) fn dvv() -> Wording {
-    let read = ReadWords {
+pub(crate) fn dvv() -> Schema {
+    let read = ReadSchema {
         dot: Some(Pointer::new("/dot")),
         context: Some(Pointer::new("/context")),
         ..read(json!({"type": "dvv_get", "key": "${key}"}), "/value")
     };
-    let write = WriteWords {
+    let write = WriteSchema {
         dot: Some(Pointer::new("/dot")),
         past: Some(Pointer::new("/version_vector")),
         ..write(json!({
@@ -376,10 +376,10 @@ pub(crate) fn dvv() -> Wording {
 }
 
 /// `kv`; see [`Dialect`](crate::workloads::Dialect).
-pub(crate) fn kv() -> Wording {
+pub(crate) fn kv() -> Schema {
     let words = |list: &[&str]| list.iter().map(|word| Json::from(*word)).collect();
-    let write = |kind: &str| WriteWords {
-        status: Some(StatusWords {
+    let write = |kind: &str| WriteSchema {
+        status: Some(StatusSchema {
             at: Pointer::new("/status"),
             applied: words(&["written", "conflict", "resolved", "ok"]),
             refused: words(&["stale", "rejected", "refused"]),
@@ -391,23 +391,23 @@ pub(crate) fn kv() -> Wording {
             "clock": "${clock}",
         }))
     };
-    let read = ReadWords {
+    let read = ReadSchema {
         clock: Some(Pointer::new("/clock")),
         ..read(json!({"type": "kv_get", "key": "${key}"}), "/value")
     };
-    Wording {
+    Schema {
         resolve: Some(write("kv_resolve")),
         ..built_in("kv", read, write("kv_put"))
     }
 }
 
 /// `mv`; see [`Dialect`](crate::workloads::Dialect).
-pub(crate) fn mv() -> Wording {
-    let read = ReadWords {
+pub(crate) fn mv() -> Schema {
+    let read = ReadSchema {
         clock: Some(Pointer::new("/vclock")),
         ..read(json!({"type": "mv_read", "key": "${key}"}), "/value")
     };
-    let write = WriteWords {
+    let write = WriteSchema {
         clock: Some(Pointer::new("/vclock")),
         ..write(json!({"type": "mv_write", "key": "${key}", "value": "${value}"}))
     };
@@ -415,11 +415,11 @@ pub(crate) fn mv() -> Wording {
 }
 
 /// `vc`: a vector clock for each value.
-pub(crate) fn vc() -> Wording {
+pub(crate) fn vc() -> Schema {
     clock_a_value("vc")
 }
 
 /// Like `vc`, with other message types.
-pub(crate) fn vv() -> Wording {
+pub(crate) fn vv() -> Schema {
     clock_a_value("vv")
 }

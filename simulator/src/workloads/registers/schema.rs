@@ -6,9 +6,9 @@ use sibcheck_checkers_core::Claim;
 
 use super::{Act, Behaviour, Task, redirect};
 use crate::{
-    protocol::{ErrorCode, Filling, Numbers, Placeholder, Pointer, StatusWords, Template},
+    protocol::{ErrorCode, Filling, Numbers, Placeholder, Pointer, StatusSchema, Template},
     workloads::{
-        self, DialectError, Field, MemberWords,
+        self, DialectError, Field, MembershipSchema,
         glossary::{answer_to, part, request},
     },
 };
@@ -16,7 +16,7 @@ use crate::{
 /// A dialect of registers: its requests, and where the parts of its answers are.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Wording {
+pub struct Schema {
     /// The name of the dialect in reports.
     pub name: String,
     /// Says that the dialect is one of registers.
@@ -25,18 +25,18 @@ pub struct Wording {
     #[serde(default)]
     pub keys: KeyForm,
     /// Reading a key.
-    pub read: ReadWords,
+    pub read: ReadSchema,
     /// Writing a value.
-    pub write: WriteWords,
+    pub write: WriteSchema,
     /// Compare-and-set, if the dialect has words for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cas: Option<CasWords>,
+    pub cas: Option<CasSchema>,
     /// Deleting a key, if the dialect has words for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub delete: Option<WriteWords>,
+    pub delete: Option<WriteSchema>,
     /// Telling a node to join or to leave, if the dialect has words for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub members: Option<MemberWords>,
+    pub members: Option<MembershipSchema>,
 }
 
 /// The value of `object` in a dialect of registers.
@@ -61,7 +61,7 @@ pub enum KeyForm {
 /// A read and its answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct ReadWords {
+pub struct ReadSchema {
     /// The body of the request.
     pub request: Template,
     /// The types that an answer may have; any, when there are none.
@@ -74,7 +74,7 @@ pub struct ReadWords {
 /// A write or a delete and its answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct WriteWords {
+pub struct WriteSchema {
     /// The body of the request.
     pub request: Template,
     /// The types that an answer may have; any, when there are none.
@@ -83,16 +83,16 @@ pub struct WriteWords {
     /// How an answer tells whether the write was carried out. If left out, every answer but an
     /// error says that it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub status: Option<StatusWords>,
+    pub status: Option<StatusSchema>,
     /// The number that the store gave to the write, in the answer: later ones are larger.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index: Option<Pointer>,
 }
 
 /// A compare-and-set and its answer. A refusal means that the key did not hold the expected value.
-pub type CasWords = WriteWords;
+pub type CasSchema = WriteSchema;
 
-impl Wording {
+impl Schema {
     /// What reads promise in these words.
     fn claim(&self) -> Claim {
         let read = &self.read.request;
@@ -145,7 +145,7 @@ impl Wording {
     }
 }
 
-impl workloads::Wording<Act> for Wording {
+impl workloads::Schema<Act> for Schema {
     fn name(&self) -> &str {
         &self.name
     }
@@ -224,7 +224,9 @@ impl workloads::Wording<Act> for Wording {
             );
             return Err(DialectError::meaning(&format!("{table}.index"), what));
         }
-        self.members.as_ref().map_or(Ok(()), MemberWords::validate)
+        self.members
+            .as_ref()
+            .map_or(Ok(()), MembershipSchema::validate)
     }
 
     fn demanded(&self, _nodes: u32) -> Claim {
@@ -261,7 +263,7 @@ impl workloads::Wording<Act> for Wording {
                     .is_some_and(|code| known.contains(&code))
     }
 
-    fn members(&self) -> Option<&MemberWords> {
+    fn members(&self) -> Option<&MembershipSchema> {
         self.members.as_ref()
     }
 
@@ -318,8 +320,8 @@ impl workloads::Wording<Act> for Wording {
     }
 }
 
-fn write(request: Json) -> WriteWords {
-    WriteWords {
+fn write(request: Json) -> WriteSchema {
+    WriteSchema {
         request: Template::new(request),
         answers: Vec::new(),
         status: None,
@@ -328,12 +330,12 @@ fn write(request: Json) -> WriteWords {
 }
 
 /// `lin-kv`, in the words of Maelstrom.
-pub(crate) fn lin_kv() -> Wording {
-    Wording {
+pub(crate) fn lin_kv() -> Schema {
+    Schema {
         name: "lin-kv".to_owned(),
         object: Register::Register,
         keys: KeyForm::Numbers,
-        read: ReadWords {
+        read: ReadSchema {
             request: Template::new(json!({"type": "read", "key": "${key}"})),
             answers: Vec::new(),
             value: Pointer::new("/value"),
@@ -347,7 +349,7 @@ pub(crate) fn lin_kv() -> Wording {
     }
 }
 
-impl Wording {
+impl Schema {
     /// The bodies of requests that show, one after the other, whether a program does a task.
     pub fn asks_for_task(&self, task: Task) -> Vec<Map<String, Json>> {
         let write = |sequence: u64, value: u64| {
@@ -396,20 +398,20 @@ impl Wording {
 }
 
 /// A way to read or write that one of the tasks of a store on Raft asks for: `lin-kv` in other words.
-pub(crate) fn of_task(task: Task) -> Wording {
-    let read = |request: Json| ReadWords {
+pub(crate) fn of_task(task: Task) -> Schema {
+    let read = |request: Json| ReadSchema {
         request: Template::new(request),
         answers: Vec::new(),
         value: Pointer::new("/value"),
     };
     let plain = lin_kv();
-    let named = Wording {
+    let named = Schema {
         name: task.name().to_owned(),
         keys: KeyForm::Text,
         ..plain
     };
     match task {
-        Task::Retries => Wording {
+        Task::Retries => Schema {
             write: write(
                 json!({"type": "write", "key": "${key}", "value": "${value}", "client_id": "${client}", "seq": "${seq}"}),
             ),
@@ -418,19 +420,19 @@ pub(crate) fn of_task(task: Task) -> Wording {
             )),
             ..named
         },
-        Task::ReadIndex => Wording {
+        Task::ReadIndex => Schema {
             read: read(json!({"type": "read_index", "key": "${key}"})),
             ..named
         },
-        Task::LogReads => Wording {
+        Task::LogReads => Schema {
             read: read(json!({"type": "read_via_log", "key": "${key}"})),
             ..named
         },
-        Task::LeaseReads => Wording {
+        Task::LeaseReads => Schema {
             read: read(json!({"type": "lease_read", "key": "${key}"})),
             ..named
         },
-        Task::FollowerReads => Wording {
+        Task::FollowerReads => Schema {
             read: read(
                 json!({"type": "follower_read", "key": "${key}", "max_staleness_ms": "${most_stale_ms}"}),
             ),
@@ -438,11 +440,11 @@ pub(crate) fn of_task(task: Task) -> Wording {
         },
         Task::OwnWrites => {
             let index = Some(Pointer::new("/commit_index"));
-            Wording {
+            Schema {
                 read: read(
                     json!({"type": "ryw_read", "key": "${key}", "last_write_index": "${last_index}", "prefer_follower": true}),
                 ),
-                write: WriteWords {
+                write: WriteSchema {
                     index,
                     ..named.write
                 },
@@ -533,7 +535,7 @@ request = { type = "del", k = "${key}" }
         for (code, spoken) in [(json!(20), true), (json!(20.0), true), (json!(10), false)] {
             let answer = json!({"type": "error", "code": code});
             assert_eq!(
-                workloads::Wording::is_spoken(&lin_kv(), &answer),
+                workloads::Schema::is_spoken(&lin_kv(), &answer),
                 spoken,
                 "{answer}"
             );

@@ -7,7 +7,7 @@ use sibcheck_base::sorting::Order;
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{plans::Plan, simulation::FaultName};
 
-use super::JudgedRun;
+use super::CheckedRun;
 
 /// The rungs above the one without faults, in order, with their names. Each adds its fault to those below.
 /// Faults that make even correct stores unavailable come later. Some, such as lost requests of clients, are
@@ -31,7 +31,7 @@ const LADDER: [(FaultName, &str); 14] = [
 
 /// The faults that get a rung.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Wanted {
+pub enum WantedFaults {
     /// Reordering and partitions, which leave most stores available.
     Usual,
     /// All except those that must be named.
@@ -40,7 +40,7 @@ pub enum Wanted {
     Named(Vec<FaultName>),
 }
 
-impl Wanted {
+impl WantedFaults {
     /// The wanted faults among the possible ones.
     pub fn of(&self, possible: &[FaultName]) -> Vec<FaultName> {
         let possible = possible.iter().copied();
@@ -58,33 +58,37 @@ impl Wanted {
 
 /// The rungs of the ladder for the wanted faults among the possible ones. With `bursts` there is one more
 /// rung, on which nodes get several messages at once.
-pub fn ladder(wanted: &Wanted, possible: &[FaultName], bursts: bool) -> Vec<Rung> {
+pub fn fault_levels(
+    wanted: &WantedFaults,
+    possible: &[FaultName],
+    bursts: bool,
+) -> Vec<FaultLevel> {
     let mut faults = Vec::new();
-    let mut rungs = vec![Rung::lowest()];
+    let mut rungs = vec![FaultLevel::lowest()];
     for (fault, name) in LADDER {
         if wanted.has(fault) && possible.contains(&fault) {
             faults.push(fault);
             faults.order();
-            rungs.push(Rung::new(name, faults.clone(), vec![fault]));
+            rungs.push(FaultLevel::new(name, faults.clone(), vec![fault]));
         }
     }
     if bursts {
-        rungs.push(Rung {
+        rungs.push(FaultLevel {
             bursts: true,
-            ..Rung::new("bursts", faults, Vec::new())
+            ..FaultLevel::new("bursts", faults, Vec::new())
         });
     }
     rungs
 }
 
 /// A single rung with all these faults at once.
-pub fn without_ladder(faults: Vec<FaultName>, bursts: bool) -> Vec<Rung> {
+pub fn single_level(faults: Vec<FaultName>, bursts: bool) -> Vec<FaultLevel> {
     let only = if faults.is_empty() {
-        Rung::lowest()
+        FaultLevel::lowest()
     } else {
-        Rung::new("all at once", faults.clone(), faults)
+        FaultLevel::new("all at once", faults.clone(), faults)
     };
-    vec![Rung { bursts, ..only }]
+    vec![FaultLevel { bursts, ..only }]
 }
 
 /// A name that is part of the program. What is read is kept for as long as the process runs.
@@ -96,7 +100,7 @@ fn kept<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Name, D::Error> {
 
 /// A rung of the ladder of faults.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Rung {
+pub struct FaultLevel {
     /// The name.
     #[serde(deserialize_with = "kept")]
     pub name: Name,
@@ -120,7 +124,7 @@ pub struct Rung {
     pub failed: bool,
 }
 
-impl Rung {
+impl FaultLevel {
     fn lowest() -> Self {
         Self::new("no faults", Vec::new(), Vec::new())
     }
@@ -142,7 +146,7 @@ impl Rung {
     }
 
     /// Counts a run without a violation and without a failed node.
-    pub fn count(&mut self, plan: &Plan, judged: &JudgedRun) {
+    pub fn count(&mut self, plan: &Plan, judged: &CheckedRun) {
         let faults = plan.faults.iter().zip(&judged.run.faults);
         let affected: BTreeSet<FaultName> = faults
             .filter(|(_, record)| record.affected() > 0)

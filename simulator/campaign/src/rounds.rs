@@ -18,7 +18,7 @@ use std::{
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_simulator::plans::{Plan, Shape, Time, fewest_runs};
 
-use super::{Allowance, Coverage, FirstSighting, Purpose, RunError, Rung, Subject, Tally};
+use super::{Coverage, FaultLevel, FirstFailure, Purpose, RunError, Subject, Tally, TimeBudget};
 
 /// The time for all runs, unless their number is given.
 const BUDGET: Duration = Duration::from_secs(10);
@@ -62,7 +62,7 @@ pub struct CampaignOn<'a, S: Subject> {
     /// The bounds of the plans. Each rung replaces the faults.
     pub shape: Shape,
     /// The rungs of the ladder, with their faults and results.
-    pub rungs: Vec<Rung>,
+    pub rungs: Vec<FaultLevel>,
     /// The seed of the first run of each rung.
     pub seed: u64,
     /// How many runs there are.
@@ -85,9 +85,9 @@ struct Task {
 struct Part<S: Subject> {
     tally: Tally,
     /// The rung with the results of these runs only.
-    rung: Rung,
+    rung: FaultLevel,
     shown: Vec<S::Shown>,
-    found: Option<FirstSighting>,
+    found: Option<FirstFailure>,
     interrupted: bool,
 }
 
@@ -96,7 +96,7 @@ type Done<S> = Option<Result<Part<S>, RunError>>;
 
 impl<'a, S: Subject> CampaignOn<'a, S> {
     /// A campaign with the usual number of runs, one after the other.
-    pub fn new(subject: &'a S, shape: Shape, rungs: Vec<Rung>, seed: u64) -> Self {
+    pub fn new(subject: &'a S, shape: Shape, rungs: Vec<FaultLevel>, seed: u64) -> Self {
         Self {
             subject,
             shape,
@@ -118,7 +118,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         &mut self,
         interrupt: &Interrupt,
         mut progress: impl FnMut(u64, u64),
-    ) -> Result<Option<FirstSighting>, RunError> {
+    ) -> Result<Option<FirstFailure>, RunError> {
         self.run_while(interrupt, |done, all| {
             progress(done, all);
             true
@@ -134,18 +134,18 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         &mut self,
         interrupt: &Interrupt,
         go_on: impl FnMut(u64, u64) -> bool,
-    ) -> Result<Option<FirstSighting>, RunError> {
-        self.run_within(Allowance::alone(), interrupt, go_on)
+    ) -> Result<Option<FirstFailure>, RunError> {
+        self.run_within(TimeBudget::alone(), interrupt, go_on)
     }
 
     /// Does the same as [`CampaignOn::run_while`], in a share of the usual time of a check.
     #[doc(hidden)]
     pub fn run_within(
         &mut self,
-        allowance: Allowance,
+        allowance: TimeBudget,
         interrupt: &Interrupt,
         mut go_on: impl FnMut(u64, u64) -> bool,
-    ) -> Result<Option<FirstSighting>, RunError> {
+    ) -> Result<Option<FirstFailure>, RunError> {
         let watch = Stopwatch::start();
         let first_runs = fewest_runs(self.shape.groups);
         let budget = allowance.share_of(self.budget());
@@ -204,7 +204,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     }
 
     /// Whether a rung has only a few runs, because its faults do not hit the leader that nodes follow.
-    fn spares_leaders(&self, rung: &Rung) -> bool {
+    fn spares_leaders(&self, rung: &FaultLevel) -> bool {
         let mut faults = rung.faults.iter();
         self.shape.recovery.is_some() && !faults.any(|fault| fault.is_of_leaders())
     }
@@ -331,7 +331,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         let of = &self.rungs[task.rung];
         let mut part = Part {
             tally: Tally::default(),
-            rung: Rung::new(of.name, of.faults.clone(), of.own.clone()),
+            rung: FaultLevel::new(of.name, of.faults.clone(), of.own.clone()),
             shown: Vec::new(),
             found: None,
             interrupted: false,
@@ -361,7 +361,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                 if observed.failure.is_none() && observed.judged.run.cut_short.is_none() {
                     drop_unreached_steps(&mut plan, &observed.judged.run.steps);
                 }
-                part.found = Some(FirstSighting {
+                part.found = Some(FirstFailure {
                     command: subject.command_of_run(seed, &shape),
                     seed,
                     plan,
@@ -375,7 +375,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     }
 
     /// Adds the results of a task, and returns the finding if there is one.
-    fn add(&mut self, rung: usize, part: Part<S>) -> Option<FirstSighting> {
+    fn add(&mut self, rung: usize, part: Part<S>) -> Option<FirstFailure> {
         if self.shape.time != Time::Real && part.shown.iter().any(S::was_in_real_time) {
             self.shape = in_real_time(self.shape.clone());
         }

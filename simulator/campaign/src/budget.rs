@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
 
-use super::LONGEST_SHRINKING;
+use super::MAX_SHRINK_TIME;
 
 /// How long after the start of a check its runs should be over.
 const END_OF_RUNS: Duration = Duration::from_secs(45);
@@ -17,7 +17,7 @@ pub(super) const SHORTEST_SHRINKING: Duration = Duration::from_secs(5);
 
 /// The time for one of the campaigns of a check.
 #[derive(Clone, Copy, Debug)]
-pub struct Allowance {
+pub struct TimeBudget {
     /// When the check began.
     began: Stopwatch,
     /// The number of campaigns that share the time.
@@ -26,7 +26,7 @@ pub struct Allowance {
     remaining: u32,
 }
 
-impl Allowance {
+impl TimeBudget {
     /// The time for a campaign that begins now and shares with none.
     #[doc(hidden)]
     pub fn alone() -> Self {
@@ -64,7 +64,7 @@ impl Allowance {
 
 fn shortened_shrinking(elapsed: Duration) -> Option<Duration> {
     let left = END_OF_SHRINKING.saturating_sub(elapsed);
-    (left < LONGEST_SHRINKING).then_some(left.max(SHORTEST_SHRINKING))
+    (left < MAX_SHRINK_TIME).then_some(left.max(SHORTEST_SHRINKING))
 }
 
 #[cfg(test)]

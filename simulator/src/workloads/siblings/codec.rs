@@ -16,7 +16,7 @@ use sibcheck_clocks::{Actor, ClockForm, VectorClock};
 use sibcheck_stores::Key;
 
 use super::{
-    Ask, ClientBehaviour, Context, Contexts, Reply, Siblings, TaggedValue, Wording, reported,
+    Ask, ClientBehaviour, Context, Contexts, Reply, Schema, Siblings, TaggedValue, reported,
     speech::{Asking, Heard, Listener, deleted},
 };
 use crate::{
@@ -26,8 +26,8 @@ use crate::{
 
 /// Translates one dialect for the nodes of one run.
 #[derive(Debug)]
-pub struct Speaker<'p> {
-    wording: &'p Wording,
+pub struct Codec<'p> {
+    wording: &'p Schema,
     contexts: Contexts,
     /// The names of the slots of clocks that are written as arrays.
     slots: Vec<Actor>,
@@ -40,17 +40,17 @@ pub struct Speaker<'p> {
 
 /// What has to be known of a request to understand its answer.
 #[derive(Debug)]
-pub struct Question {
+pub struct RequestKind {
     asking: Asking,
     /// The clock that the client made, if it makes its clocks itself.
     made: Option<VectorClock>,
 }
 
-impl<'p> workloads::Speaker<'p, Siblings> for Speaker<'p> {
-    type Question = Question;
+impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
+    type Question = RequestKind;
 
     fn new(
-        wording: &'p Wording,
+        wording: &'p Schema,
         nodes: &[Actor],
         clients: usize,
         values: Option<&'p [Json]>,
@@ -85,18 +85,18 @@ impl<'p> workloads::Speaker<'p, Siblings> for Speaker<'p> {
         }
     }
 
-    fn kind(&self, question: &Question) -> &str {
+    fn kind(&self, question: &RequestKind) -> &str {
         question.asking.kind(self.wording)
     }
 
-    fn ask(&mut self, request: &Request<Siblings>) -> (Map<String, Json>, Question) {
+    fn ask(&mut self, request: &Request<Siblings>) -> (Map<String, Json>, RequestKind) {
         let (value, context, asking) = match &request.ask {
             Ask::Read => {
                 let body = self
                     .wording
                     .read_request(request.client.as_str(), request.key.as_str());
                 let asking = Asking::Read;
-                return (body, Question { asking, made: None });
+                return (body, RequestKind { asking, made: None });
             }
             Ask::Write {
                 value,
@@ -129,12 +129,12 @@ impl<'p> workloads::Speaker<'p, Siblings> for Speaker<'p> {
             expected: &Json::Null,
             numbers: Numbers::default(),
         });
-        (body, Question { asking, made })
+        (body, RequestKind { asking, made })
     }
 
     fn understand(
         &mut self,
-        question: &Question,
+        question: &RequestKind,
         body: &Map<String, Json>,
     ) -> Result<Reply, String> {
         let mut listener = Listener {
@@ -182,7 +182,7 @@ impl<'p> workloads::Speaker<'p, Siblings> for Speaker<'p> {
     }
 }
 
-impl Speaker<'_> {
+impl Codec<'_> {
     /// The clock of a client's next write: the join of what it read, with its own slot advanced
     /// beyond all values that it has used for the key, even in writes that failed.
     fn make_clock(&mut self, client: &Name, key: &Key, context: &Context) -> VectorClock {

@@ -7,7 +7,7 @@ use sibcheck_checkers_core::{
 };
 use sibcheck_clocks::Actor;
 
-use super::{Ask, Calls, Description, Reply, Words, kafka, spec};
+use super::{Ask, Calls, Description, Reply, Schema, kafka, spec};
 use crate::{
     protocol::ErrorCode,
     workloads::{self, Request},
@@ -15,7 +15,7 @@ use crate::{
 
 /// Speaks the words of one workload.
 #[derive(Clone, Debug)]
-pub struct Speaker {
+pub struct Codec {
     model: Model,
     /// Words of its own, if a file describes them.
     described: Option<Description>,
@@ -23,11 +23,11 @@ pub struct Speaker {
     values: Vec<Json>,
 }
 
-impl<'p> workloads::Speaker<'p, Calls> for Speaker {
+impl<'p> workloads::Codec<'p, Calls> for Codec {
     type Question = Ask;
 
     fn new(
-        words: &'p Words,
+        words: &'p Schema,
         _nodes: &[Actor],
         _clients: usize,
         values: Option<&'p [Json]>,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value as Json};
 use sibcheck_clocks::Actor;
 
-use super::{Ask, Behaviour, Registers, Reply, Wording, WriteWords, redirect};
+use super::{Ask, Behaviour, Registers, Reply, Schema, WriteSchema, redirect};
 use crate::{
     protocol::{ErrorCode, Numbers, is_one_of, there},
     workloads::{self, Request},
@@ -13,8 +13,8 @@ use crate::{
 
 /// Translates one dialect for the nodes of one run.
 #[derive(Debug)]
-pub struct Speaker<'p> {
-    words: &'p Wording,
+pub struct Codec<'p> {
+    words: &'p Schema,
     nodes: Vec<Actor>,
     values: Option<&'p [Json]>,
     /// By client.
@@ -33,16 +33,16 @@ struct Session {
 
 /// A request that was sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Asked {
+pub struct SentRequest {
     /// Its kind.
-    pub question: Question,
+    pub question: RequestKind,
     /// The number of the client.
     pub client: u32,
 }
 
 /// The kind of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Question {
+pub enum RequestKind {
     /// A read.
     Read,
     /// A write.
@@ -53,9 +53,9 @@ pub enum Question {
     Delete,
 }
 
-impl Question {
+impl RequestKind {
     /// The words of any request but a read.
-    fn words(self, words: &Wording) -> &WriteWords {
+    fn words(self, words: &Schema) -> &WriteSchema {
         let own = match self {
             Self::Read | Self::Write => None,
             Self::CompareAndSet => words.cas.as_ref(),
@@ -65,11 +65,11 @@ impl Question {
     }
 }
 
-impl<'p> workloads::Speaker<'p, Registers> for Speaker<'p> {
-    type Question = Asked;
+impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
+    type Question = SentRequest;
 
     fn new(
-        words: &'p Wording,
+        words: &'p Schema,
         nodes: &[Actor],
         _clients: usize,
         values: Option<&'p [Json]>,
@@ -86,30 +86,30 @@ impl<'p> workloads::Speaker<'p, Registers> for Speaker<'p> {
         self.words.behaviour()
     }
 
-    fn kind(&self, asked: &Asked) -> &str {
+    fn kind(&self, asked: &SentRequest) -> &str {
         match asked.question {
-            Question::Read => self.words.read.request.kind(),
+            RequestKind::Read => self.words.read.request.kind(),
             other => other.words(self.words).request.kind(),
         }
     }
 
-    fn ask(&mut self, request: &Request<Registers>) -> (Map<String, Json>, Asked) {
+    fn ask(&mut self, request: &Request<Registers>) -> (Map<String, Json>, SentRequest) {
         let nothing = Json::Null;
         let (question, expected, value) = match &request.ask {
             // Clients of registers ask for one key at a time.
-            Ask::Read | Ask::Transaction(_) => (Question::Read, &nothing, &nothing),
-            Ask::Write(value) => (Question::Write, &nothing, value),
-            Ask::CompareAndSet { from, to } => (Question::CompareAndSet, from, to),
-            Ask::Delete => (Question::Delete, &nothing, &nothing),
+            Ask::Read | Ask::Transaction(_) => (RequestKind::Read, &nothing, &nothing),
+            Ask::Write(value) => (RequestKind::Write, &nothing, value),
+            Ask::CompareAndSet { from, to } => (RequestKind::CompareAndSet, from, to),
+            Ask::Delete => (RequestKind::Delete, &nothing, &nothing),
         };
         let template = match question {
-            Question::Read => &self.words.read.request,
+            RequestKind::Read => &self.words.read.request,
             other => &other.words(self.words).request,
         };
         let who = (request.client.as_str(), request.key.as_str());
         let client = request.identity;
         let session = self.sessions.entry(client).or_default();
-        if question != Question::Read && session.last.replace(request.id) != Some(request.id) {
+        if question != RequestKind::Read && session.last.replace(request.id) != Some(request.id) {
             session.sequence += 1;
         }
         let numbers = Numbers {
@@ -119,12 +119,12 @@ impl<'p> workloads::Speaker<'p, Registers> for Speaker<'p> {
             ..Numbers::default()
         };
         let body = self.words.body(template, who, [expected, value], numbers);
-        (body, Asked { question, client })
+        (body, SentRequest { question, client })
     }
 
     fn understand(
         &mut self,
-        Asked { question, client }: &Asked,
+        SentRequest { question, client }: &SentRequest,
         body: &Map<String, Json>,
     ) -> Result<Reply, String> {
         let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
@@ -136,11 +136,11 @@ impl<'p> workloads::Speaker<'p, Registers> for Speaker<'p> {
             return Ok(error(*question, ErrorCode::of(body)));
         }
         let types = match question {
-            Question::Read => &self.words.read.answers,
+            RequestKind::Read => &self.words.read.answers,
             other => &other.words(self.words).answers,
         };
         is_one_of(kind, types)?;
-        if *question == Question::Read {
+        if *question == RequestKind::Read {
             let pointer = &self.words.read.value;
             return Ok(Reply::Value(there(pointer, pointer.of(body))?.clone()));
         }
@@ -162,7 +162,7 @@ impl<'p> workloads::Speaker<'p, Registers> for Speaker<'p> {
         }
         Ok(match (applied, question) {
             (true, _) => Reply::Done,
-            (false, Question::CompareAndSet) => Reply::Mismatch,
+            (false, RequestKind::CompareAndSet) => Reply::Mismatch,
             (false, _) => Reply::Failed,
         })
     }
@@ -200,17 +200,18 @@ pub(super) const fn most_stale_ms(request: u32) -> u64 {
 }
 
 /// The reply that an error amounts to.
-fn error(question: Question, code: Option<ErrorCode>) -> Reply {
+fn error(question: RequestKind, code: Option<ErrorCode>) -> Reply {
     let Some(code) = code else {
         return Reply::Uncertain;
     };
     match (question, code) {
-        (Question::Read, ErrorCode::KeyDoesNotExist) => Reply::Value(Json::Null),
+        (RequestKind::Read, ErrorCode::KeyDoesNotExist) => Reply::Value(Json::Null),
         // The key was absent already.
-        (Question::Delete, ErrorCode::KeyDoesNotExist) => Reply::Done,
-        (Question::CompareAndSet, ErrorCode::KeyDoesNotExist | ErrorCode::PreconditionFailed) => {
-            Reply::Mismatch
-        }
+        (RequestKind::Delete, ErrorCode::KeyDoesNotExist) => Reply::Done,
+        (
+            RequestKind::CompareAndSet,
+            ErrorCode::KeyDoesNotExist | ErrorCode::PreconditionFailed,
+        ) => Reply::Mismatch,
         (_, code) if code.is_definite() => Reply::Failed,
         _ => Reply::Uncertain,
     }
@@ -221,41 +222,50 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::workloads::{Dialect, Speaker as _, Words, registers::words};
+    use crate::workloads::{AnySchema, Codec as _, Dialect, registers::schema};
 
-    fn heard(words: &Wording, question: Question, body: Json) -> Result<Reply, String> {
+    fn heard(words: &Schema, question: RequestKind, body: Json) -> Result<Reply, String> {
         let Json::Object(body) = body else {
             panic!("a body is an object");
         };
-        let asked = Asked {
+        let asked = SentRequest {
             question,
             client: 0,
         };
-        Speaker::new(words, &[], 1, None).understand(&asked, &body)
+        Codec::new(words, &[], 1, None).understand(&asked, &body)
     }
 
     #[test]
     fn answers_are_understood() {
-        let lin_kv = words::lin_kv();
+        let lin_kv = schema::lin_kv();
         let error = |question, code: Json| {
             heard(&lin_kv, question, json!({"type": "error", "code": code})).unwrap()
         };
         let value = heard(
             &lin_kv,
-            Question::Read,
+            RequestKind::Read,
             json!({"type": "read_ok", "value": [1]}),
         );
         assert_eq!(value, Ok(Reply::Value(json!([1]))));
-        assert_eq!(error(Question::Read, json!(20)), Reply::Value(Json::Null));
+        assert_eq!(
+            error(RequestKind::Read, json!(20)),
+            Reply::Value(Json::Null)
+        );
         for code in [20, 22] {
-            assert_eq!(error(Question::CompareAndSet, json!(code)), Reply::Mismatch);
+            assert_eq!(
+                error(RequestKind::CompareAndSet, json!(code)),
+                Reply::Mismatch
+            );
         }
-        assert_eq!(error(Question::Write, json!(11)), Reply::Failed);
-        assert_eq!(error(Question::Read, json!(20.0)), Reply::Value(Json::Null));
+        assert_eq!(error(RequestKind::Write, json!(11)), Reply::Failed);
+        assert_eq!(
+            error(RequestKind::Read, json!(20.0)),
+            Reply::Value(Json::Null)
+        );
         for code in [json!(0), json!(13), json!("22"), json!(null)] {
-            assert_eq!(error(Question::CompareAndSet, code), Reply::Uncertain);
+            assert_eq!(error(RequestKind::CompareAndSet, code), Reply::Uncertain);
         }
-        let odd = heard(&lin_kv, Question::Read, json!({"type": "read_ok"}));
+        let odd = heard(&lin_kv, RequestKind::Read, json!({"type": "read_ok"}));
         assert_eq!(odd, Err("it has no \"value\"".to_owned()));
     }
 
@@ -267,10 +277,10 @@ mod tests {
             [cas]\nrequest = { type = \"c\", key = \"${key}\", f = \"${expected}\", v = \"${value}\" }\n\
             answers = [\"c_ok\"]\nstatus = { at = \"/ok\", applied = [1], refused = [0] }\n";
         let dialect = Dialect::from_toml(text).unwrap();
-        let Words::Registers(words) = dialect.words() else {
+        let AnySchema::Registers(words) = dialect.words() else {
             panic!("it is of registers");
         };
-        let cas = |body| heard(words, Question::CompareAndSet, body);
+        let cas = |body| heard(words, RequestKind::CompareAndSet, body);
         assert_eq!(cas(json!({"type": "c_ok", "ok": 1})), Ok(Reply::Done));
         assert_eq!(cas(json!({"type": "c_ok", "ok": 0})), Ok(Reply::Mismatch));
         assert!(cas(json!({"type": "c_ok", "ok": 2})).is_err());

@@ -1,6 +1,9 @@
-//! The released way to read a plan.
+//! Released items of plans.
 
-use super::{Plan, PlanError, PlanFile};
+use crate::plans::{Plan, PlanError, PlanFile};
+
+#[deprecated = "renamed"]
+pub use crate::plans::ShrinkHints as Sighting;
 
 /// Reads and validates a plan for a program, or for a store that `StoreName` can name.
 ///

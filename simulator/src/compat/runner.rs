@@ -5,7 +5,7 @@
 use sibcheck_checkers_core::{History, calls, registers::history::Action};
 use sibcheck_stores::{StoreName, raft::Raft};
 
-use super::{
+use crate::runner::{
     Recorded, Run,
     built_in::{AnyRecorded, run_on, run_store},
 };

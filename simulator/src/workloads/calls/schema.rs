@@ -9,21 +9,21 @@ use sibcheck_checkers_core::{
 use sibcheck_clocks::Actor;
 use sibcheck_stores::Key;
 
-use super::{Act, Calls, Description, RequestWords, broadcast::neighbours, spec};
+use super::{Act, Calls, Description, RequestSchema, broadcast::neighbours, spec};
 use crate::workloads::{
-    DialectError, Field, MemberWords, Topology, Wording, Workload, glossary::answer_to,
+    DialectError, Field, MembershipSchema, Topology, Workload, glossary::answer_to,
 };
 
 /// The words of a workload.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Words {
+pub struct Schema {
     /// The object that it is about.
     pub model: Model,
     /// What a file says. If there is none, the words are Maelstrom's.
     pub(super) described: Option<Description>,
 }
 
-impl Words {
+impl Schema {
     /// Maelstrom's words for an object.
     pub const fn of(model: Model) -> Self {
         Self {
@@ -33,7 +33,7 @@ impl Words {
     }
 
     /// The requests that there are words for.
-    pub(super) fn requests(&self) -> impl Iterator<Item = &'static RequestWords> {
+    pub(super) fn requests(&self) -> impl Iterator<Item = &'static RequestSchema> {
         let requests = spec(self.model).requests.iter();
         requests.filter(|request| self.knows(request.call))
     }
@@ -56,7 +56,7 @@ impl Words {
     }
 }
 
-impl Serialize for Words {
+impl Serialize for Schema {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match &self.described {
             Some(described) => described.serialize(serializer),
@@ -66,7 +66,7 @@ impl Serialize for Words {
 }
 
 /// Only words that a file describes are read: a plan names the others.
-impl<'de> Deserialize<'de> for Words {
+impl<'de> Deserialize<'de> for Schema {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let described = Description::deserialize(deserializer)?;
         Ok(Self {
@@ -76,7 +76,7 @@ impl<'de> Deserialize<'de> for Words {
     }
 }
 
-impl Wording<Act> for Words {
+impl crate::workloads::Schema<Act> for Schema {
     fn name(&self) -> &str {
         match &self.described {
             Some(described) => &described.name,
@@ -130,7 +130,7 @@ impl Wording<Act> for Words {
         }
     }
 
-    fn members(&self) -> Option<&MemberWords> {
+    fn members(&self) -> Option<&MembershipSchema> {
         self.described.as_ref()?.members.as_ref()
     }
 

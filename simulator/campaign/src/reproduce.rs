@@ -8,11 +8,10 @@ use std::{cell::Cell, collections::BTreeSet, time::Duration};
 
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_checkers_core::Invariant;
-use sibcheck_simulator::plans::{self, Plan, Position, Shrunk, Sighting};
+use sibcheck_simulator::plans::{self, Plan, Position, ShrinkHints, Shrunk};
 
 use super::{
-    LONGEST_SHRINKING, Observed, Purpose, RunError, ShrinkLimit, Subject,
-    allowance::SHORTEST_SHRINKING,
+    MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject, budget::SHORTEST_SHRINKING,
 };
 use crate::{FailureKind, NodeFailure};
 
@@ -28,7 +27,7 @@ const REPEATING: Duration = Duration::from_secs(2);
 
 /// The run in which something was found first: its claim was violated, or a node failed.
 #[derive(Debug)]
-pub struct FirstSighting {
+pub struct FirstFailure {
     /// The seed of its plan.
     pub seed: u64,
     /// Its plan.
@@ -88,15 +87,15 @@ impl Finding {
     }
 
     /// What a run shows about its plan for shrinking, or `None` if it does not show the finding.
-    pub(super) fn sighting(self, plan: &Plan, observed: &Observed) -> Option<Sighting> {
+    pub(super) fn sighting(self, plan: &Plan, observed: &Observed) -> Option<ShrinkHints> {
         if !self.shows_in(observed) {
             return None;
         }
         Some(match self {
             Self::Violation(invariant) => observed.judged.sighting(plan, invariant)?,
-            Self::Failure(_) => Sighting {
+            Self::Failure(_) => ShrinkHints {
                 suspects: last_steps(observed),
-                ..Sighting::default()
+                ..ShrinkHints::default()
             },
         })
     }
@@ -115,7 +114,7 @@ fn last_steps(observed: &Observed) -> Vec<BTreeSet<Position>> {
 
 /// The results of repeating and shrinking.
 #[derive(Debug, Default)]
-pub struct Again {
+pub struct Reproduction {
     /// The smallest plan that shows the finding, and its run.
     pub smallest: Option<(Plan, Observed)>,
     /// How many smaller plans were tried.
@@ -129,20 +128,20 @@ pub struct Again {
 /// Repeats a finding, shrinks its plan as long as the finding occurs, and repeats the smallest plan.
 /// `shrink_for` replaces the usual time limit of shrinking. `tell` gets the number of smaller plans tried,
 /// and the number of operations left.
-pub fn look_again<S: Subject>(
+pub fn reproduce_and_shrink<S: Subject>(
     subject: &S,
-    first: &FirstSighting,
+    first: &FirstFailure,
     shrink_for: Option<Duration>,
     interrupt: &Interrupt,
     tell: &mut dyn FnMut(u64, usize),
-) -> Again {
-    let FirstSighting { plan, observed, .. } = first;
+) -> Reproduction {
+    let FirstFailure { plan, observed, .. } = first;
     let finding = match Finding::of(observed) {
         Some(finding) if finding.depends_on_plan(observed) => finding,
-        _ => return Again::default(),
+        _ => return Reproduction::default(),
     };
     if shrink_for.is_some_and(|limit| limit.is_zero()) {
-        return Again::default();
+        return Reproduction::default();
     }
     let mut search = Search {
         subject,
@@ -154,14 +153,14 @@ pub fn look_again<S: Subject>(
     if S::IS_DETERMINISTIC {
         let (shrunk, _) = search.shrink((plan, observed), shrink_for, tell);
         let smallest = subject.run(&shrunk.plan, Purpose::Repeat).ok();
-        return Again {
+        return Reproduction {
             smallest: smallest.map(|observed| (shrunk.plan, observed)),
             tries: shrunk.tries,
-            ..Again::default()
+            ..Reproduction::default()
         };
     }
     // No run may take longer than the rest of its part.
-    let limit = shrink_for.unwrap_or(LONGEST_SHRINKING);
+    let limit = shrink_for.unwrap_or(MAX_SHRINK_TIME);
     // If the finding does not occur again, shrinking would only waste time.
     let mut runs = 0;
     let watch = Stopwatch::start();
@@ -177,10 +176,10 @@ pub fn look_again<S: Subject>(
     });
     if !again {
         let failed = 0;
-        return Again {
+        return Reproduction {
             repeats: (!interrupt.is_raised() && runs > 0).then_some(Repeats { failed, runs }),
             notes: search.notes(),
-            ..Again::default()
+            ..Reproduction::default()
         };
     }
     let shortest = limit.min(SHORTEST_SHRINKING);
@@ -189,7 +188,7 @@ pub fn look_again<S: Subject>(
         interrupt.within(left, || search.shrink((plan, observed), shrink_for, tell));
     let (shown, repeats) =
         interrupt.within(shortest.max(limit / 4), || search.repeat(&shrunk.plan));
-    Again {
+    Reproduction {
         smallest: shown.map(|shown| (shrunk.plan, shown)).or(smallest),
         tries: shrunk.tries,
         repeats,
@@ -307,7 +306,7 @@ pub(super) fn shrink<S: Subject>(
     subject: &S,
     finding: Finding,
     plan: Plan,
-    first: &Sighting,
+    first: &ShrinkHints,
     mut go_on: impl FnMut(u64, usize) -> bool,
 ) -> (Shrunk, Option<(Plan, Observed)>) {
     let fewest = Cell::new(plan.operations());

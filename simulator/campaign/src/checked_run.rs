@@ -12,14 +12,14 @@ use sibcheck_checkers_core::{
     verdict::{Reason, Unknown},
 };
 use sibcheck_simulator::{
-    plans::{Plan, Position, Sighting},
+    plans::{Plan, Position, ShrinkHints},
     runner::{Recorded, Run},
     simulation::Nanos,
 };
 
 /// A run and the verdict on its history, for any workload.
 #[derive(Clone, Debug)]
-pub struct JudgedRun {
+pub struct CheckedRun {
     /// What was recorded of the run apart from its history.
     pub run: Run,
     /// The history and the verdict on it.
@@ -42,7 +42,7 @@ pub enum RunError {
 /// # Errors
 ///
 /// When the history contradicts itself, which is a bug of sibcheck.
-pub fn judged<A: Object>(plan: &Plan, recorded: Recorded<A>) -> Result<JudgedRun, RunError> {
+pub fn judged<A: Object>(plan: &Plan, recorded: Recorded<A>) -> Result<CheckedRun, RunError> {
     let Recorded { history, run } = recorded;
     let verdict = A::judge(&history, plan.promise()).map_err(|fault| {
         RunError::Machine(format!(
@@ -52,7 +52,7 @@ pub fn judged<A: Object>(plan: &Plan, recorded: Recorded<A>) -> Result<JudgedRun
     let verdict = undecided_if_cut_short(verdict, &run);
     let history = Arc::new(history);
     let told = Arc::new(Judged { history, verdict });
-    Ok(JudgedRun { run, told })
+    Ok(CheckedRun { run, told })
 }
 
 /// Turns a valid verdict into an unknown one if the run was cut short. Violations that were found
@@ -70,7 +70,7 @@ fn undecided_if_cut_short<A: Object>(mut verdict: Verdict<A>, run: &Run) -> Verd
     verdict
 }
 
-impl JudgedRun {
+impl CheckedRun {
     /// The violated invariant that shrinking must preserve. Invariants about values come before
     /// those about clocks, so that the proof shows the damage to clients as well as its cause.
     pub fn gravest(&self) -> Option<Invariant> {
@@ -98,7 +98,7 @@ impl JudgedRun {
     /// steps in the evidence of a violation of this invariant, and those steps together with all
     /// that their contexts derive from. For `None`, any violation counts. Returns `None` when there
     /// is no such violation.
-    pub fn sighting(&self, plan: &Plan, invariant: Option<Invariant>) -> Option<Sighting> {
+    pub fn sighting(&self, plan: &Plan, invariant: Option<Invariant>) -> Option<ShrinkHints> {
         let violations = self.told.violations();
         let violation = violations
             .iter()
@@ -136,7 +136,7 @@ impl JudgedRun {
             let sources = self.told.operation(op).sources.iter();
             open.extend(sources.filter(|source| evidence.insert(**source)));
         }
-        Some(Sighting {
+        Some(ShrinkHints {
             times,
             suspects: vec![alone, steps(&evidence), of_clients, of_keys],
             idle: (0..)
