@@ -1,8 +1,8 @@
 //! Keeps integers of more than 64 bits exact in the messages of nodes.
 //!
 //! `serde_json` rounds them, so that different ids become equal. Its feature `arbitrary_precision` would change every
-//! crate of a user's build. So such an integer is wrapped in an object before a message is parsed, and unwrapped when the
-//! message is passed on.
+//! crate of a user's build. So such an integer is wrapped in an object before a message is parsed, and unwrapped when
+//! the message is passed on.
 
 use std::borrow::Cow;
 
@@ -55,7 +55,7 @@ fn is_big(number: &str) -> bool {
         && number.parse::<u64>().is_err()
 }
 
-/// The text of a message, with its wrapped integers as they were.
+/// Serializes a message, with its wrapped integers unwrapped.
 pub(crate) fn to_text(message: &Json) -> String {
     let text = message.to_string();
     if !text.contains(OPEN) {
@@ -73,8 +73,8 @@ pub(crate) fn to_text(message: &Json) -> String {
     unwrapped
 }
 
-/// Turns wrapped integers back into floating-point numbers where these are written with the same digits: some languages
-/// answer so when a client has sent `1e20`. Different integers stay different.
+/// Turns a wrapped integer into a floating-point number if that prints as the same digits: some languages respond in
+/// this form when a client has sent `1e20`. Distinct integers stay distinct.
 pub(crate) fn restore_floats(value: &mut Json) {
     let digits = value.get(FIELD).and_then(Json::as_str);
     let float = digits.and_then(|digits| digits.parse::<f64>().ok());

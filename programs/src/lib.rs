@@ -1,8 +1,8 @@
 //! Programs that speak Maelstrom's protocol, as the subject of a campaign.
 //!
 //! [`program_under_test`] is that subject. [`driver`] exchanges messages with the program's processes during a run and
-//! probes which dialects it speaks. [`services`] answers its requests to Maelstrom's services. Starting and tracing the
-//! processes is left to `sibcheck-process`. This crate is internal: users depend on `sibcheck`.
+//! probes which dialects it speaks. [`services`] implements Maelstrom's services. Starting and tracing the processes is
+//! left to `sibcheck-process`. This crate is internal: users depend on `sibcheck`.
 
 mod big_integers;
 pub mod driver;

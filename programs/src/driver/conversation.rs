@@ -1,4 +1,4 @@
-//! A conversation with one temporary node: sends scripted lines and collects its messages.
+//! Sends scripted lines to one temporary node and collects its messages.
 
 use std::time::Duration;
 
@@ -8,25 +8,25 @@ use sibcheck_process::{ExternalError, Idle, Line, Process, WaitOutcome};
 use super::failures;
 use super::{
     FailureKind, NodeFailure, Program,
-    intake::{self, Intake},
-    silence::Silence,
-    speech,
+    framing::{self, Framer},
+    parse,
+    silence::SilenceCause,
 };
 
 /// How long to wait after each line for a program that never becomes idle.
-const RESTLESS_TURN: Duration = Duration::from_millis(50);
+const BUSY_NODE_TIMEOUT: Duration = Duration::from_millis(50);
 
-/// Lets real time pass until `enough` holds or `patience` is over.
-fn wait_for(
+/// Waits in real time until `is_done` holds or `timeout` expires.
+fn wait_until(
     process: &mut Process,
-    patience: Duration,
+    timeout: Duration,
     lines: &mut Vec<Line>,
-    enough: impl Fn(&[Line]) -> bool,
+    is_done: impl Fn(&[Line]) -> bool,
 ) -> Result<(), ExternalError> {
-    const SLICE: Duration = Duration::from_millis(20);
-    let mut left = patience;
-    while !enough(lines) && !left.is_zero() {
-        let slice = SLICE.min(left);
+    const POLL_INTERVAL: Duration = Duration::from_millis(20);
+    let mut left = timeout;
+    while !is_done(lines) && !left.is_zero() {
+        let slice = POLL_INTERVAL.min(left);
         if process.wait(slice, lines)? == WaitOutcome::ForEver {
             break;
         }
@@ -35,8 +35,8 @@ fn wait_for(
     Ok(())
 }
 
-/// Sends these lines to a fresh node, one after the other, and returns its messages as soon as
-/// there are `expected` of them or `patience` is over.
+/// Sends these lines to a fresh node, one after the other, and returns its messages as soon as there are `expected` of
+/// them or `timeout` expires.
 ///
 /// # Errors
 ///
@@ -46,28 +46,28 @@ pub fn converse(
     program: &Program,
     input: &[String],
     expected: usize,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<Vec<Json>, NodeFailure> {
     let name = program.names.of(0);
     let mut lines = Vec::new();
-    talk(
+    run_script(
         program,
         name.as_str(),
         input,
-        (expected, patience),
+        (expected, timeout),
         &mut lines,
     )?;
-    let (messages, garbage) = messages(&lines);
-    garbage.map_or(Ok(messages), |garbage| {
-        Err(failures::no_message(name.as_str(), &garbage))
+    let (messages, malformed) = messages(&lines);
+    malformed.map_or(Ok(messages), |malformed| {
+        Err(failures::of_malformed(name.as_str(), &malformed))
     })
 }
 
-fn talk(
+fn run_script(
     program: &Program,
     name: &str,
     input: &[String],
-    (expected, patience): (usize, Duration),
+    (expected, timeout): (usize, Duration),
     lines: &mut Vec<Line>,
 ) -> Result<(), NodeFailure> {
     let folder = &program.folder;
@@ -75,48 +75,48 @@ fn talk(
     let failed = |error: ExternalError| failures::of_process(&error);
     let mut process = Process::spawn(&launch).map_err(failed)?;
     process.set_patience(program.busy_patience);
-    let mut start_patience = program.start_patience;
+    let mut start_timeout = program.start_patience;
     for line in input {
         process.send(line, lines).map_err(failed)?;
         while let Idle::Never(_) = process.settle(lines).map_err(failed)? {
-            if !lines.is_empty() || start_patience.is_zero() {
+            if !lines.is_empty() || start_timeout.is_zero() {
                 // It has started, but never becomes idle.
-                process.set_patience(RESTLESS_TURN);
+                process.set_patience(BUSY_NODE_TIMEOUT);
                 break;
             }
-            start_patience = start_patience.saturating_sub(program.busy_patience);
+            start_timeout = start_timeout.saturating_sub(program.busy_patience);
         }
     }
-    let start = |lines: &[Line]| expected == 0 || !lines.is_empty();
-    wait_for(&mut process, program.start_patience, lines, start).map_err(failed)?;
-    let enough = |lines: &[Line]| {
-        let (some, garbage) = messages(lines);
-        garbage.is_some() || some.len() >= expected
+    let has_started = |lines: &[Line]| expected == 0 || !lines.is_empty();
+    wait_until(&mut process, program.start_patience, lines, has_started).map_err(failed)?;
+    let is_done = |lines: &[Line]| {
+        let (parsed, malformed) = messages(lines);
+        malformed.is_some() || parsed.len() >= expected
     };
-    wait_for(&mut process, patience, lines, enough).map_err(failed)?;
-    if speech::objects(process.unfinished()).is_ok_and(|objects| !objects.is_empty()) {
+    wait_until(&mut process, timeout, lines, is_done).map_err(failed)?;
+    if parse::objects(process.unfinished()).is_ok_and(|objects| !objects.is_empty()) {
         process.take_unfinished(lines);
     }
     if lines.is_empty() && expected > 0 {
-        let is_answer = |message: &Map<String, Json>| message.contains_key("body");
-        let held_up = process.was_held_up();
-        let silence = Silence::of(&mut process, (false, held_up), is_answer);
-        let duty = "it should answer init with init_ok";
-        return Err(silence.failure(FailureKind::Silence, name, "no answer came", duty));
+        let is_response = |message: &Map<String, Json>| message.contains_key("body");
+        let stalled = process.was_held_up();
+        let cause = SilenceCause::diagnose(&mut process, (false, stalled), is_response);
+        let expectation = "it should answer init with init_ok";
+        return Err(cause.failure(FailureKind::Silence, name, "no answer came", expectation));
     }
     Ok(())
 }
 
 /// The messages on these lines, up to the first text that is not a message.
-fn messages(lines: &[Line]) -> (Vec<Json>, Option<intake::Garbage>) {
-    let mut intake = Intake::default();
+fn messages(lines: &[Line]) -> (Vec<Json>, Option<framing::Malformed>) {
+    let mut framer = Framer::default();
     let mut messages = Vec::new();
     for line in lines {
-        match intake.push(line) {
-            Ok(Some(taken)) => messages.extend(taken.objects.into_iter().map(Json::Object)),
+        match framer.push(line) {
+            Ok(Some(frame)) => messages.extend(frame.objects.into_iter().map(Json::Object)),
             Ok(None) => {}
-            Err(garbage) => return (messages, Some(garbage)),
+            Err(malformed) => return (messages, Some(malformed)),
         }
     }
-    (messages, intake.rest())
+    (messages, framer.take_incomplete())
 }

@@ -13,18 +13,18 @@ use serde::{Deserialize, Serialize};
 use sibcheck_base::outside::Outside;
 
 /// The maximum length of a line in reports, in characters.
-const SHOWN: usize = 200;
+const MAX_EXCERPT_CHARS: usize = 200;
 
-/// A line as shown in reports: on one line and truncated.
-pub(super) fn cut(text: &str) -> String {
+/// Formats text for reports: escaped onto one line, and truncated.
+pub(super) fn excerpt(text: &str) -> String {
     let text = text.trim();
-    let shown: String = text.chars().take(SHOWN).collect();
-    let left = text.chars().count() - shown.chars().count();
-    let shown = Outside(shown);
+    let prefix: String = text.chars().take(MAX_EXCERPT_CHARS).collect();
+    let left = text.chars().count() - prefix.chars().count();
+    let prefix = Outside(prefix);
     if left == 0 {
-        shown.to_string()
+        prefix.to_string()
     } else {
-        format!("{shown}… ({left} more characters)")
+        format!("{prefix}… ({left} more characters)")
     }
 }
 
@@ -47,7 +47,7 @@ macro_rules! deviations {
                 }
             }
 
-            /// What to do about it.
+            /// Advice on how to fix it.
             pub const fn remedy(self) -> &'static str {
                 match self {
                     $(Self::$deviation => $remedy,)*
@@ -67,25 +67,25 @@ deviations! {
     /// A message had no line feed at its end.
     NoLineEnd: "messages without a line feed behind them",
         "end every message with a line feed, the last one too";
-    /// An answer had no envelope, or no receiver.
+    /// A response had no envelope, or no receiver.
     NoEnvelope: "answers without an envelope or without a dest",
         "wrap each answer: {\"src\":…,\"dest\":…,\"body\":{…}}";
-    /// An answer had no `in_reply_to`, or 0 in it.
+    /// A response had no `in_reply_to`, or 0 in it.
     NoReplyTo: "answers without in_reply_to",
         "copy the msg_id of the request into in_reply_to";
     /// An id was a string, or a number with a fraction.
     LooseId: "ids that are not whole numbers",
         "write in_reply_to as the number that msg_id was";
-    /// An answer's type was missing or empty.
+    /// A response's type was missing or empty.
     NoType: "answers without a type",
         "name the type of each answer, such as vc_read_ok";
-    /// An answer had null in place of a list or a map.
+    /// A response had null in place of a list or a map.
     NullForEmpty: "null for an empty list or map",
         "write [] and {}: Go and Java programs do so after initialising the field";
     /// An error's code was missing or not a number.
     LooseErrorCode: "errors without a numeric code",
         "give one of the protocol's codes; without one the outcome counts as unknown";
-    /// An answer had a field that Maelstrom's schema does not allow. This is only looked at with `--strict`.
+    /// A response had a field that Maelstrom's schema does not allow. This is checked only with `--strict`.
     ExtraField: "answers with fields of their own",
         "leave out what the protocol does not name: Maelstrom refuses such answers";
     /// A message named another sender than the node that wrote it.
@@ -94,7 +94,7 @@ deviations! {
     /// A message had a receiver that does not exist.
     NoReceiver: "messages to somebody who does not exist",
         "take names from node_ids and from src; if they are built in, see --node-names";
-    /// An answer matched no request of its client.
+    /// A response matched no request of its client.
     Unasked: "answers that nobody waited for",
         "answer requests only, with the msg_id of the request";
     /// A request was answered a second time.
@@ -109,16 +109,16 @@ deviations! {
     /// A node answered a request to join or to leave with an error.
     RefusedMembership: "nodes that refused to join or to leave",
         "take what [members] in the dialect file says, and keep it in mind until it can be done";
-    /// A request got no answer in time.
+    /// A request got no response in time.
     Silence: "requests that got no answer in time",
         "answer every request, if only with an error; a program that waits with \
          select and reads with a buffered reader sees a line only when the next one comes";
 }
 
 impl Deviation {
-    /// Whether `--strict` turns it into a failure, as Maelstrom does. Maelstrom kills nodes at the end, lets
-    /// them talk while they start, and takes errors without a code. A store may also leave a request
-    /// unanswered, for instance when it cannot reach its peers.
+    /// Whether `--strict` turns it into a failure, as Maelstrom does. Maelstrom kills nodes at the end, lets them send
+    /// messages while they start, and accepts errors without a code. A store may also leave a request unanswered, for
+    /// instance when it cannot reach its peers.
     pub const fn fails_when_strict(self) -> bool {
         !matches!(
             self,
@@ -130,23 +130,23 @@ impl Deviation {
 /// The deviations and other observations from all runs of a program so far.
 #[derive(Debug, Default)]
 pub struct Tolerated {
-    /// In an earlier run nodes did not exit with their input and had to be killed.
-    stays_alive: bool,
+    /// In an earlier run, nodes did not exit at the end of their input and had to be killed.
+    ignored_eof: bool,
     counts: [AtomicU64; Deviation::ALL.len()],
     first: Mutex<[Option<String>; Deviation::ALL.len()]>,
-    /// Some request of a client was answered.
-    pub(super) answers: AtomicBool,
+    /// Some request of a client got a response.
+    pub(super) has_responded: AtomicBool,
     /// The program was given the full real time for its timers, and wrote nothing.
     pub(super) no_timers: AtomicBool,
-    /// In lockstep, a node was given real time to answer, and wrote nothing.
+    /// In lockstep, a node was given real time to respond, and wrote nothing.
     wait_failed: AtomicBool,
     /// A node wrote something during such a wait.
     wait_helped: AtomicBool,
 }
 
 impl Tolerated {
-    /// Counts a deviation, and keeps the place of the first of its kind.
-    pub(super) fn note(&self, deviation: Deviation, place: impl FnOnce() -> String) {
+    /// Counts a deviation, and keeps the location of the first of its kind.
+    pub(super) fn record(&self, deviation: Deviation, place: impl FnOnce() -> String) {
         if self.counts[deviation as usize].fetch_add(1, Ordering::Relaxed) == 0 {
             let mut first = self.first.lock().unwrap_or_else(PoisonError::into_inner);
             first[deviation as usize].get_or_insert_with(place);
@@ -154,11 +154,11 @@ impl Tolerated {
     }
 
     /// A copy for a new run with the observations of earlier runs, but without their counts.
-    pub(crate) fn known(&self) -> Self {
+    pub(crate) fn without_counts(&self) -> Self {
         let copy = |flag: &AtomicBool| AtomicBool::new(flag.load(Ordering::Relaxed));
         Self {
-            stays_alive: self.stay_alive(),
-            answers: copy(&self.answers),
+            ignored_eof: self.ignores_eof(),
+            has_responded: copy(&self.has_responded),
             no_timers: copy(&self.no_timers),
             wait_failed: copy(&self.wait_failed),
             wait_helped: copy(&self.wait_helped),
@@ -167,23 +167,23 @@ impl Tolerated {
     }
 
     /// Adds the observations of a later run.
-    pub(crate) fn absorb(&self, run: &Self) {
+    pub(crate) fn merge(&self, run: &Self) {
         for (deviation, count, first) in run.iter() {
-            self.note(deviation, || first);
+            self.record(deviation, || first);
             self.counts[deviation as usize].fetch_add(count - 1, Ordering::Relaxed);
         }
-        for (flag, shown) in [
-            (&self.answers, &run.answers),
+        for (flag, observed) in [
+            (&self.has_responded, &run.has_responded),
             (&self.no_timers, &run.no_timers),
             (&self.wait_failed, &run.wait_failed),
             (&self.wait_helped, &run.wait_helped),
         ] {
-            flag.fetch_or(shown.load(Ordering::Relaxed), Ordering::Relaxed);
+            flag.fetch_or(observed.load(Ordering::Relaxed), Ordering::Relaxed);
         }
     }
 
-    /// Notes whether a node wrote something when it was given real time to answer.
-    pub(super) fn note_wait(&self, helped: bool) {
+    /// Records whether a node wrote something when it was given real time to respond.
+    pub(super) fn record_wait(&self, helped: bool) {
         let outcome = if helped {
             &self.wait_helped
         } else {
@@ -192,14 +192,14 @@ impl Tolerated {
         outcome.store(true, Ordering::Relaxed);
     }
 
-    /// Whether nodes were given real time to answer, and it never helped.
+    /// Whether nodes were given real time to respond, and it never helped.
     pub(super) fn waiting_is_useless(&self) -> bool {
         self.wait_failed.load(Ordering::Relaxed) && !self.wait_helped.load(Ordering::Relaxed)
     }
 
     /// True when nodes did not exit after their input had been closed.
-    pub(super) fn stay_alive(&self) -> bool {
-        self.stays_alive || self.count(Deviation::StaysAlive) > 0
+    pub(super) fn ignores_eof(&self) -> bool {
+        self.ignored_eof || self.count(Deviation::StaysAlive) > 0
     }
 
     /// The number of deviations of this kind.
@@ -222,8 +222,7 @@ impl Tolerated {
         })
     }
 
-    /// Forgets that the program seemed to have no timers, so that the next wait for them is a full
-    /// one.
+    /// Clears the observation that the program has no timers, so that the next wait for them uses the full timeout.
     pub fn expect_timers(&self) {
         self.no_timers.store(false, Ordering::Relaxed);
     }
@@ -234,20 +233,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_lines_are_cut_on_a_character_and_say_so() {
-        assert_eq!(cut(" a\tb\r"), "a\\tb");
-        let long = "ä".repeat(SHOWN + 7);
-        assert!(cut(&long).ends_with("ä… (7 more characters)"));
-        assert!(cut(&long).starts_with(&"ä".repeat(SHOWN)));
+    fn long_lines_are_truncated_at_a_character_boundary_with_a_note() {
+        assert_eq!(excerpt(" a\tb\r"), "a\\tb");
+        let long = "ä".repeat(MAX_EXCERPT_CHARS + 7);
+        assert!(excerpt(&long).ends_with("ä… (7 more characters)"));
+        assert!(excerpt(&long).starts_with(&"ä".repeat(MAX_EXCERPT_CHARS)));
     }
 
     #[test]
     fn the_first_of_a_kind_is_kept() {
         let tolerated = Tolerated::default();
         for number in [4, 9] {
-            tolerated.note(Deviation::MergedLines, || format!("n1 line {number}"));
+            tolerated.record(Deviation::MergedLines, || format!("n1 line {number}"));
         }
-        let told: Vec<_> = tolerated.iter().collect();
-        assert_eq!(told, [(Deviation::MergedLines, 2, "n1 line 4".to_owned())]);
+        let reported: Vec<_> = tolerated.iter().collect();
+        assert_eq!(
+            reported,
+            [(Deviation::MergedLines, 2, "n1 line 4".to_owned())]
+        );
     }
 }

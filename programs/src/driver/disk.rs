@@ -1,4 +1,4 @@
-//! The folders of nodes whose disk is lost, or replaced by an old copy.
+//! Disk faults: a node's folder is lost, or restored from an old backup.
 
 use std::{
     fs, io,
@@ -12,17 +12,17 @@ use sibcheck_simulator::workloads::Workload;
 
 use super::{External, FailureKind};
 
-/// Where the copies are, beside the folders of the nodes.
-const COPIES: &str = "copies-of-disks";
+/// The folder of the backups, beside the folders of the nodes.
+const BACKUPS: &str = "copies-of-disks";
 
 impl<W: Workload> External<'_, W> {
     fn folder_of(&self, node: u32) -> PathBuf {
         self.folder.join(self.names[node as usize].as_str())
     }
 
-    fn copy_of(&self, node: u32) -> PathBuf {
-        let copies = self.folder.join(COPIES);
-        copies.join(self.names[node as usize].as_str())
+    fn backup_of(&self, node: u32) -> PathBuf {
+        let backups = self.folder.join(BACKUPS);
+        backups.join(self.names[node as usize].as_str())
     }
 
     /// Removes all files of a dead node.
@@ -32,18 +32,22 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Copies the folder of a node. In real time it stands still meanwhile.
-    pub(super) fn copy_disk(&mut self, node: u32) {
-        self.hold(node, Process::pause);
-        let (folder, copy) = (self.folder_of(node), self.copy_of(node));
-        if let Err(error) = remove_folder(&copy).and_then(|()| copy_all(&folder, &copy)) {
+    /// Backs up the folder of a node. In real time the node is paused meanwhile.
+    pub(super) fn back_up_disk(&mut self, node: u32) {
+        self.pause_or_resume(node, Process::pause);
+        let (folder, backup) = (self.folder_of(node), self.backup_of(node));
+        if let Err(error) = remove_folder(&backup).and_then(|()| copy_all(&folder, &backup)) {
             self.fail_disk(node, "copied", &error);
         }
-        self.hold(node, Process::resume);
+        self.pause_or_resume(node, Process::resume);
     }
 
     /// Pauses or resumes a node that runs in real time, unless a fault has paused it.
-    fn hold(&mut self, node: u32, change: fn(&mut Process) -> Result<(), ExternalError>) {
+    fn pause_or_resume(
+        &mut self,
+        node: u32,
+        change: fn(&mut Process) -> Result<(), ExternalError>,
+    ) {
         let member = &mut self.members[node as usize];
         if self.time.is_real()
             && !member.paused
@@ -54,16 +58,16 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// Gives a dead node the last copy of its folder. Returns how many files are not as they were.
-    pub(super) fn put_old_disk_back(&mut self, node: u32) -> Option<u64> {
-        let (folder, copy) = (self.folder_of(node), self.copy_of(node));
-        let put_back = || {
-            let changed = changed(&folder, &copy)?;
+    /// Restores a dead node's folder from its last backup. Returns the number of files that this changes.
+    pub(super) fn restore_disk(&mut self, node: u32) -> Option<u64> {
+        let (folder, backup) = (self.folder_of(node), self.backup_of(node));
+        let restore = || {
+            let changed = count_changed(&folder, &backup)?;
             remove_folder(&folder)?;
-            copy_all(&copy, &folder)?;
+            copy_all(&backup, &folder)?;
             Ok(changed)
         };
-        let changed = put_back().map_err(|error| self.fail_disk(node, "replaced", &error));
+        let changed = restore().map_err(|error| self.fail_disk(node, "replaced", &error));
         changed.ok()
     }
 
@@ -75,7 +79,7 @@ impl<W: Workload> External<'_, W> {
 }
 
 /// The names in a folder, which need not exist.
-fn names(folder: &Path) -> io::Result<Vec<std::ffi::OsString>> {
+fn file_names(folder: &Path) -> io::Result<Vec<std::ffi::OsString>> {
     match fs::read_dir(folder) {
         Ok(entries) => entries.map(|entry| Ok(entry?.file_name())).collect(),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
@@ -83,10 +87,10 @@ fn names(folder: &Path) -> io::Result<Vec<std::ffi::OsString>> {
     }
 }
 
-/// Copies files, folders and links. Sockets and pipes are of a process that is gone when the copy is used.
+/// Copies files, folders and links. Sockets and pipes are skipped: their process is gone when the copy is used.
 fn copy_all(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
-    for name in names(from)? {
+    for name in file_names(from)? {
         let (from, to) = (from.join(&name), to.join(&name));
         match copy(&from, &to) {
             // A thread of the node may have removed it meanwhile.
@@ -109,23 +113,23 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// What is in a file; `None` for anything else, such as a pipe, which might never end.
+/// The content of a regular file; `None` for anything else, such as a pipe, where reading might block forever.
 fn content(path: &Path) -> Option<Vec<u8>> {
     let is_file = fs::metadata(path).is_ok_and(|data| data.is_file());
     is_file.then(|| fs::read(path).ok())?
 }
 
-/// How many files of two folders differ, or are in one of them only.
-fn changed(one: &Path, other: &Path) -> io::Result<u64> {
-    let mut all = names(one)?;
-    all.extend(names(other)?);
+/// Counts the files of two folders that differ, or exist in only one of them.
+fn count_changed(one: &Path, other: &Path) -> io::Result<u64> {
+    let mut all = file_names(one)?;
+    all.extend(file_names(other)?);
     all.sort_unstable();
     all.dedup();
     let mut count = 0;
     for name in all {
         let (one, other) = (one.join(&name), other.join(&name));
         if one.is_dir() || other.is_dir() {
-            count += changed(&one, &other)?;
+            count += count_changed(&one, &other)?;
         } else {
             count += u64::from(content(&one) != content(&other));
         }

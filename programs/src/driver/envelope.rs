@@ -28,7 +28,7 @@ impl MessageIds {
         }
     }
 
-    /// A message with the next id. One that a node has given an id keeps it.
+    /// Adds the next id to a message, unless its sender has given it one.
     pub(super) fn stamp<'l>(&mut self, line: &'l str) -> Cow<'l, str> {
         let has_id = || line.contains("\"id\"") && serde_json::from_str::<WithId>(line).is_ok();
         match (&mut self.next, line.trim_start().strip_prefix('{')) {

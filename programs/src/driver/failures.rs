@@ -2,7 +2,9 @@
 
 use sibcheck_process::ExternalError;
 
-use super::{FailureKind, NodeFailure, STDOUT_IS_FOR_MESSAGES, deviations::cut, intake::Garbage};
+use super::{
+    FailureKind, NodeFailure, STDOUT_IS_FOR_MESSAGES, deviations::excerpt, framing::Malformed,
+};
 
 /// An invalid line of a node's output.
 pub(super) struct BadLine<'a> {
@@ -26,21 +28,21 @@ pub(super) fn of_line(line: &BadLine<'_>) -> NodeFailure {
         expected,
         remedy,
     } = line;
-    let shown = cut(text);
+    let quoted = excerpt(text);
     let message = format!(
-        "node {node}: line {number} of its output {what}\n  got       {shown}\n  expected  \
+        "node {node}: line {number} of its output {what}\n  got       {quoted}\n  expected  \
          {expected}\n  remedy    {remedy}"
     );
     NodeFailure::with_message(FailureKind::Output, message, None)
 }
 
 /// The failure of a probed node that wrote something other than a message.
-pub(super) fn no_message(node: &str, garbage: &Garbage) -> NodeFailure {
+pub(super) fn of_malformed(node: &str, malformed: &Malformed) -> NodeFailure {
     of_line(&BadLine {
         node,
-        number: garbage.number,
-        what: &format!("is not a message: {}", garbage.why),
-        text: &garbage.text,
+        number: malformed.number,
+        what: &format!("is not a message: {}", malformed.why),
+        text: &malformed.text,
         expected: "one JSON object on each line",
         remedy: STDOUT_IS_FOR_MESSAGES,
     })

@@ -1,4 +1,4 @@
-//! Nodes that are outside programs, run in lockstep with virtual time or in real time.
+//! Nodes that are external programs, run in lockstep with virtual time or in real time.
 //!
 //! The harness is the network, so it also controls time: it writes a message to a program's stdin and lets
 //! the program run until it is idle; the program's output becomes new messages at the same virtual time.
@@ -9,25 +9,25 @@
 //! or whose idleness cannot be observed.
 
 mod conversation;
-mod demands;
 mod deviations;
 mod disk;
 mod envelope;
+mod expectations;
 mod failures;
-mod intake;
+mod framing;
 mod lifecycle;
-mod lull;
 mod member;
 mod names;
-mod pace;
+mod parse;
 mod probes;
 mod program;
+mod quiescence;
 mod responses;
 mod routing;
 mod silence;
-mod speech;
 mod startup;
 mod storm;
+mod time_mode;
 mod timers;
 mod virtual_time;
 mod waiting;
@@ -69,71 +69,71 @@ use sibcheck_stores::Change;
 
 use crate::{big_integers::to_text, services::Services};
 
-use demands::Demands;
 use envelope::MessageIds;
-use lull::Lull;
+use expectations::Expectations;
 use member::{Member, Starting};
-use pace::Pace;
+use quiescence::Quiescence;
 use storm::StormDetector;
+use time_mode::TimeMode;
 use virtual_time::VirtualTime;
 
 /// A request that a client has sent.
-struct Asked<Q> {
+struct SentRequest<Q> {
     client: u32,
     /// Its `msg_id`.
-    number: u64,
-    question: Q,
+    msg_id: u64,
+    context: Q,
     /// The node that received it, once it was delivered.
     node: Option<u32>,
     answered: bool,
-    /// The client has already waited in vain, or the node has died: no more waiting.
-    waited: bool,
-    /// It was sent before, so several answers may come.
-    again: bool,
+    /// The request has timed out, or its node has died: it is no longer awaited.
+    abandoned: bool,
+    /// The request was sent before, so several responses may arrive.
+    is_retry: bool,
 }
 
 /// The nodes of one run.
 pub struct External<'p, W: Workload> {
     program: &'p Program,
     tolerated: &'p Tolerated,
-    words: &'p W::Words,
+    schema: &'p W::Words,
     names: Vec<Actor>,
     /// The nodes, in the order of their names.
     members: Vec<Member>,
     /// The number of nodes until they are started, then 0.
     unstarted: u32,
-    speaker: W::Speaker<'p>,
+    codec: W::Speaker<'p>,
     folder: PathBuf,
     /// The requests by id.
-    asked: BTreeMap<u32, Asked<<W::Speaker<'p> as Codec<'p, W>>::Question>>,
+    requests: BTreeMap<u32, SentRequest<<W::Speaker<'p> as Codec<'p, W>>::Question>>,
     /// The requests of each client by their `msg_id`, which counts from 1 for each client as in Maelstrom.
-    numbered: BTreeMap<u32, Vec<u32>>,
+    by_msg_id: BTreeMap<u32, Vec<u32>>,
     /// The clients by name.
     clients: BTreeMap<CompactString, u32>,
-    /// The unanswered requests of each client.
-    open: BTreeMap<u32, Vec<u32>>,
+    /// The in-flight requests of each client.
+    in_flight: BTreeMap<u32, Vec<u32>>,
     failure: Option<NodeFailure>,
-    demands: Demands,
+    expectations: Expectations,
     /// The number of gossip rounds granted since the faults ended.
     rounds: u32,
-    lull: Lull,
+    quiescence: Quiescence,
     storm: StormDetector,
     ids: MessageIds,
-    hurried: bool,
+    quick: bool,
     /// The time after which clients make no more requests.
     pub(crate) time_limit: Option<Nanos>,
-    /// When the run began in real time, and whether the time limit has passed in real time first.
+    /// When the run began in real time, and whether the time limit expired in real time first.
     began: Instant,
-    is_too_slow: bool,
-    time: Pace,
-    /// Nodes that died at a file operation since the last [`Nodes::take_fallen`], and the number of their files
-    /// that were set back.
+    timed_out: bool,
+    time: TimeMode,
+    /// The nodes that crashed at a file operation since the last [`Nodes::take_fallen`], each with the number of its
+    /// files that were rolled back.
     crashed: Vec<(u32, Option<u64>)>,
     /// Whether nodes receive all messages of one time before they are allowed to become idle.
-    together: bool,
-    /// Who is beside whom.
+    batched: bool,
+    /// Which nodes are neighbours.
     topology: Topology,
-    /// The services that nodes may ask.
+    /// The services that nodes may call.
     services: Services,
     /// The number of requests to join or to leave.
     membership_requests: u64,
@@ -145,7 +145,7 @@ pub struct External<'p, W: Workload> {
     pub first_error: Option<String>,
 }
 
-/// The least real time that the clients of a run with a time limit get.
+/// The minimum real time that the clients of a run with a time limit get.
 const MIN_REAL_TIME_LIMIT: Duration = Duration::from_secs(30);
 
 /// The sender of `init`.
@@ -159,11 +159,11 @@ const STDOUT_IS_FOR_MESSAGES: &str =
     "write nothing but messages to stdout, one JSON object a line; logs belong on stderr";
 
 impl<'p, W: Workload> External<'p, W> {
-    /// The nodes of a plan's run, not yet started, with the dialect's words. Their folders are below
+    /// Creates the nodes of a plan's run for the dialect's schema, without starting them. Their folders are below
     /// `folder`.
     pub fn new(
         program: &'p Program,
-        words: &'p W::Words,
+        schema: &'p W::Words,
         tolerated: &'p Tolerated,
         plan: &'p Plan,
         folder: PathBuf,
@@ -174,29 +174,29 @@ impl<'p, W: Workload> External<'p, W> {
         Self {
             program,
             tolerated,
-            words,
-            speaker: W::Speaker::new(words, &names, plan.clients.len(), values),
+            schema,
+            codec: W::Speaker::new(schema, &names, plan.clients.len(), values),
             names,
             members: (0..nodes).map(|_| Member::default()).collect(),
             unstarted: nodes,
             folder,
-            asked: BTreeMap::new(),
-            numbered: BTreeMap::new(),
+            requests: BTreeMap::new(),
+            by_msg_id: BTreeMap::new(),
             clients: BTreeMap::new(),
-            open: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             failure: None,
-            demands: Demands::of(plan, W::AGREES_FIRST),
+            expectations: Expectations::of(plan, W::AGREES_FIRST),
             rounds: 0,
-            lull: Lull::default(),
+            quiescence: Quiescence::default(),
             storm: StormDetector::new(nodes),
             ids: MessageIds::new(&program.dialect, false),
-            hurried: false,
+            quick: false,
             time_limit: None,
             began: now(),
-            is_too_slow: false,
-            time: Pace::of(plan),
+            timed_out: false,
+            time: TimeMode::of(plan),
             crashed: Vec::new(),
-            together: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
+            batched: plan.network.together_ns > Nanos::ZERO && plan.time != Time::Real,
             topology: plan.topology,
             services: Services::new(plan.network.seed),
             membership_requests: 0,
@@ -213,7 +213,7 @@ impl<'p, W: Workload> External<'p, W> {
 
     /// True when a node has sent a clock or a context that cannot be interpreted.
     pub fn heard_opaque(&self) -> bool {
-        self.speaker.heard_opaque()
+        self.codec.heard_opaque()
     }
 
     /// The parts of the nodes' behaviour that could not be bound to virtual time.
@@ -223,17 +223,17 @@ impl<'p, W: Workload> External<'p, W> {
 
     /// Grants fewer gossip rounds to nodes that do not converge, for callers that try many plans.
     pub fn hurry(&mut self) {
-        self.hurried = true;
+        self.quick = true;
     }
 
-    /// Stops the clients if their time limit has passed in real time but not in virtual time. Under Maelstrom, too, a slow
-    /// program gets fewer requests.
+    /// Stops the clients if their time limit has expired in real time but not in virtual time. Under Maelstrom, too, a
+    /// slow program gets fewer requests.
     fn stop_if_too_slow(&mut self) {
         if let (Some(limit), Some(time)) = (self.time_limit, self.time.simulated())
             && time.get() < limit
             && now() - self.began > Duration::from_nanos(limit.0).max(MIN_REAL_TIME_LIMIT)
         {
-            (self.time_limit, self.is_too_slow) = (Some(time.get()), true);
+            (self.time_limit, self.timed_out) = (Some(time.get()), true);
         }
     }
 
@@ -251,7 +251,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     type Message = Wire;
 
     fn start(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
-        // All nodes start together when the first one is asked to.
+        // Starting the first node starts all of them.
         let first = std::mem::replace(&mut self.unstarted, 0);
         let nodes = if first > 0 { 0..first } else { node..node + 1 };
         if self.members[node as usize].process.is_none()
@@ -265,23 +265,23 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
 
     fn request(&mut self, request: Request<W>) -> Wire {
         self.stop_if_too_slow();
-        let (mut body, question) = self.speaker.ask(&request);
+        let (mut body, context) = self.codec.ask(&request);
         let client = request.identity;
-        let numbered = self.numbered.entry(client).or_default();
-        numbered.push(request.id);
-        let number = numbered.len() as u64;
-        body.insert("msg_id".into(), number.into());
+        let by_msg_id = self.by_msg_id.entry(client).or_default();
+        by_msg_id.push(request.id);
+        let msg_id = by_msg_id.len() as u64;
+        body.insert("msg_id".into(), msg_id.into());
         self.clients.insert(request.client.as_str().into(), client);
-        let asked = Asked {
+        let sent = SentRequest {
             client,
-            number,
-            question,
+            msg_id,
+            context,
             node: None,
             answered: false,
-            waited: false,
-            again: self.asked.contains_key(&request.id),
+            abandoned: false,
+            is_retry: self.requests.contains_key(&request.id),
         };
-        self.asked.insert(request.id, asked);
+        self.requests.insert(request.id, sent);
         let to = &self.names[request.node as usize];
         let message = json!({"src": request.client, "dest": to, "body": body});
         Wire::Request {
@@ -306,8 +306,8 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         else {
             return None;
         };
-        let question = &self.asked.get(&request)?.question;
-        match self.speaker.understand(question, &body) {
+        let context = &self.requests.get(&request)?.context;
+        match self.codec.understand(context, &body) {
             Ok(reply) => Some((request, reply)),
             Err(why) => {
                 self.fail_response(node, request, &body, &why);
@@ -319,24 +319,24 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     fn deliver(&mut self, node: u32, _from: Address, message: Wire, out: &mut Vec<Output<Wire>>) {
         let line = match message {
             Wire::Line(line) => {
-                if !self.time.is_real() && self.storm.delivered(node, &line) {
+                if !self.time.is_real() && self.storm.on_delivery(node, &line) {
                     return self.fail_storm(node);
                 }
                 line
             }
             Wire::Service { service, body } => {
-                let asker = self.names[node as usize].as_str();
-                let answer = self.services.answer(service, asker, &body).into();
-                self.storm.not_from_peer(&answer);
-                out.push(Output::Send(Address::Node(node), Wire::Line(answer)));
+                let sender = self.names[node as usize].as_str();
+                let response = self.services.answer(service, sender, &body).into();
+                self.storm.on_non_peer_message(&response);
+                out.push(Output::Send(Address::Node(node), Wire::Line(response)));
                 return;
             }
             Wire::Request { request, line } => {
-                self.storm.request(node);
-                if let Some(asked) = self.asked.get_mut(&request) {
-                    asked.node = Some(node);
-                    self.open.entry(asked.client).or_default().push(request);
-                    self.members[node as usize].talked = false;
+                self.storm.on_request(node);
+                if let Some(sent) = self.requests.get_mut(&request) {
+                    sent.node = Some(node);
+                    self.in_flight.entry(sent.client).or_default().push(request);
+                    self.members[node as usize].sent_to_peer = false;
                 }
                 line
             }
@@ -346,39 +346,39 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             starting.held.push(line);
             return;
         }
-        self.hand_over(node, &line, out);
+        self.send_line(node, &line, out);
     }
 
     fn are_busy(&self) -> bool {
-        self.members.iter().any(|member| member.handed)
+        self.members.iter().any(|member| member.needs_settling)
     }
 
     fn rest(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
-        if std::mem::take(&mut self.members[node as usize].handed)
+        if std::mem::take(&mut self.members[node as usize].needs_settling)
             && self.members[node as usize].process.is_some()
         {
-            self.tell_time(node);
+            self.push_time(node);
             let Some(process) = self.members[node as usize].process.as_mut() else {
                 return;
             };
             let mut lines = Vec::new();
             let settled = process.settle(&mut lines);
-            self.take_in(node, &lines, settled, out);
+            self.handle_output(node, &lines, settled, out);
         }
     }
 
     fn timer(&mut self, _: u32, _: u32, _: &mut Vec<Output<Wire>>) {}
 
     fn die(&mut self, node: u32, death: Death) -> Option<u64> {
-        self.end(node, death)
+        self.kill(node, death)
     }
 
     fn back_up(&mut self, node: u32) {
-        self.copy_disk(node);
+        self.back_up_disk(node);
     }
 
     fn doom(&mut self, node: u32, at: Option<(u32, Death)>) -> bool {
-        self.let_die_at(node, at)
+        self.set_crash_point(node, at)
     }
 
     fn take_fallen(&mut self) -> Vec<(u32, Option<u64>)> {
@@ -390,11 +390,11 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             let mut lines = Vec::new();
             let ended = process.stop(lifecycle::GRACE, &mut lines);
             if ended.killed {
-                self.note_staying(process.name());
+                self.record_no_exit(process.name());
             }
-            self.route_written(node, &lines, true, out);
+            self.route_output(node, &lines, true, out);
         }
-        self.forget(node);
+        self.abandon_requests(node);
     }
 
     fn pause(&mut self, node: u32) {
@@ -408,7 +408,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
 
     fn resume(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
         self.members[node as usize].paused = false;
-        self.tell_time(node);
+        self.push_time(node);
         let Some(process) = self.members[node as usize].process.as_mut() else {
             return;
         };
@@ -418,7 +418,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             Ok(()) => Ok(Idle::Reached),
             Err(error) => Err(error),
         };
-        self.take_in(node, &lines, result, out);
+        self.handle_output(node, &lines, result, out);
     }
 
     fn shown(&self, message: &Wire) -> String {
@@ -457,7 +457,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     fn change_clock(&mut self, node: u32, jump_ns: i64, drift_ppm: i32) {
         if let Some(time) = self.time.simulated_mut() {
             let clock = time.change_clock(node, jump_ns, drift_ppm);
-            self.tell_time(node);
+            self.push_time(node);
             if let Some(process) = &mut self.members[node as usize].process {
                 process.set_clock(clock);
             }
@@ -465,15 +465,15 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn change_members(&mut self, node: u32, change: Change, out: &mut Vec<Output<Wire>>) {
-        let Some(words) = self.words.members() else {
+        let Some(membership) = self.schema.members() else {
             return;
         };
         self.membership_requests += 1;
-        let mut body = words.body(change);
+        let mut body = membership.body(change);
         body.insert("msg_id".into(), self.membership_requests.into());
         let message = json!({"src": OPERATOR, "dest": self.names[node as usize], "body": body});
         let line = message.to_string().into();
-        self.storm.not_from_peer(&line);
+        self.storm.on_non_peer_message(&line);
         // The operator is local to the node: there is no network between them.
         self.deliver(node, Address::Node(node), Wire::Line(line), out);
     }
@@ -504,14 +504,14 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn fire(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
-        self.tell_time(node);
+        self.push_time(node);
         let Some(process) = self.members[node as usize].process.as_mut() else {
             return;
         };
         let mut lines = Vec::new();
         let settled = process.fire().and_then(|()| process.settle(&mut lines));
-        self.storm.timer(node);
-        self.take_in(node, &lines, settled, out);
+        self.storm.on_timer(node);
+        self.handle_output(node, &lines, settled, out);
     }
 
     fn listen(&mut self, up_to: Nanos) -> Vec<(u32, Output<Wire>)> {
@@ -533,18 +533,18 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn behaviour(&self) -> W::Behaviour {
-        self.speaker.behaviour()
+        self.codec.behaviour()
     }
 
-    /// Only those that arose: most programs use no service.
+    /// Returns only the situations that occurred: most programs use no service.
     fn situations(&self) -> Vec<(&'static str, u64)> {
         let mut situations = vec![(SERVICE_REQUESTS, self.services.requests())];
-        situations.extend(self.services.stale_answers());
+        situations.extend(self.services.stale_responses());
         situations.push((
             THROTTLED_RUNS,
             self.storm.clients_stopped().is_some().into(),
         ));
-        situations.push((SLOW_RUNS, self.is_too_slow.into()));
+        situations.push((SLOW_RUNS, self.timed_out.into()));
         situations.retain(|(_, count)| *count > 0);
         situations
     }

@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_would_be_mistaken_are_refused() {
+    fn ambiguous_names_are_rejected() {
         for (given, why) in [
             ("", "empty"),
             ("a,", "empty"),

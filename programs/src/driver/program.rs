@@ -18,20 +18,20 @@ use sibcheck_simulator::{plans::Plan, workloads::Dialect};
 use super::{NodeFailure, failures, names::NodeNames};
 
 /// Enough for two rounds of gossip at the usual interval of five seconds, and some more.
-const TIMER_PATIENCE: Duration = Duration::from_millis(12_500);
+const TIMER_TIMEOUT: Duration = Duration::from_millis(12_500);
 
 /// A program under test that speaks the Maelstrom protocol, with the settings for running it.
 #[derive(Clone, Debug)]
 pub struct Program {
     /// The program and its arguments.
     pub argv: Vec<String>,
-    /// The dialect of its requests and answers.
+    /// The dialect of its requests and responses.
     pub dialect: Dialect,
     /// The parent folder for the folders of each run's nodes.
     pub folder: PathBuf,
-    /// How long a node may take to answer its `init`.
+    /// The timeout for a node's response to `init`.
     pub start_patience: Duration,
-    /// How long a node may be silent while a client waits.
+    /// The response timeout: how long a node may be silent while a client waits.
     pub patience: Duration,
     /// How long a node may be busy with one message. This is longer than any sensible computation,
     /// so that a slow machine is not mistaken for a busy loop.
@@ -46,8 +46,8 @@ pub struct Program {
     pub strict: bool,
     /// Aborts every wait for a node once it is raised.
     pub interrupt: Interrupt,
-    /// Whether each node's folder has links to what is in the working folder of this process. Clones share it.
-    /// It is set when the program does not start otherwise, as `python3 -m store`.
+    /// Whether each node's folder has symlinks to the entries of this process's working directory. Clones share the
+    /// flag. It is set when the program does not start otherwise, as with `python3 -m store`.
     pub links: Arc<AtomicBool>,
 }
 
@@ -63,8 +63,8 @@ impl Program {
         Ok(())
     }
 
-    /// The same program for a saved plan of this dialect. Unless it has names of its own, its nodes are called as when
-    /// the plan was drawn.
+    /// The same program for a saved plan of this dialect. Unless it has node names of its own, it gets those with which
+    /// the plan was generated.
     #[doc(hidden)]
     pub fn for_plan(&self, dialect: Dialect, plan: &Plan) -> Self {
         let recorded =
@@ -76,9 +76,9 @@ impl Program {
         }
     }
 
-    /// How to start it as a node of this name, on the real clock.
+    /// The launch settings for a node of this name, on the real clock.
     pub(super) fn launch(&self, name: &str, folder: PathBuf, stderr_file: PathBuf) -> Launch {
-        self.link(&folder);
+        self.create_links(&folder);
         Launch {
             argv: self.argv.clone(),
             folder,
@@ -90,40 +90,40 @@ impl Program {
         }
     }
 
-    /// Whether the folders of nodes have links to what is in the working folder of this process.
+    /// Whether the folders of nodes have symlinks to the entries of this process's working directory.
     pub fn has_links(&self) -> bool {
         self.links.load(Ordering::Relaxed)
     }
 
-    /// Puts links into a node's folder, if the program needs them. What the node creates itself stays there.
-    fn link(&self, folder: &Path) {
-        let here = std::env::current_dir().ok().filter(|_| self.has_links());
-        let Some(here) = here.filter(|_| fs::create_dir_all(folder).is_ok()) else {
+    /// Creates the symlinks in a node's folder, if the program needs them. The node's own files are kept.
+    fn create_links(&self, folder: &Path) {
+        let working_dir = std::env::current_dir().ok().filter(|_| self.has_links());
+        let Some(working_dir) = working_dir.filter(|_| fs::create_dir_all(folder).is_ok()) else {
             return;
         };
-        for entry in fs::read_dir(here).into_iter().flatten().flatten() {
-            // Names that the node has used itself are left alone.
+        for entry in fs::read_dir(working_dir).into_iter().flatten().flatten() {
+            // This fails for names that the node has used itself, as intended.
             let _ = symlink(entry.path(), folder.join(entry.file_name()));
         }
     }
 
-    /// If the program died before its first request, starts it again with links to what is in the working folder
-    /// of this process. Keeps to that if it then lives.
-    pub(crate) fn or_with_links<T>(
+    /// If the program died before its first request, retries with symlinks to the entries of this process's working
+    /// directory. The symlinks stay enabled if the program then survives.
+    pub(crate) fn retry_with_links<T>(
         &self,
         started: T,
         has_died: impl Fn(&T) -> bool,
-        again: impl FnOnce() -> T,
+        retry: impl FnOnce() -> T,
     ) -> T {
         if !has_died(&started) || self.links.swap(true, Ordering::Relaxed) {
             return started;
         }
-        let there = again();
-        if has_died(&there) {
+        let retried = retry();
+        if has_died(&retried) {
             self.links.store(false, Ordering::Relaxed);
             return started;
         }
-        there
+        retried
     }
 
     /// A program with the default timeouts.
@@ -135,7 +135,7 @@ impl Program {
             start_patience: Duration::from_secs(10),
             patience: Duration::from_millis(500),
             busy_patience: Duration::from_secs(3),
-            timer_patience: TIMER_PATIENCE,
+            timer_patience: TIMER_TIMEOUT,
             guard: None,
             names: NodeNames::default(),
             strict: false,

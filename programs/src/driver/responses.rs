@@ -1,4 +1,4 @@
-//! Diagnoses responses that are missing or make no sense.
+//! Diagnoses missing and invalid responses.
 
 use std::sync::atomic::Ordering;
 
@@ -10,10 +10,10 @@ use sibcheck_simulator::workloads::{Codec as _, Workload};
 use super::{Deviation, External, FailureKind, deviations};
 
 /// The remedy for a silent node.
-const DUTY: &str = "it should answer every request";
+const EXPECTATION: &str = "it should answer every request";
 
 impl<W: Workload> External<'_, W> {
-    /// Records the failure of a node whose response to a request cannot be understood, and `why`.
+    /// Records the failure of a node whose response to a request cannot be decoded, and `why`.
     pub(super) fn fail_response(
         &mut self,
         node: u32,
@@ -21,82 +21,90 @@ impl<W: Workload> External<'_, W> {
         body: &Map<String, Json>,
         why: &str,
     ) {
-        let kind_of = |request: &u32| self.speaker.kind(&self.asked[request].question);
+        let kind_of = |request: &u32| self.codec.kind(&self.requests[request].context);
         let kind = kind_of(&request);
-        let answered = body.get("type").and_then(Json::as_str);
-        let answered = answered.and_then(|answered| answered.strip_suffix("_ok"));
+        let response_kind = body.get("type").and_then(Json::as_str);
+        let response_kind = response_kind.and_then(|name| name.strip_suffix("_ok"));
         let other = self
-            .asked
+            .requests
             .keys()
             .map(kind_of)
-            .find(|other| Some(*other) == answered);
-        let (kind, shown) = (
+            .find(|other| Some(*other) == response_kind);
+        let (kind, excerpt) = (
             Outside(kind),
-            deviations::cut(&Json::Object(body.clone()).to_string()),
+            deviations::excerpt(&Json::Object(body.clone()).to_string()),
         );
         let (what, remedy) = match other.filter(|other| *other != kind.0) {
             Some(other) => (
-                format!("its answer to {kind} belongs to another request, a {}\n  {shown}", Outside(other)),
+                format!("its answer to {kind} belongs to another request, a {}\n  {excerpt}", Outside(other)),
                 "pair each result with the request that caused it, also after a retry or a change of leader".to_owned(),
             ),
             None => (
-                format!("its answer to {kind} makes no sense: {why}\n  {shown}"),
+                format!("its answer to {kind} makes no sense: {why}\n  {excerpt}"),
                 format!("it should answer as the dialect {} does; is --dialect right?", self.program.dialect),
             ),
         };
         self.fail(FailureKind::Output, node, &what, &remedy);
     }
 
-    /// Notes that a client gave up waiting for this node's answer.
-    pub(super) fn note_silence(&mut self, request: u32, node: u32) {
-        let asked = self.asked.get(&request);
-        if self.failure.is_some() || asked.is_none_or(|asked| asked.answered) {
+    /// Records that a request to this node has timed out.
+    pub(super) fn record_timeout(&mut self, request: u32, node: u32) {
+        let sent = self.requests.get(&request);
+        if self.failure.is_some() || sent.is_none_or(|sent| sent.answered) {
             return;
         }
-        self.members[node as usize].in_vain += 1;
+        self.members[node as usize].unanswered += 1;
         let name = &self.names[node as usize];
-        // A node that is cut off may have no answer, nor one that waits for a late message.
-        if self.demands.answers_in_time {
-            self.tolerated.note(Deviation::Silence, || {
-                let asked = &self.asked[&request];
-                let client = self.client_name(asked.client);
-                format!("{name}, msg_id {} of {client}", asked.number)
+        // A node may be unable to respond if it is partitioned or waits for a delayed message.
+        if self.expectations.timely_responses {
+            self.tolerated.record(Deviation::Silence, || {
+                let sent = &self.requests[&request];
+                let client = self.client_name(sent.client);
+                format!("{name}, msg_id {} of {client}", sent.msg_id)
             });
         }
         // A store without a quorum may have to stay silent; its final reads are checked in any case.
-        let never = !self.tolerated.answers.load(Ordering::Relaxed);
-        let in_vain: u32 = self.members.iter().map(|member| member.in_vain).sum();
-        if never && self.demands.mute_after.is_some_and(|most| in_vain >= most) {
-            let what = format!("none of its first {in_vain} requests was answered");
-            self.fail_mute(FailureKind::Mute, node, &what, DUTY);
+        let never_responded = !self.tolerated.has_responded.load(Ordering::Relaxed);
+        let unanswered: u32 = self.members.iter().map(|member| member.unanswered).sum();
+        if never_responded
+            && self
+                .expectations
+                .max_unanswered
+                .is_some_and(|max| unanswered >= max)
+        {
+            let what = format!("none of its first {unanswered} requests was answered");
+            self.fail_unresponsive(FailureKind::Mute, node, &what, EXPECTATION);
         }
     }
 
-    /// Fails when a node answered none of its final reads, although all faults had ended: such a run
-    /// could hide anything. The final reads are the operations from `first` on.
+    /// Fails when a node responded to none of its final reads, although all faults had ended: such a run could hide
+    /// anything. The final reads are the operations from `first` on.
     ///
-    /// Nodes that agree before they answer, and have no timers, are excused if there were faults: nothing makes them
-    /// send a lost message again, and what they answered before can be judged without final reads.
+    /// Nodes that need consensus to respond and have no timers are exempt if there were faults: nothing makes them
+    /// retransmit a lost message, and their earlier responses can be checked without final reads.
     pub fn check_final_reads(&mut self, operations: &[Operation<W::Object>], first: usize) {
         for node in 0..u32::try_from(self.names.len()).unwrap_or(u32::MAX) {
             let mut final_reads = (0..)
                 .zip(operations)
                 .skip(first)
                 .filter(|(_, operation)| operation.node == node)
-                .filter_map(|(op, _)| self.asked.get(&op))
+                .filter_map(|(op, _)| self.requests.get(&op))
                 .peekable();
             if final_reads.peek().is_some()
-                && final_reads.all(|asked| !asked.answered && asked.node.is_some())
+                && final_reads.all(|sent| !sent.answered && sent.node.is_some())
                 && self.failure.is_none()
             {
-                if W::AGREES_FIRST && self.demands.mute_after.is_none() && self.time.is_lockstep() {
+                if W::AGREES_FIRST
+                    && self.expectations.max_unanswered.is_none()
+                    && self.time.is_lockstep()
+                {
                     let name = &self.names[node as usize];
                     let stuck = || format!("{name} after a fault, since it has no timers");
-                    self.tolerated.note(Deviation::Silence, stuck);
+                    self.tolerated.record(Deviation::Silence, stuck);
                     continue;
                 }
                 let what = "it answered no read after all faults had healed";
-                self.fail_mute(FailureKind::Silence, node, what, DUTY);
+                self.fail_unresponsive(FailureKind::Silence, node, what, EXPECTATION);
             }
         }
     }

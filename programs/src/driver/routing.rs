@@ -19,20 +19,20 @@ use super::{
     Deviation, External, FailureKind, INITIATOR, OPERATOR, Output, STDOUT_IS_FOR_MESSAGES, Wire,
     deviations,
     failures::BadLine,
-    intake::{Garbage, Taken},
-    speech,
+    framing::{Frame, Malformed},
+    parse,
 };
 
-/// The most types of messages that are counted. Usually there are a few.
-const MOST_TYPES: usize = 100;
+/// The maximum number of message types that are counted. Usually there are a few.
+const MAX_TYPES: usize = 100;
 
 /// The body of a message.
 type Body = Map<String, Json>;
 
 impl<W: Workload> External<'_, W> {
-    /// Routes what a node wrote. `ended` tells that it is dead: then an incomplete last line is
-    /// ignored, since the death itself says more.
-    pub(super) fn route_written(
+    /// Routes a node's output. If the node is dead (`ended`), an incomplete last line is ignored, since the death is
+    /// the more informative failure.
+    pub(super) fn route_output(
         &mut self,
         node: u32,
         lines: &[Line],
@@ -40,9 +40,7 @@ impl<W: Workload> External<'_, W> {
         out: &mut Vec<Output<Wire>>,
     ) {
         let lines = match lines {
-            [before @ .., last]
-                if ended && !last.ended && speech::objects(&last.bytes).is_err() =>
-            {
+            [before @ .., last] if ended && !last.ended && parse::objects(&last.bytes).is_err() => {
                 before
             }
             all => all,
@@ -56,50 +54,50 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    /// If the node is idle (`rests`), accepts a message without a final line feed, and reports an
-    /// incomplete one. A node that may still be writing is not checked.
+    /// If the node is idle, accepts a message without a final line feed, and reports an incomplete one. A node that may
+    /// still be writing is not checked.
     pub(super) fn take_unfinished_line(
         &mut self,
         node: u32,
-        rests: bool,
+        is_idle: bool,
         out: &mut Vec<Output<Wire>>,
     ) {
         let member = &mut self.members[node as usize];
-        let Some(process) = member.process.as_mut().filter(|_| rests) else {
+        let Some(process) = member.process.as_mut().filter(|_| is_idle) else {
             return;
         };
-        let begun = member.intake.has_begun();
+        let has_partial = member.framer.has_partial_message();
         let unfinished = process.unfinished();
-        let complete = || speech::objects(unfinished).is_ok_and(|objects| !objects.is_empty());
-        if !unfinished.is_empty() && (begun || complete()) {
+        let complete = || parse::objects(unfinished).is_ok_and(|objects| !objects.is_empty());
+        if !unfinished.is_empty() && (has_partial || complete()) {
             let mut lines = Vec::new();
             process.take_unfinished(&mut lines);
             self.route_all(node, &lines, out);
         }
-        if let Some(garbage) = self.members[node as usize].intake.rest() {
-            self.garbage(node, &garbage);
+        if let Some(malformed) = self.members[node as usize].framer.take_incomplete() {
+            self.fail_malformed(node, &malformed);
         }
     }
 
     fn route(&mut self, node: u32, line: &Line, out: &mut Vec<Output<Wire>>) {
-        let mut taken = match self.members[node as usize].intake.push(line) {
-            Ok(Some(taken)) => taken,
+        let mut frame = match self.members[node as usize].framer.push(line) {
+            Ok(Some(frame)) => frame,
             Ok(None) => return,
-            Err(garbage) => return self.garbage(node, &garbage),
+            Err(malformed) => return self.fail_malformed(node, &malformed),
         };
-        let objects = std::mem::take(&mut taken.objects);
-        let alone = objects.len() == 1 && !taken.split;
+        let objects = std::mem::take(&mut frame.objects);
+        let is_whole_line = objects.len() == 1 && !frame.split;
         for (deviation, found) in [
             (Deviation::NoLineEnd, !line.ended),
-            (Deviation::SplitLines, taken.split),
+            (Deviation::SplitLines, frame.split),
             (Deviation::MergedLines, objects.len() > 1),
         ] {
             if found {
-                self.deviation(node, deviation, &taken);
+                self.record_deviation(node, deviation, &frame);
             }
         }
         for object in objects {
-            self.route_message(node, object, alone, &taken, out);
+            self.route_message(node, object, is_whole_line, &frame, out);
         }
     }
 
@@ -109,19 +107,19 @@ impl<W: Workload> External<'_, W> {
         let kind = kind.unwrap_or("without a type");
         if let Some(count) = self.sent.get_mut(kind) {
             *count += 1;
-        } else if self.sent.len() < MOST_TYPES {
+        } else if self.sent.len() < MAX_TYPES {
             self.sent.insert(kind.to_owned(), 1);
         }
     }
 
     /// Ends the run because of a message storm.
     pub(super) fn fail_storm(&mut self, node: u32) {
-        let commonest = self.sent.iter().max_by_key(|(_, count)| **count);
+        let most_frequent = self.sent.iter().max_by_key(|(_, count)| **count);
         let what = format!(
             "message storm: the clients have stopped, but messages between the nodes keep causing more, \
              {} so far, mostly of type {}",
             self.sent.values().sum::<u64>(),
-            Outside(commonest.map_or("", |(kind, _)| kind))
+            Outside(most_frequent.map_or("", |(kind, _)| kind))
         );
         let remedy = "forward a value only the first time that it is received, and do not reply to a response";
         self.fail(FailureKind::Output, node, &what, remedy);
@@ -137,10 +135,10 @@ impl<W: Workload> External<'_, W> {
         // The message goes to the node itself, as services have no address of their own: no fault between nodes
         // affects it.
         if !self.members[node as usize].is_ready() {
-            // It may wait for this before it answers, and no time passes until then.
+            // The node may need this response to become ready, and no time passes until then.
             let name = self.names[node as usize].as_str();
-            let answer = self.services.answer(service, name, &body);
-            self.members[node as usize].owed.push(answer);
+            let response = self.services.answer(service, name, &body);
+            self.members[node as usize].service_responses.push(response);
             return;
         }
         let body = Arc::new(body);
@@ -154,196 +152,195 @@ impl<W: Workload> External<'_, W> {
         &mut self,
         node: u32,
         mut object: Body,
-        alone: bool,
-        taken: &Taken,
+        is_whole_line: bool,
+        frame: &Frame,
         out: &mut Vec<Output<Wire>>,
     ) {
         let to = match object.get("dest") {
             Some(Json::String(to)) => to.clone(),
-            None | Some(Json::Null) => return self.route_unaddressed(node, object, taken, out),
-            Some(_) => return self.misaddressed(node, taken),
+            None | Some(Json::Null) => return self.route_unaddressed(node, object, frame, out),
+            Some(_) => return self.fail_misaddressed(node, frame),
         };
         let peer = self.names.iter().position(|name| name.as_str() == to);
-        self.check_sender(node, object.get("src"), peer.is_some(), taken);
+        self.check_sender(node, object.get("src"), peer.is_some(), frame);
         if let Some(peer) = peer {
             self.count_sent(&object);
             if !self.members[node as usize].initialised {
-                self.deviation(node, Deviation::EarlyTalk, taken);
+                self.record_deviation(node, Deviation::EarlyTalk, frame);
             }
-            let line = if alone {
-                taken.text.as_str().into()
+            let line = if is_whole_line {
+                frame.text.as_str().into()
             } else {
                 big_integers::to_text(&Json::Object(object)).into()
             };
             let peer = u32::try_from(peer).unwrap_or(u32::MAX);
-            self.storm.sent(node, &line);
-            self.members[node as usize].talked = true;
+            self.storm.on_send(node, &line);
+            self.members[node as usize].sent_to_peer = true;
             out.push(Output::Send(Address::Node(peer), Wire::Line(line)));
             return;
         }
         let Some(Json::Object(body)) = object.remove("body") else {
             let why = "it has no \"body\" that is an object";
-            return self.no_message(node, taken, why);
+            return self.fail_not_a_message(node, frame, why);
         };
         if to == INITIATOR {
-            // It may also answer what it was told when it had started.
+            // This may also be the response to the greeting.
             let greeted = self.members[node as usize].initialised
                 && body.get("type") != Some(&"init_ok".into())
-                && self.words.greeting(&self.names, self.topology).is_some();
+                && self.schema.greeting(&self.names, self.topology).is_some();
             if greeted {
                 self.members[node as usize].greeting_pending = false;
             } else {
-                self.answer_to_init(node, &body, taken);
+                self.handle_init_response(node, &body, frame);
             }
         } else if to == OPERATOR {
             if body.get("type") == Some(&"error".into()) {
-                self.deviation(node, Deviation::RefusedMembership, taken);
+                self.record_deviation(node, Deviation::RefusedMembership, frame);
             }
         } else if let Some(&client) = self.clients.get(to.as_str()) {
-            self.route_answer(node, client, body, taken, out);
-        } else if let Some(request) = self.open_requests(&body).first().copied()
+            self.route_response(node, client, body, frame, out);
+        } else if let Some(request) = self.in_flight_requests(&body).first().copied()
             && to.starts_with('c')
         {
-            self.wrong_client(node, &to, request, taken);
+            self.fail_wrong_client(node, &to, request, frame);
         } else if let Some(service) = Services::named(&to) {
             self.route_to_service(node, service, body, out);
         } else {
-            self.deviation(node, Deviation::NoReceiver, taken);
+            self.record_deviation(node, Deviation::NoReceiver, frame);
         }
     }
 
-    /// Routes a message without a receiver. If it is an answer, its `in_reply_to` identifies the
-    /// client.
+    /// Routes a message without a receiver. If it is a response, its `in_reply_to` identifies the client.
     fn route_unaddressed(
         &mut self,
         node: u32,
         mut object: Body,
-        taken: &Taken,
+        frame: &Frame,
         out: &mut Vec<Output<Wire>>,
     ) {
         let addressed_to_null = object.contains_key("dest");
         let body = match object.remove("body") {
             Some(Json::Object(body)) => body,
             None if object.contains_key("type") => object,
-            _ => return self.misaddressed(node, taken),
+            _ => return self.fail_misaddressed(node, frame),
         };
         if !self.members[node as usize].initialised && body.get("type") == Some(&"init_ok".into()) {
-            self.deviation(node, Deviation::NoEnvelope, taken);
-            return self.answer_to_init(node, &body, taken);
+            self.record_deviation(node, Deviation::NoEnvelope, frame);
+            return self.handle_init_response(node, &body, frame);
         }
-        // Only a single open request is unambiguous; a wrong guess would accuse the store.
-        let client = match self.open_requests(&body).as_slice() {
-            [only] => Some(self.asked[only].client),
+        // Only a single in-flight request is unambiguous; a wrong guess would blame the store.
+        let client = match self.in_flight_requests(&body).as_slice() {
+            [only] => Some(self.requests[only].client),
             _ => None,
         };
         if let Some(client) = client {
-            self.deviation(node, Deviation::NoEnvelope, taken);
-            self.route_answer(node, client, body, taken, out);
+            self.record_deviation(node, Deviation::NoEnvelope, frame);
+            self.route_response(node, client, body, frame, out);
         } else if addressed_to_null {
-            self.deviation(node, Deviation::NoReceiver, taken);
+            self.record_deviation(node, Deviation::NoReceiver, frame);
         } else {
-            self.misaddressed(node, taken);
+            self.fail_misaddressed(node, frame);
         }
     }
 
-    /// Checks a message's sender: it must be the node itself. A node may also forward the request of a client to
-    /// a peer, and answer such a request in the name of the node that was asked.
-    fn check_sender(&mut self, node: u32, src: Option<&Json>, to_peer: bool, taken: &Taken) {
-        let honest = src.and_then(Json::as_str).is_some_and(|src| {
+    /// Checks a message's sender: it must be the node itself. A node may also forward the request of a client to a
+    /// peer, and respond to such a request in the name of the node that first received it.
+    fn check_sender(&mut self, node: u32, src: Option<&Json>, to_peer: bool, frame: &Frame) {
+        let is_valid = src.and_then(Json::as_str).is_some_and(|src| {
             self.names[node as usize] == src
                 || to_peer && self.clients.contains_key(src)
                 || !to_peer && self.names.iter().any(|name| name.as_str() == src)
         });
-        if !honest {
-            self.deviation(node, Deviation::ForeignSender, taken);
+        if !is_valid {
+            self.record_deviation(node, Deviation::ForeignSender, frame);
         }
     }
 
-    fn answer_to_init(&mut self, node: u32, body: &Body, taken: &Taken) {
-        self.check_types(node, body, taken);
+    fn handle_init_response(&mut self, node: u32, body: &Body, frame: &Frame) {
+        self.check_types(node, body, frame);
         if body.get("type") == Some(&"error".into()) {
             return self.fail_at(
                 node,
-                (taken.number, &taken.text),
+                (frame.number, &frame.text),
                 "refuses its init",
                 "an init_ok",
                 "take whatever node_id and node_ids come; if names are built in, see --node-names",
             );
         }
         if std::mem::replace(&mut self.members[node as usize].initialised, true) {
-            self.deviation(node, Deviation::Repeated, taken);
+            self.record_deviation(node, Deviation::Repeated, frame);
         }
     }
 
-    fn route_answer(
+    fn route_response(
         &mut self,
         node: u32,
         client: u32,
         mut body: Body,
-        taken: &Taken,
+        frame: &Frame,
         out: &mut Vec<Output<Wire>>,
     ) {
         body.values_mut().for_each(big_integers::restore_floats);
-        self.check_types(node, &body, taken);
-        let request = if let Some(number) = speech::id(&body, "in_reply_to") {
-            match self.request_of(client, number) {
+        self.check_types(node, &body, frame);
+        let request = if let Some(msg_id) = parse::id(&body, "in_reply_to") {
+            match self.request_of(client, msg_id) {
                 Some(request) => request,
-                None => match self.open_requests(&body).first().copied() {
+                None => match self.in_flight_requests(&body).first().copied() {
                     Some(request) => {
                         let to = self.client_name(client);
-                        return self.wrong_client(node, &to, request, taken);
+                        return self.fail_wrong_client(node, &to, request, frame);
                     }
-                    None => return self.deviation(node, Deviation::Unasked, taken),
+                    None => return self.record_deviation(node, Deviation::Unasked, frame),
                 },
             }
         } else {
-            self.deviation(node, Deviation::NoReplyTo, taken);
-            // Only a single open request is unambiguous; a wrong guess would accuse the store.
-            match self.open.get(&client).map(Vec::as_slice) {
+            self.record_deviation(node, Deviation::NoReplyTo, frame);
+            // Only a single in-flight request is unambiguous; a wrong guess would blame the store.
+            match self.in_flight.get(&client).map(Vec::as_slice) {
                 Some([only]) => *only,
-                _ => return self.deviation(node, Deviation::Unasked, taken),
+                _ => return self.record_deviation(node, Deviation::Unasked, frame),
             }
         };
-        let Some(asked) = self.asked.get_mut(&request) else {
+        let Some(sent) = self.requests.get_mut(&request) else {
             return;
         };
-        let repeated = asked.answered && asked.node == Some(node) && !asked.again;
-        asked.answered = true;
-        if let Some(asked_at) = asked.node {
-            self.members[asked_at as usize].in_vain = 0;
+        let repeated = sent.answered && sent.node == Some(node) && !sent.is_retry;
+        sent.answered = true;
+        if let Some(receiver) = sent.node {
+            self.members[receiver as usize].unanswered = 0;
         }
-        if let Some(open) = self.open.get_mut(&client) {
-            open.retain(|open| *open != request);
+        if let Some(in_flight) = self.in_flight.get_mut(&client) {
+            in_flight.retain(|id| *id != request);
         }
-        self.tolerated.answers.store(true, Ordering::Relaxed);
+        self.tolerated.has_responded.store(true, Ordering::Relaxed);
         if repeated {
-            self.deviation(node, Deviation::Repeated, taken);
+            self.record_deviation(node, Deviation::Repeated, frame);
         }
-        self.note_error(&body);
-        let answer = Wire::Answer {
+        self.record_error(&body);
+        let response = Wire::Answer {
             node,
             request,
             body: Arc::new(body),
         };
-        out.push(Output::Send(Address::Client(client), answer));
+        out.push(Output::Send(Address::Client(client), response));
     }
 
     /// The request of a client that has this `msg_id`.
-    fn request_of(&self, client: u32, number: u64) -> Option<u32> {
-        let position = usize::try_from(number.checked_sub(1)?).ok()?;
-        self.numbered.get(&client)?.get(position).copied()
+    fn request_of(&self, client: u32, msg_id: u64) -> Option<u32> {
+        let position = usize::try_from(msg_id.checked_sub(1)?).ok()?;
+        self.by_msg_id.get(&client)?.get(position).copied()
     }
 
-    /// The unanswered requests of any client that `in_reply_to` can mean. O(requests).
-    fn open_requests(&self, body: &Body) -> Vec<u32> {
-        let number = speech::id(body, "in_reply_to");
-        let open = self.asked.iter().filter(|(_, asked)| {
-            Some(asked.number) == number && !asked.answered && asked.node.is_some()
+    /// The in-flight requests of any client that `in_reply_to` can refer to. O(requests).
+    fn in_flight_requests(&self, body: &Body) -> Vec<u32> {
+        let msg_id = parse::id(body, "in_reply_to");
+        let in_flight = self.requests.iter().filter(|(_, sent)| {
+            Some(sent.msg_id) == msg_id && !sent.answered && sent.node.is_some()
         });
-        open.map(|(request, _)| *request).collect()
+        in_flight.map(|(request, _)| *request).collect()
     }
 
-    /// Whether this message of a node is an answer that somebody waits for.
+    /// Whether this message of a node is an awaited response.
     pub(super) fn is_awaited(&self, node: u32, message: &Body) -> bool {
         let to = message
             .get("dest")
@@ -358,14 +355,14 @@ impl<W: Workload> External<'_, W> {
         let request = self
             .clients
             .get(to)
-            .and_then(|client| self.request_of(*client, speech::id(body, "in_reply_to")?));
-        request.is_some_and(|request| !self.asked[&request].answered)
+            .and_then(|client| self.request_of(*client, parse::id(body, "in_reply_to")?));
+        request.is_some_and(|request| !self.requests[&request].answered)
     }
 
-    /// Notes deviations in the types of an answer that can still be understood.
-    fn check_types(&mut self, node: u32, body: &Body, taken: &Taken) {
+    /// Records tolerable deviations in the field types of a response.
+    fn check_types(&mut self, node: u32, body: &Body, frame: &Frame) {
         let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
-        let value_field = self.speaker.value_field().unwrap_or("value").to_owned();
+        let value_field = self.codec.value_field().unwrap_or("value").to_owned();
         let is_null_list = |body: &Body| {
             let may_be_null = [
                 value_field.as_str(),
@@ -391,9 +388,9 @@ impl<W: Workload> External<'_, W> {
             Some(Json::String(_)) => true,
             _ => false,
         };
-        // A file may describe null as the answer for nothing.
+        // A dialect file may specify null as the response for an absent value.
         let dialect = &self.program.dialect;
-        let says_null = matches!(dialect, Dialect::Custom(_)) && dialect.model().is_some();
+        let allows_null = matches!(dialect, Dialect::Custom(_)) && dialect.model().is_some();
         let loose_code = kind == "error" && ErrorCode::of(body).is_none();
         for (deviation, found) in [
             (Deviation::NoType, kind.is_empty()),
@@ -405,53 +402,53 @@ impl<W: Workload> External<'_, W> {
             ),
             (
                 Deviation::NullForEmpty,
-                kind != "error" && !says_null && is_null_list(body) || null_inside,
+                kind != "error" && !allows_null && is_null_list(body) || null_inside,
             ),
         ] {
             if found {
-                self.deviation(node, deviation, taken);
+                self.record_deviation(node, deviation, frame);
             }
         }
     }
 
-    /// Whether a successful answer in the words of Maelstrom has a field that its schema does not name. A node may tell
-    /// more of keys that Maelstrom does not have.
+    /// Whether a successful response in Maelstrom's `lin-kv` has a field that its schema does not name. Extra fields
+    /// are allowed for keys of a kind that Maelstrom does not use.
     fn has_extra_field(&self, kind: &str, body: &Body) -> bool {
-        let read = format!("{}_ok", self.words.read_type());
+        let read = format!("{}_ok", self.schema.read_type());
         let known = |name: &String| {
             ["type", "msg_id", "in_reply_to"].contains(&name.as_str())
-                || kind == read && self.speaker.value_field() == Some(name.as_str())
+                || kind == read && self.codec.value_field() == Some(name.as_str())
         };
         self.program.dialect == Dialect::LinKv
-            && self.demands.plain_answers
+            && self.expectations.no_extra_fields
             && !["error", "init_ok"].contains(&kind)
             && !body.keys().all(known)
     }
 
-    /// Notes the first error that a client gets. That a key is absent is an answer.
-    fn note_error(&mut self, body: &Body) {
+    /// Records the first error that a client gets. An absent key does not count as an error.
+    fn record_error(&mut self, body: &Body) {
         let is_error = body.get("type") == Some(&"error".into());
         if self.first_error.is_none()
             && is_error
             && ErrorCode::of(body) != Some(ErrorCode::KeyDoesNotExist)
         {
             let error = Json::Object(body.clone()).to_string();
-            self.first_error = Some(deviations::cut(&error));
+            self.first_error = Some(deviations::excerpt(&error));
         }
     }
 
-    fn deviation(&mut self, node: u32, deviation: Deviation, taken: &Taken) {
+    fn record_deviation(&mut self, node: u32, deviation: Deviation, frame: &Frame) {
         let name = &self.names[node as usize];
-        self.tolerated.note(deviation, || {
-            let text = deviations::cut(&taken.text);
-            format!("{name} line {}: {text}", taken.number)
+        self.tolerated.record(deviation, || {
+            let text = deviations::excerpt(&frame.text);
+            format!("{name} line {}: {text}", frame.number)
         });
         if self.program.strict && deviation.fails_when_strict() {
             let what = format!("would be tolerated without --strict: {}", deviation.name());
-            let expected = self.envelope(node);
+            let expected = self.example_envelope(node);
             self.fail_at(
                 node,
-                (taken.number, &taken.text),
+                (frame.number, &frame.text),
                 &what,
                 &expected,
                 deviation.remedy(),
@@ -459,14 +456,14 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    fn wrong_client(&mut self, node: u32, to: &str, request: u32, taken: &Taken) {
-        let asked = &self.asked[&request];
-        let (by, id) = (self.client_name(asked.client), asked.number);
+    fn fail_wrong_client(&mut self, node: u32, to: &str, request: u32, frame: &Frame) {
+        let sent = &self.requests[&request];
+        let (by, id) = (self.client_name(sent.client), sent.msg_id);
         let to = Outside(to);
         let what = format!("answers the wrong client: msg_id {id} was asked by {by}, not by {to}");
         self.fail_at(
             node,
-            (taken.number, &taken.text),
+            (frame.number, &frame.text),
             &what,
             &format!("\"dest\":\"{by}\" with \"in_reply_to\":{id}"),
             "send an answer to the src of its request, with its msg_id in in_reply_to",
@@ -478,32 +475,32 @@ impl<W: Workload> External<'_, W> {
         named.map_or_else(String::new, |(name, _)| Outside(name).to_string())
     }
 
-    fn misaddressed(&mut self, node: u32, taken: &Taken) {
-        self.no_message(node, taken, "it has no \"dest\" that is a string");
+    fn fail_misaddressed(&mut self, node: u32, frame: &Frame) {
+        self.fail_not_a_message(node, frame, "it has no \"dest\" that is a string");
     }
 
-    fn no_message(&mut self, node: u32, taken: &Taken, why: &str) {
-        let garbage = Garbage {
-            number: taken.number,
-            text: taken.text.clone(),
+    fn fail_not_a_message(&mut self, node: u32, frame: &Frame, why: &str) {
+        let malformed = Malformed {
+            number: frame.number,
+            text: frame.text.clone(),
             why: why.to_owned(),
         };
-        self.garbage(node, &garbage);
+        self.fail_malformed(node, &malformed);
     }
 
-    fn garbage(&mut self, node: u32, garbage: &Garbage) {
-        let what = format!("is not a message: {}", garbage.why);
-        let expected = self.envelope(node);
+    fn fail_malformed(&mut self, node: u32, malformed: &Malformed) {
+        let what = format!("is not a message: {}", malformed.why);
+        let expected = self.example_envelope(node);
         self.fail_at(
             node,
-            (garbage.number, &garbage.text),
+            (malformed.number, &malformed.text),
             &what,
             &expected,
             STDOUT_IS_FOR_MESSAGES,
         );
     }
 
-    fn envelope(&self, node: u32) -> String {
+    fn example_envelope(&self, node: u32) -> String {
         let name = &self.names[node as usize];
         format!("{{\"src\":\"{name}\",\"dest\":\"…\",\"body\":{{\"type\":\"…\",…}}}}")
     }

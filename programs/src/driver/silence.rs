@@ -1,70 +1,70 @@
-//! Why a node does not answer, as far as its output and its input tell.
+//! Diagnoses why a node does not respond, from the state of its input and output.
 
 use std::time::Duration;
 
 use serde_json::{Map, Value as Json};
 use sibcheck_process::{Line, Process};
 
-use super::{FailureKind, NodeFailure, speech};
+use super::{FailureKind, NodeFailure, parse};
 
 /// How long a silent node may take to exit after its input was closed.
-const LAST_WORDS: Duration = Duration::from_secs(1);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What the last moments of a silent node show.
+/// Why a node did not respond, as observed while it is stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Silence {
-    /// It had not read what was sent to it.
+pub(super) enum SilenceCause {
+    /// The node had not read its input.
     InputUnread,
-    /// The missing answers came when its input ended: this many lines were held back in a buffer.
+    /// The missing responses arrived when its input was closed: this many lines were buffered.
     Buffered(usize),
-    /// It wrote other messages in the meantime, so its output is not held back.
-    TalksToOthers,
-    /// It wrote nothing.
-    Mute,
-    /// Nodes could not run for most of the time, so it is not to blame.
-    HeldUp,
+    /// The node wrote other messages in the meantime, so its output is not buffered.
+    OtherOutput,
+    /// The node wrote nothing.
+    NoOutput,
+    /// Nodes could not run for most of the time, so the program is not to blame.
+    Stalled,
 }
 
-impl Silence {
-    /// Ends a silent node, and finds out what kept its answers. `is_answer` tells whether a message answers
-    /// what somebody waits for. `talked` says that it has written other messages since it was asked, and `held_up`
-    /// that nodes could not run for most of the time.
-    pub(super) fn of(
+impl SilenceCause {
+    /// Stops a silent node and determines why it did not respond. `is_response` recognises an awaited response.
+    /// `sent_to_peer` says that the node has written other messages since the request, and `stalled` that nodes could
+    /// not run for most of the time.
+    pub(super) fn diagnose(
         process: &mut Process,
-        (talked, held_up): (bool, bool),
-        is_answer: impl Fn(&Map<String, Json>) -> bool,
+        (sent_to_peer, stalled): (bool, bool),
+        is_response: impl Fn(&Map<String, Json>) -> bool,
     ) -> Self {
-        let unread = process.leaves_input_unread() && !held_up;
+        let unread = process.leaves_input_unread() && !stalled;
         let mut lines = Vec::new();
-        process.stop(LAST_WORDS, &mut lines);
-        let answers = |line: &Line| {
-            let objects = speech::objects(&line.bytes).unwrap_or_default();
-            objects.iter().any(&is_answer)
+        process.stop(EXIT_TIMEOUT, &mut lines);
+        let has_response = |line: &Line| {
+            let objects = parse::objects(&line.bytes).unwrap_or_default();
+            objects.iter().any(&is_response)
         };
         if unread {
             Self::InputUnread
-        } else if lines.iter().any(answers) {
+        } else if lines.iter().any(has_response) {
             Self::Buffered(lines.len())
-        } else if held_up {
-            Self::HeldUp
-        } else if talked || !lines.is_empty() {
-            Self::TalksToOthers
+        } else if stalled {
+            Self::Stalled
+        } else if sent_to_peer || !lines.is_empty() {
+            Self::OtherOutput
         } else {
-            Self::Mute
+            Self::NoOutput
         }
     }
 
-    /// The failure of a node that was silent in this way. `what` says what did not come, and `duty` what the
-    /// node should do.
+    /// Builds the failure for this cause. `what` describes the missing response, and `expectation` what the node should
+    /// do.
     pub(super) fn failure(
         self,
         kind: FailureKind,
         node: &str,
         what: &str,
-        duty: &str,
+        expectation: &str,
     ) -> NodeFailure {
         let (what, remedy) = match self {
-            Self::HeldUp => return NodeFailure::busy_machine(node, what),
+            Self::Stalled => return NodeFailure::busy_machine(node, what),
             Self::InputUnread => (
                 format!("{what}, and it has not read its input"),
                 "it should read every line of its stdin as it comes; a program that needs longer to start \
@@ -77,14 +77,14 @@ impl Silence {
                  what writes the answer waits until more input comes"
                     .to_owned(),
             ),
-            Self::TalksToOthers => (
+            Self::OtherOutput => (
                 format!("{what}, although it writes other messages"),
-                format!("{duty}, if only with an error; its output is not held back, so look at what it waits for"),
+                format!("{expectation}, if only with an error; its output is not held back, so look at what it waits for"),
             ),
-            Self::Mute => (
+            Self::NoOutput => (
                 what.to_owned(),
                 format!(
-                    "{duty}, on a line of its own, and flush stdout after each line; a program that waits \
+                    "{expectation}, on a line of its own, and flush stdout after each line; a program that waits \
                      with select and reads with a buffered reader sees a line only when the next one comes; a \
                      handler that waits for a lost message may block the others"
                 ),

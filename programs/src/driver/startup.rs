@@ -1,8 +1,8 @@
 //! Starts nodes as Maelstrom does: all get their `init` before any response is awaited, then all get the workload's
-//! greeting, and clients begin when every node has answered both.
+//! greeting (a setup request such as `topology`), and clients begin when every node has responded to both.
 //!
 //! The simulated network does not run meanwhile. If a node waits for a service or for a peer before it responds, the
-//! message is handed over directly. All other output stays in the node's outbox until the run begins.
+//! message is delivered directly. All other output stays in the node's outbox until the run begins.
 
 use std::{ops::Range, time::Duration};
 
@@ -17,20 +17,20 @@ use sibcheck_simulator::{
 use super::{External, INITIATOR, Member, Starting, Wire};
 
 /// The real time between two checks of a starting node.
-const SLICE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// How much virtual time a node may take to answer its `init`.
+/// The timeout for the response to `init`, in virtual time.
 pub(super) const INIT_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// How much virtual time it gets to answer its greeting. A node that never does is checked all the same.
+/// The timeout for the response to the greeting, in virtual time. A node that never responds is still checked.
 pub(super) const GREETING_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How often messages are handed over directly at most. A program may repeat one for ever.
+/// The maximum number of rounds of direct delivery. A program may repeat a message forever.
 const MAX_RELAYS: u32 = 10_000;
 
 impl<W: Workload> External<'_, W> {
     /// Starts these nodes and waits until they are ready. During a run in real time it does not wait, so that the other
-    /// nodes are not held up.
+    /// nodes are not blocked.
     pub(super) fn launch(&mut self, nodes: &Range<u32>) -> Result<(), ExternalError> {
         // All processes start in parallel, as some languages start slowly.
         nodes.clone().try_for_each(|node| self.spawn(node))?;
@@ -59,15 +59,15 @@ impl<W: Workload> External<'_, W> {
             self.program.start_patience
         };
         if let Some(silent) = self.await_ready(nodes, timeout) {
-            self.fail_silent(silent);
+            self.fail_init_timeout(silent);
         }
         for node in nodes.clone() {
-            self.members[node as usize].handed = !self.time.is_real();
+            self.members[node as usize].needs_settling = !self.time.is_real();
             self.with_outbox(node, |this, out| {
                 if this.failure.is_none() {
                     this.rest(node, out);
                 }
-                this.greet(node, out);
+                this.send_greeting(node, out);
             });
         }
         self.await_ready(
@@ -80,7 +80,7 @@ impl<W: Workload> External<'_, W> {
         );
         for node in nodes.clone() {
             self.members[node as usize].greeting_pending = false;
-            self.with_outbox(node, |this, out| this.hand_over_owed(node, out));
+            self.with_outbox(node, |this, out| this.send_service_responses(node, out));
             let member = &mut self.members[node as usize];
             if let Some(process) = member.process.as_mut().filter(|_| member.paused) {
                 process.pause()?;
@@ -98,35 +98,35 @@ impl<W: Workload> External<'_, W> {
             return Ok(());
         };
         process.set_patience(self.program.busy_patience);
-        member.handed = process.is_traced();
+        member.needs_settling = process.is_traced();
         let mut lines = Vec::new();
         let sent = process.send(&self.ids.stamp(&init), &mut lines);
         self.with_outbox(node, |this, out| {
-            this.route_written(node, &lines, sent.is_err(), out);
+            this.route_output(node, &lines, sent.is_err(), out);
         });
         sent
     }
 
-    /// Sends a node what the workload has to say to every node first.
-    fn greet(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
-        let greeting = self.words.greeting(&self.names, self.topology);
+    /// Sends a node the workload's greeting, if it has one.
+    fn send_greeting(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+        let greeting = self.schema.greeting(&self.names, self.topology);
         if let Some(mut body) = greeting.filter(|_| self.failure.is_none()) {
             body.insert("msg_id".into(), 2.into());
             let name = &self.names[node as usize];
             let line = json!({"src": INITIATOR, "dest": name, "body": Json::Object(body)});
             self.members[node as usize].greeting_pending = true;
-            self.hand_over(node, &line.to_string(), out);
+            self.send_line(node, &line.to_string(), out);
         }
     }
 
-    /// Calls `act` with the node's outbox as the place for its output.
+    /// Calls `action` with the node's outbox as its output buffer.
     fn with_outbox<T>(
         &mut self,
         node: u32,
-        act: impl FnOnce(&mut Self, &mut Vec<Output<Wire>>) -> T,
+        action: impl FnOnce(&mut Self, &mut Vec<Output<Wire>>) -> T,
     ) -> T {
         let mut outbox = std::mem::take(&mut self.members[node as usize].outbox);
-        let result = act(self, &mut outbox);
+        let result = action(self, &mut outbox);
         self.members[node as usize].outbox = outbox;
         result
     }
@@ -151,37 +151,38 @@ impl<W: Workload> External<'_, W> {
             }
             let waited = match deadline {
                 Some(_) => WaitOutcome::Silent,
-                None => self.poll(nodes, node, SLICE.min(left)),
+                None => self.poll(nodes, node, POLL_INTERVAL.min(left)),
             };
             let is_ready = self.members[node as usize].is_ready();
             if is_ready || waited != WaitOutcome::Busy && relays < MAX_RELAYS && self.relay(nodes) {
                 relays += 1;
                 continue;
             }
-            let goes_on = match deadline {
+            let may_continue = match deadline {
                 Some(deadline) => self.fire_next(nodes, deadline),
                 None => waited != WaitOutcome::ForEver && !left.is_zero(),
             };
-            if !goes_on {
+            if !may_continue {
                 return self.failure.is_none().then_some(node);
             }
-            left = left.saturating_sub(SLICE);
+            left = left.saturating_sub(POLL_INTERVAL);
         }
     }
 
-    /// Waits up to `span` of real time for a node, and for the others if only they can make it go on.
-    fn poll(&mut self, nodes: &Range<u32>, node: u32, span: Duration) -> WaitOutcome {
-        let mut waited = self.with_outbox(node, |this, out| this.wait_for(node, span, out));
+    /// Waits up to `timeout` of real time for a node, and for the others if only they can unblock it.
+    fn poll(&mut self, nodes: &Range<u32>, node: u32, timeout: Duration) -> WaitOutcome {
+        let mut waited =
+            self.with_outbox(node, |this, out| this.wait_for_output(node, timeout, out));
         if waited == WaitOutcome::Busy || self.members[node as usize].is_ready() {
             return waited;
         }
         for other in nodes.clone().filter(|other| *other != node) {
-            let span = if waited == WaitOutcome::ForEver {
-                span
+            let timeout = if waited == WaitOutcome::ForEver {
+                timeout
             } else {
                 Duration::ZERO
             };
-            if self.with_outbox(other, |this, out| this.wait_for(other, span, out))
+            if self.with_outbox(other, |this, out| this.wait_for_output(other, timeout, out))
                 != WaitOutcome::ForEver
             {
                 waited = WaitOutcome::Silent;
@@ -190,11 +191,12 @@ impl<W: Workload> External<'_, W> {
         waited
     }
 
-    /// Hands these nodes what services and the others among them have sent. Returns whether there was anything.
+    /// Delivers the messages that these nodes have got from services and from each other. Returns whether there were
+    /// any.
     fn relay(&mut self, nodes: &Range<u32>) -> bool {
         let mut any = false;
         for node in nodes.clone() {
-            any |= self.with_outbox(node, |this, out| this.hand_over_owed(node, out));
+            any |= self.with_outbox(node, |this, out| this.send_service_responses(node, out));
         }
         if any {
             return true;
@@ -233,19 +235,19 @@ impl<W: Workload> External<'_, W> {
         true
     }
 
-    /// Hands a starting node what services have answered it. Returns whether there was anything.
-    fn hand_over_owed(&mut self, node: u32, out: &mut Vec<Output<Wire>>) -> bool {
-        let owed = std::mem::take(&mut self.members[node as usize].owed);
-        for line in &owed {
-            self.hand_over(node, line, out);
+    /// Sends a starting node its queued responses from services. Returns whether there were any.
+    fn send_service_responses(&mut self, node: u32, out: &mut Vec<Output<Wire>>) -> bool {
+        let responses = std::mem::take(&mut self.members[node as usize].service_responses);
+        for line in &responses {
+            self.send_line(node, line, out);
         }
-        !owed.is_empty()
+        !responses.is_empty()
     }
 
-    /// Goes on with the start of a node that was restarted in real time: greets it, and then sends it the messages that
+    /// Continues the startup of a node that was restarted in real time: sends the greeting, and then the messages that
     /// were held back. Its output is collected later, not here.
-    pub(super) fn welcome(&mut self, node: u32) {
-        self.hand_over_owed(node, &mut Vec::new());
+    pub(super) fn continue_restart(&mut self, node: u32) {
+        self.send_service_responses(node, &mut Vec::new());
         let member = &mut self.members[node as usize];
         let Some(starting) = &mut member.starting else {
             return;
@@ -253,17 +255,17 @@ impl<W: Workload> External<'_, W> {
         let is_late = now() >= starting.deadline;
         if !member.initialised {
             if is_late {
-                self.fail_silent(node);
+                self.fail_init_timeout(node);
             }
         } else if !std::mem::replace(&mut starting.greeted, true) {
             starting.deadline = now() + self.program.patience;
-            self.greet(node, &mut Vec::new());
-            self.welcome(node);
+            self.send_greeting(node, &mut Vec::new());
+            self.continue_restart(node);
         } else if !member.greeting_pending || is_late {
             member.greeting_pending = false;
             let starting = member.starting.take();
             for line in starting.into_iter().flat_map(|starting| starting.held) {
-                self.hand_over(node, &line, &mut Vec::new());
+                self.send_line(node, &line, &mut Vec::new());
             }
         }
     }

@@ -6,7 +6,7 @@
 //! - **Hops.** A message that a node sends while it handles another is one hop further from the request or timer that
 //!   started the chain. Few messages of a correct program are many hops away.
 //! - **Rate.** Some runtimes, such as Go's, start every handler from a timer, which hides the chain. Then the number of
-//!   messages in a second has to do, with a much higher limit.
+//!   messages in a second is used instead, with a much higher limit.
 //!
 //! Heavy traffic alone proves nothing, since a wasteful program may still be right. So when a limit is exceeded the
 //! clients stop, and only traffic that exceeds it again is a storm.
@@ -38,7 +38,7 @@ pub(super) struct StormDetector {
     /// The number of messages that timers have sent.
     from_timers: u64,
     /// For each node, the hop of the message that it is handling: 0 for a request, `None` for a timer.
-    handling: Vec<Option<u32>>,
+    current_hop: Vec<Option<u32>>,
     /// The hop of each message by the address of its text, as [`Wire`](super::Wire) has no room for it.
     hops: BTreeMap<usize, u32>,
     relayed: u64,
@@ -52,7 +52,7 @@ impl StormDetector {
     pub(super) fn new(nodes: u32) -> Self {
         Self {
             pairs: u64::from(nodes).pow(2),
-            handling: vec![None; nodes as usize],
+            current_hop: vec![None; nodes as usize],
             ..Self::default()
         }
     }
@@ -61,38 +61,38 @@ impl StormDetector {
         self.now = now;
     }
 
-    /// Notes that a node receives a client's request.
-    pub(super) fn request(&mut self, node: u32) {
+    /// Records that a node receives a client's request.
+    pub(super) fn on_request(&mut self, node: u32) {
         self.requests += 1;
-        self.timer(node);
-        self.handling[node as usize] = Some(0);
+        self.on_timer(node);
+        self.current_hop[node as usize] = Some(0);
     }
 
-    /// Notes that what a node does next is caused by no message of a peer.
-    pub(super) fn timer(&mut self, node: u32) {
-        self.handling[node as usize] = None;
+    /// Records that a node's next output is not caused by a message from a peer.
+    pub(super) fn on_timer(&mut self, node: u32) {
+        self.current_hop[node as usize] = None;
         if self.now.since(self.window_start) >= WINDOW {
             (self.window_start, self.in_window) = (self.now, 0);
         }
     }
 
-    /// Notes that a node sends a message to a peer.
-    pub(super) fn sent(&mut self, node: u32, line: &Arc<str>) {
-        let cause = self.handling[node as usize];
+    /// Records that a node sends a message to a peer.
+    pub(super) fn on_send(&mut self, node: u32, line: &Arc<str>) {
+        let cause = self.current_hop[node as usize];
         self.from_timers += u64::from(cause.is_none());
         let hop = cause.unwrap_or(0).saturating_add(1);
         self.hops.insert(line.as_ptr().addr(), hop);
     }
 
-    /// Notes a message that no peer has sent, such as the response of a service. It starts a new chain.
-    pub(super) fn not_from_peer(&mut self, line: &Arc<str>) {
+    /// Records a message that no peer has sent, such as the response of a service. It starts a new chain.
+    pub(super) fn on_non_peer_message(&mut self, line: &Arc<str>) {
         self.hops.remove(&line.as_ptr().addr());
     }
 
-    /// Notes that a node receives a message. Returns true if it is part of a storm.
-    pub(super) fn delivered(&mut self, node: u32, line: &Arc<str>) -> bool {
+    /// Records that a node receives a message. Returns true if it is part of a storm.
+    pub(super) fn on_delivery(&mut self, node: u32, line: &Arc<str>) -> bool {
         let hop = self.hops.get(&line.as_ptr().addr()).copied();
-        self.handling[node as usize] = hop;
+        self.current_hop[node as usize] = hop;
         let Some(hop) = hop else {
             return false;
         };

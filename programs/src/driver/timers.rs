@@ -1,10 +1,10 @@
-//! Finds out whether and how often a program acts by itself, and whether it answers before it has heard
-//! from its peers, on a temporary node with a simulated clock.
+//! Probes one isolated node on a simulated clock: whether and how often its timers produce output, and whether it
+//! responds before it has received anything from its peers.
 //!
-//! The node gets its `init` and [`KEYS`] writes, and is then left alone for [`LEFT_ALONE`] of virtual time;
-//! its messages to peers are dropped. Only written output counts as activity, not a runtime's waiting
-//! threads, nor what follows a message within `REACTION`. This costs the start of one process, plus the program's own
-//! work during that time.
+//! The node gets its `init` and [`KEYS`] writes, and is then observed for [`OBSERVATION_TIME`] of virtual time; its
+//! messages to peers are dropped. Only written output counts as activity, not a runtime's waiting threads, nor output
+//! within `MAX_REACTION_TIME` of a message. This costs the start of one process, plus the program's own work during
+//! that time.
 
 use std::{fs, time::Duration};
 
@@ -19,7 +19,7 @@ use sibcheck_simulator::{
 
 use crate::services::Services;
 
-use super::{INITIATOR, Program, envelope::MessageIds, speech};
+use super::{INITIATOR, Program, envelope::MessageIds, parse};
 
 /// The name of the writing client.
 const CLIENT: &str = "c1";
@@ -27,53 +27,53 @@ const CLIENT: &str = "c1";
 /// The number of keys written. A node may have to wait for its peers for some of them only.
 const KEYS: usize = 8;
 
-/// How long the program is left alone, in virtual time.
-const LEFT_ALONE: Duration = Duration::from_secs(30);
+/// How long the node is observed without requests, in virtual time.
+const OBSERVATION_TIME: Duration = Duration::from_secs(30);
 
-/// How long that may take in real time.
-const BUDGET: Duration = Duration::from_secs(5);
+/// The real-time limit of that observation.
+const MAX_REAL_TIME: Duration = Duration::from_secs(5);
 
 /// How long after a message a runtime may still be handling it. In virtual time Go needs 3 ms to start a handler.
-const REACTION: Duration = Duration::from_millis(10);
+const MAX_REACTION_TIME: Duration = Duration::from_millis(10);
 
-/// After so many acts the period is known.
-const ENOUGH_ACTS: usize = 300;
+/// This many samples of activity suffice to determine the period.
+const MAX_SAMPLES: usize = 300;
 
 /// The shortest and longest periods of a node's own activity for which plans are made.
 pub const PERIODS: [Nanos; 2] = [Nanos::from_millis(1), Nanos::from_millis(30_000)];
 
 /// Why some programs cannot run on a simulated clock.
-const RESTLESS: &str = "a node on a clock of ours did not come to rest; it may compute all the time, or \
+const NEVER_IDLE: &str = "a node on a clock of ours did not come to rest; it may compute all the time, or \
                         forbid others to look at it (PR_SET_DUMPABLE)";
 
-/// The behaviour of a node that hears nothing from its peers.
+/// The behaviour of a node that receives nothing from its peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IsolatedBehaviour {
     /// The median time between its own activities; `None` for a node that only reacts to messages.
     pub period: Option<Nanos>,
-    /// Whether it acknowledges every write. If false, it must hear from others first, or its output did not
-    /// show whether it must.
+    /// Whether it acknowledges every write. If false, it needs messages from its peers first, or its output did not
+    /// show whether it does.
     pub answers: bool,
 }
 
-/// Finds out how a node of a cluster of `nodes` nodes behaves while it is left alone.
+/// Probes how one node of a cluster of `nodes` nodes behaves in isolation.
 ///
 /// # Errors
 ///
 /// When the program cannot run on a simulated clock, with the reason as a sentence.
 pub fn probe_isolated(program: &Program, nodes: u32) -> Result<IsolatedBehaviour, String> {
     let folder = program.folder.join("timers");
-    let found = with_words!(program.dialect.words(), W, words => {
-        watch::<W>(program, words, nodes, &folder)
+    let found = with_words!(program.dialect.words(), W, schema => {
+        observe::<W>(program, schema, nodes, &folder)
     });
     // The folder is useful only after a failure, and nothing here counts as one.
     let _ = fs::remove_dir_all(&folder);
     match found {
-        Ok(Some(watched)) => Ok(IsolatedBehaviour {
-            period: median_gap(&watched.moments),
-            answers: watched.answers,
+        Ok(Some(observation)) => Ok(IsolatedBehaviour {
+            period: median_gap(&observation.timestamps),
+            answers: observation.acknowledged,
         }),
-        Ok(None) => Err(RESTLESS.to_owned()),
+        Ok(None) => Err(NEVER_IDLE.to_owned()),
         Err(ExternalError::System {
             action: Process::TRACE,
             source,
@@ -88,16 +88,16 @@ pub fn probe_isolated(program: &Program, nodes: u32) -> Result<IsolatedBehaviour
     }
 }
 
-/// The observations of a node that was left alone.
-struct Watched {
-    /// The time at which it was left alone, then the times at which it wrote something by itself.
-    moments: Vec<Duration>,
+/// The observations of an isolated node.
+struct Observation {
+    /// The start of the observation, then the times at which a timer made the node write something.
+    timestamps: Vec<Duration>,
     /// Whether it acknowledged every write.
-    answers: bool,
+    acknowledged: bool,
 }
 
-/// What stands in for the rest of the cluster.
-struct Surroundings {
+/// A stub for the rest of the cluster.
+struct Environment {
     services: Services,
     ids: MessageIds,
 }
@@ -123,77 +123,77 @@ fn start(
     Ok(process)
 }
 
-/// Delivers a line, and returns what the node answers; `None` when it did not become idle.
+/// Delivers a request and returns the node's output; `None` when it did not become idle.
 fn exchange(
     process: &mut Process,
-    outside: &mut Surroundings,
+    environment: &mut Environment,
     node: &str,
     (client, body): (&str, &Json),
 ) -> Result<Option<Vec<Line>>, ExternalError> {
     let mut lines = Vec::new();
     let line = json!({"src": client, "dest": node, "body": body}).to_string();
-    if let Idle::Never(_) = process.deliver(&outside.ids.stamp(&line), &mut lines)? {
+    if let Idle::Never(_) = process.deliver(&environment.ids.stamp(&line), &mut lines)? {
         return Ok(None);
     }
-    ask_services(process, outside, node, &mut lines)?;
-    // Let time pass for anything that it waits for before it answers.
-    let end = process.time().unwrap_or_default() + LEFT_ALONE;
+    serve_requests(process, environment, node, &mut lines)?;
+    // Advance the time, in case the node waits for a timer before it responds.
+    let end = process.time().unwrap_or_default() + OBSERVATION_TIME;
     // Nothing else is sent until the node has started.
     let is_setup = client == INITIATOR;
     let is_done = |lines: &[Line]| {
         let mut messages = lines
             .iter()
-            .flat_map(|line| speech::objects(&line.bytes).unwrap_or_default());
+            .flat_map(|line| parse::objects(&line.bytes).unwrap_or_default());
         messages
             .any(|message| !is_setup || message.get("dest").is_none_or(|dest| dest == INITIATOR))
     };
-    while !is_done(&lines) && lines.len() < ENOUGH_ACTS {
+    while !is_done(&lines) && lines.len() < MAX_SAMPLES {
         let mut more = Vec::new();
-        match act(process, end, &mut more)? {
-            Acted::At(_) => {
-                ask_services(process, outside, node, &mut more)?;
+        match fire_next_timer(process, end, &mut more)? {
+            TimerOutcome::Fired(_) => {
+                serve_requests(process, environment, node, &mut more)?;
                 lines.append(&mut more);
             }
-            Acted::Nothing => break,
-            Acted::Restless => return Ok(None),
+            TimerOutcome::NoneDue => break,
+            TimerOutcome::NeverIdle => return Ok(None),
         }
     }
     Ok(Some(lines))
 }
 
-/// Lets a client write to a node, then leaves it alone; `None` when the node did not become idle.
-fn watch<W: Workload>(
+/// Sends writes to a node, then observes its timers; `None` when the node did not become idle.
+fn observe<W: Workload>(
     program: &Program,
-    words: &W::Words,
+    schema: &W::Words,
     nodes: u32,
     folder: &std::path::Path,
-) -> Result<Option<Watched>, ExternalError> {
+) -> Result<Option<Observation>, ExternalError> {
     let names: Vec<_> = (0..nodes).map(|node| program.names.of(node)).collect();
     let Some(node) = names.first() else {
-        return Ok(Some(Watched {
-            moments: Vec::new(),
-            answers: true,
+        return Ok(Some(Observation {
+            timestamps: Vec::new(),
+            acknowledged: true,
         }));
     };
     let mut process = start(program, node.as_str(), folder)?;
     let values = [W::plain_value(0, true)];
-    let mut speaker = W::Speaker::new(words, &names, 1, Some(&values));
-    let mut questions = Vec::new();
+    let mut codec = W::Speaker::new(schema, &names, 1, Some(&values));
+    let mut pending = Vec::new();
     let init = json!({"type": "init", "msg_id": 1, "node_id": node, "node_ids": names});
-    let mut said = vec![(INITIATOR, init)];
-    if let Some(mut greeting) = words.greeting(&names, Topology::default()) {
+    let mut requests = vec![(INITIATOR, init)];
+    if let Some(mut greeting) = schema.greeting(&names, Topology::default()) {
         greeting.insert("msg_id".into(), 2.into());
-        said.push((INITIATOR, greeting.into()));
+        requests.push((INITIATOR, greeting.into()));
     }
-    let mut outside = Surroundings {
+    let mut environment = Environment {
         services: Services::new(0),
         ids: MessageIds::new(&program.dialect, false),
     };
     for (at, id) in (0..KEYS).zip(2_u32..) {
-        let Some((_, ask)) = speaker.trial(0, u64::from(id)).into_iter().next() else {
+        let Some((_, ask)) = codec.trial(0, u64::from(id)).into_iter().next() else {
             return Ok(None);
         };
-        let (mut written, question) = speaker.ask(&Request {
+        let (mut body, context) = codec.ask(&Request {
             id,
             client: CLIENT.into(),
             identity: 0,
@@ -201,68 +201,79 @@ fn watch<W: Workload>(
             key: W::plain_key(at),
             ask,
         });
-        written.insert("msg_id".into(), id.into());
-        questions.push((u64::from(id), question));
-        said.push((CLIENT, written.into()));
+        body.insert("msg_id".into(), id.into());
+        pending.push((u64::from(id), context));
+        requests.push((CLIENT, body.into()));
     }
-    let mut hear = |lines: &[Line]| {
-        for body in lines.iter().flat_map(to_client) {
-            let asked = speech::id(&body, "in_reply_to");
-            let answered = questions.iter().position(|(id, question)| {
-                let reply = speaker.understand(question, &body);
-                asked.is_none_or(|asked| asked == *id)
+    let mut handle_responses = |lines: &[Line]| {
+        for body in lines.iter().flat_map(client_responses) {
+            let reply_to = parse::id(&body, "in_reply_to");
+            let answered = pending.iter().position(|(id, context)| {
+                let reply = codec.understand(context, &body);
+                reply_to.is_none_or(|reply_to| reply_to == *id)
                     && reply.is_ok_and(|reply| W::Speaker::came(reply).is_some())
             });
-            answered.map(|answered| questions.swap_remove(answered));
+            answered.map(|answered| pending.swap_remove(answered));
         }
-        questions.is_empty()
+        pending.is_empty()
     };
-    let mut answers = false;
-    for (client, body) in said {
-        let Some(lines) = exchange(&mut process, &mut outside, node.as_str(), (client, &body))?
+    let mut acknowledged = false;
+    for (client, body) in requests {
+        let Some(lines) = exchange(
+            &mut process,
+            &mut environment,
+            node.as_str(),
+            (client, &body),
+        )?
         else {
             return Ok(None);
         };
-        answers |= hear(&lines);
+        acknowledged |= handle_responses(&lines);
     }
-    let moments = leave_alone(&mut process, &mut outside, node.as_str(), |lines| {
-        answers |= hear(lines);
+    let timestamps = observe_timers(&mut process, &mut environment, node.as_str(), |lines| {
+        acknowledged |= handle_responses(lines);
     })?;
-    Ok(moments.map(|moments| Watched { moments, answers }))
+    Ok(timestamps.map(|timestamps| Observation {
+        timestamps,
+        acknowledged,
+    }))
 }
 
-/// Waits for what a node does by itself. Returns the moments of [`Watched`]; `None` if the node does not become idle.
-fn leave_alone(
+/// Fires a node's timers. Returns the timestamps of [`Observation`]; `None` if the node does not become idle.
+fn observe_timers(
     process: &mut Process,
-    outside: &mut Surroundings,
+    environment: &mut Environment,
     node: &str,
-    mut hear: impl FnMut(&[Line]),
+    mut handle_responses: impl FnMut(&[Line]),
 ) -> Result<Option<Vec<Duration>>, ExternalError> {
     let began = now();
-    let alone_since = process.time().unwrap_or_default();
-    let mut moments = vec![alone_since];
+    let idle_since = process.time().unwrap_or_default();
+    let mut timestamps = vec![idle_since];
     let mut lines = Vec::new();
-    let mut last_input = alone_since;
-    while moments.len() < ENOUGH_ACTS {
-        let moment = match act(process, alone_since + LEFT_ALONE, &mut lines)? {
-            Acted::At(moment) => moment,
-            Acted::Nothing => break,
-            Acted::Restless => return Ok(None),
+    let mut last_input = idle_since;
+    while timestamps.len() < MAX_SAMPLES {
+        let timestamp = match fire_next_timer(process, idle_since + OBSERVATION_TIME, &mut lines)? {
+            TimerOutcome::Fired(timestamp) => timestamp,
+            TimerOutcome::NoneDue => break,
+            TimerOutcome::NeverIdle => return Ok(None),
         };
-        if !lines.is_empty() && moment > last_input + REACTION && moments.last() != Some(&moment) {
-            moments.push(moment);
+        if !lines.is_empty()
+            && timestamp > last_input + MAX_REACTION_TIME
+            && timestamps.last() != Some(&timestamp)
+        {
+            timestamps.push(timestamp);
         }
         if lines.iter().any(is_for_services) {
-            last_input = moment;
+            last_input = timestamp;
         }
-        ask_services(process, outside, node, &mut lines)?;
-        hear(&lines);
+        serve_requests(process, environment, node, &mut lines)?;
+        handle_responses(&lines);
         lines.clear();
-        if now() - began > BUDGET {
+        if now() - began > MAX_REAL_TIME {
             break;
         }
     }
-    Ok(Some(moments))
+    Ok(Some(timestamps))
 }
 
 /// Whether all messages on a line are requests to services.
@@ -271,32 +282,32 @@ fn is_for_services(line: &Line) -> bool {
         let to = message.get("dest").and_then(Json::as_str);
         to.and_then(Services::named).is_some()
     };
-    speech::objects(&line.bytes).is_ok_and(|messages| messages.iter().all(to_service))
+    parse::objects(&line.bytes).is_ok_and(|messages| messages.iter().all(to_service))
 }
 
-/// The most requests to services that are answered at once. A program may repeat one for ever.
-const MOST_ASKED: usize = 100;
+/// The maximum number of service requests that are handled in one call. A program may repeat one forever.
+const MAX_SERVICE_REQUESTS: usize = 100;
 
-/// Answers what a node has asked of services, and what it asks then.
-fn ask_services(
+/// Responds to a node's service requests, and to those that the responses trigger.
+fn serve_requests(
     process: &mut Process,
-    outside: &mut Surroundings,
+    environment: &mut Environment,
     node: &str,
     lines: &mut Vec<Line>,
 ) -> Result<(), ExternalError> {
-    let (mut at, mut asked) = (0, 0);
+    let (mut at, mut served) = (0, 0);
     while let Some(line) = lines.get(at)
-        && asked < MOST_ASKED
+        && served < MAX_SERVICE_REQUESTS
     {
         at += 1;
-        for message in speech::objects(&line.bytes).unwrap_or_default() {
+        for message in parse::objects(&line.bytes).unwrap_or_default() {
             let service = message.get("dest").and_then(Json::as_str);
             if let Some(service) = service.and_then(Services::named)
                 && let Some(Json::Object(body)) = message.get("body")
             {
-                asked += 1;
-                let answer = outside.services.answer(service, node, body);
-                process.deliver(&outside.ids.stamp(&answer), lines)?;
+                served += 1;
+                let response = environment.services.answer(service, node, body);
+                process.deliver(&environment.ids.stamp(&response), lines)?;
             }
         }
     }
@@ -304,8 +315,8 @@ fn ask_services(
 }
 
 /// The bodies of the messages to the client on this line.
-fn to_client(line: &Line) -> Vec<Map<String, Json>> {
-    let objects = speech::objects(&line.bytes).unwrap_or_default();
+fn client_responses(line: &Line) -> Vec<Map<String, Json>> {
+    let objects = parse::objects(&line.bytes).unwrap_or_default();
     let bodies = objects.into_iter().filter_map(|mut message| {
         let to_client = message.get("dest").is_some_and(|dest| dest == CLIENT);
         match message.remove("body") {
@@ -316,56 +327,56 @@ fn to_client(line: &Line) -> Vec<Map<String, Json>> {
     bodies.collect()
 }
 
-/// The result of [`act`].
-enum Acted {
-    /// The program acted at this time.
-    At(Duration),
-    /// It does nothing by itself before the end.
-    Nothing,
-    /// It did not become idle afterwards.
-    Restless,
+/// The result of [`fire_next_timer`].
+enum TimerOutcome {
+    /// A timer fired at this time.
+    Fired(Duration),
+    /// No timer is due by the deadline.
+    NoneDue,
+    /// The node did not become idle afterwards.
+    NeverIdle,
 }
 
-/// Lets the program do its next own activity, if that is due by `end`.
-fn act(
+/// Fires the node's next timer, if it is due by `end`.
+fn fire_next_timer(
     process: &mut Process,
     end: Duration,
     lines: &mut Vec<Line>,
-) -> Result<Acted, ExternalError> {
+) -> Result<TimerOutcome, ExternalError> {
     let Some(due) = process.due().filter(|due| *due <= end) else {
-        return Ok(Acted::Nothing);
+        return Ok(TimerOutcome::NoneDue);
     };
     process.pass_to(due);
     process.fire()?;
     match process.settle(lines)? {
-        Idle::Reached => Ok(Acted::At(due)),
+        Idle::Reached => Ok(TimerOutcome::Fired(due)),
         // This node is never paused.
-        Idle::Paused => Ok(Acted::Nothing),
-        Idle::Never(_) => Ok(Acted::Restless),
+        Idle::Paused => Ok(TimerOutcome::NoneDue),
+        Idle::Never(_) => Ok(TimerOutcome::NeverIdle),
     }
 }
 
-/// The median time between consecutive moments, rounded, within [`PERIODS`]. Moments that come in bursts, such as the
-/// retries of several messages, count as one.
-pub(super) fn median_gap(moments: &[Duration]) -> Option<Nanos> {
-    let pairs = moments.windows(2);
+/// The median gap between consecutive timestamps, rounded and clamped to [`PERIODS`]. A burst of timestamps, such as
+/// the retries of several messages, counts as one.
+pub(super) fn median_gap(timestamps: &[Duration]) -> Option<Nanos> {
+    let pairs = timestamps.windows(2);
     let mut gaps: Vec<Duration> = pairs.map(|pair| pair[1].saturating_sub(pair[0])).collect();
     gaps.sort_unstable();
-    let (short, long) = gaps.split_at(gaps.partition_point(|gap| *gap <= REACTION));
+    let (short, long) = gaps.split_at(gaps.partition_point(|gap| *gap <= MAX_REACTION_TIME));
     let are_bursts = long.iter().sum::<Duration>() > short.iter().sum();
     let gaps = if are_bursts { long } else { &gaps };
     let median = *gaps.get(gaps.len() / 2)?;
-    Some(rounded(within_periods(Nanos(nanos(median)))))
+    Some(round_to_two_digits(clamp_period(Nanos(nanos(median)))))
 }
 
-/// The nearest time for which plans are made.
-pub(super) fn within_periods(time: Nanos) -> Nanos {
+/// Clamps a time to [`PERIODS`].
+pub(super) fn clamp_period(time: Nanos) -> Nanos {
     let [shortest, longest] = PERIODS;
     time.clamp(shortest, longest)
 }
 
 /// Rounds to two digits: the number is shown to people, and no timer is more exact.
-pub(super) fn rounded(Nanos(nanos): Nanos) -> Nanos {
+pub(super) fn round_to_two_digits(Nanos(nanos): Nanos) -> Nanos {
     let mut unit = 1;
     while nanos / unit >= 100 {
         unit *= 10;
@@ -378,17 +389,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_period_is_the_usual_time_between_two_moments_of_activity() {
-        let moments = |millis: &[u64]| -> Vec<Duration> {
+    fn the_period_is_the_median_gap_between_activities() {
+        let timestamps = |millis: &[u64]| -> Vec<Duration> {
             millis.iter().copied().map(Duration::from_millis).collect()
         };
-        assert_eq!(median_gap(&moments(&[7])), None);
+        assert_eq!(median_gap(&timestamps(&[7])), None);
         assert_eq!(
-            median_gap(&moments(&[0, 200, 400, 900, 1_100])),
+            median_gap(&timestamps(&[0, 200, 400, 900, 1_100])),
             Some(Nanos::from_millis(200))
         );
         assert_eq!(
-            median_gap(&moments(&[0, 3, 6, 1_006, 1_009, 1_012, 2_012, 2_015])),
+            median_gap(&timestamps(&[0, 3, 6, 1_006, 1_009, 1_012, 2_012, 2_015])),
             Some(Nanos::from_millis(1_000))
         );
         assert_eq!(

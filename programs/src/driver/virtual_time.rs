@@ -11,13 +11,13 @@ use sibcheck_simulator::{
 
 /// After more than this many rounds of settling without a change of the final reads, the nodes are
 /// taken not to converge.
-const ROUNDS_IN_VAIN: u32 = 3;
+const MAX_UNCHANGED_ROUNDS: u32 = 3;
 
-/// The same for callers in a hurry, for whom a mistake costs nothing.
-const ROUNDS_IN_A_HURRY: u32 = 1;
+/// The same in quick mode, where a mistake costs nothing.
+const QUICK_UNCHANGED_ROUNDS: u32 = 1;
 
 /// The maximum number of rounds of settling.
-const MOST_ROUNDS: u32 = 12;
+const MAX_ROUNDS: u32 = 12;
 
 /// The first random stream for nodes. Lower ones are used for plans and networks.
 const FIRST_STREAM: u64 = 1 << 16;
@@ -30,17 +30,17 @@ pub(super) struct VirtualTime {
     /// When the clients began.
     began: Duration,
     seed: u64,
-    /// Whether the plan has faults that kill nodes at a file operation.
-    deaths_at_file_operations: bool,
+    /// Whether the plan has faults that crash nodes at a file operation.
+    has_crash_points: bool,
     /// Whether the plan has power losses.
-    power_losses: bool,
+    has_power_losses: bool,
     /// The number of starts of each node.
-    lives: Vec<u64>,
+    incarnations: Vec<u64>,
     /// The clock of each node's machine.
     clocks: Vec<NodeClock>,
     leaks: Leaks,
     rounds: u32,
-    in_vain: u32,
+    unchanged_rounds: u32,
 }
 
 impl VirtualTime {
@@ -58,13 +58,13 @@ impl VirtualTime {
             now: Duration::ZERO,
             began: Duration::ZERO,
             seed: plan.network.seed,
-            deaths_at_file_operations: plan.faults.iter().any(at_file_operations),
-            power_losses: plan.faults.iter().any(power_loss),
-            lives: vec![0; nodes],
+            has_crash_points: plan.faults.iter().any(at_file_operations),
+            has_power_losses: plan.faults.iter().any(power_loss),
+            incarnations: vec![0; nodes],
             clocks: (0..plan.nodes).map(NodeClock::of_node).collect(),
             leaks: Leaks::default(),
             rounds: 0,
-            in_vain: 0,
+            unchanged_rounds: 0,
         }
     }
 
@@ -77,14 +77,14 @@ impl VirtualTime {
 
     /// The sources of time and randomness for a node's next start.
     pub(super) fn tracing(&mut self, node: u32) -> Tracing {
-        let life = &mut self.lives[node as usize];
-        *life += 1;
+        let incarnation = &mut self.incarnations[node as usize];
+        *incarnation += 1;
         Tracing {
             seed: self.seed,
-            stream: FIRST_STREAM + (u64::from(node) << 32) + *life,
+            stream: FIRST_STREAM + (u64::from(node) << 32) + *incarnation,
             clock: self.clocks[node as usize],
-            file_operations: self.deaths_at_file_operations,
-            storage: self.power_losses,
+            file_operations: self.has_crash_points,
+            storage: self.has_power_losses,
         }
     }
 
@@ -106,8 +106,8 @@ impl VirtualTime {
         Nanos(nanos(at.saturating_sub(self.began)))
     }
 
-    /// Adds what a process did that could not be bound to virtual time.
-    pub(super) fn note(&mut self, leaks: Option<&Leaks>) {
+    /// Adds the behaviour of a process that could not be bound to virtual time.
+    pub(super) fn add_leaks(&mut self, leaks: Option<&Leaks>) {
         if let Some(leaks) = leaks {
             self.leaks.add(leaks);
         }
@@ -118,14 +118,18 @@ impl VirtualTime {
     }
 
     /// Called when the final reads differ; returns whether the nodes get another round.
-    pub(super) fn goes_on(&mut self, changed: bool, hurried: bool) -> bool {
+    pub(super) fn grant_round(&mut self, changed: bool, quick: bool) -> bool {
         self.rounds += 1;
-        self.in_vain = if changed { 0 } else { self.in_vain + 1 };
-        let enough = if hurried {
-            ROUNDS_IN_A_HURRY
+        self.unchanged_rounds = if changed {
+            0
         } else {
-            ROUNDS_IN_VAIN
+            self.unchanged_rounds + 1
         };
-        self.rounds <= MOST_ROUNDS && self.in_vain <= enough
+        let max_unchanged = if quick {
+            QUICK_UNCHANGED_ROUNDS
+        } else {
+            MAX_UNCHANGED_ROUNDS
+        };
+        self.rounds <= MAX_ROUNDS && self.unchanged_rounds <= max_unchanged
     }
 }

@@ -10,45 +10,45 @@ use sibcheck_simulator::{
     workloads::Workload,
 };
 
-use super::{External, Wire, lull::Lull, member};
+use super::{External, Wire, member, quiescence::Quiescence};
 
 /// The maximum number of gossip rounds for nodes to converge.
-const MOST_ROUNDS: u32 = 20;
+const MAX_ROUNDS: u32 = 20;
 
 /// How long a round of simultaneous gossip takes. A round is over when all nodes have been silent for this
 /// long, or have been sending messages for twice as long.
 const ROUND: Duration = Duration::from_millis(200);
 
-/// After this many consecutive unanswered requests, a node gets only a tenth of the real time to answer.
-const IN_VAIN: u32 = 10;
+/// After this many consecutive unanswered requests, a node's response timeout drops to a tenth.
+const MAX_UNANSWERED: u32 = 10;
 
 impl<W: Workload> External<'_, W> {
-    /// In lockstep, lets real time pass for a node that has not answered, and returns its output. Once that has failed and
-    /// never helped, hardly any time passes.
+    /// In lockstep, waits in real time for a node that has not responded, and returns its output. Once such a wait has
+    /// failed and none has helped, the timeout is very short.
     pub(super) fn wait_for_response(&mut self, request: u32) -> Vec<(u32, Output<Wire>)> {
         let mut all = Vec::new();
-        if let Some(asked) = self.asked.get_mut(&request)
-            && !asked.answered
-            && !asked.waited
-            && let Some(node) = asked.node
+        if let Some(sent) = self.requests.get_mut(&request)
+            && !sent.answered
+            && !sent.abandoned
+            && let Some(node) = sent.node
         {
-            asked.waited = true;
+            sent.abandoned = true;
             if self.time.simulated().is_some() {
-                // The node is idle, so only a later event can make it answer.
-                self.note_silence(request, node);
+                // The node is idle, so only a later event can make it respond.
+                self.record_timeout(request, node);
                 return all;
             }
-            let patience = self.program.patience;
-            let fair = self.members[node as usize].in_vain < IN_VAIN;
-            let patience = match (self.tolerated.waiting_is_useless(), fair) {
-                (true, _) => patience / 100,
-                (false, true) => patience,
-                (false, false) => patience / 10,
+            let timeout = self.program.patience;
+            let is_responsive = self.members[node as usize].unanswered < MAX_UNANSWERED;
+            let timeout = match (self.tolerated.waiting_is_useless(), is_responsive) {
+                (true, _) => timeout / 100,
+                (false, true) => timeout,
+                (false, false) => timeout / 10,
             };
-            if self.let_time_pass(node, patience, &mut all) {
-                self.tolerated.note_wait(!all.is_empty());
+            if self.wait_real_time(node, timeout, &mut all) {
+                self.tolerated.record_wait(!all.is_empty());
             }
-            self.note_silence(request, node);
+            self.record_timeout(request, node);
         }
         all
     }
@@ -57,61 +57,63 @@ impl<W: Workload> External<'_, W> {
     pub(super) fn wait_for_gossip(&mut self, changed: bool) -> Option<Grace<Wire>> {
         if let Some(time) = self.time.simulated_mut() {
             let mut processes = member::processes(&self.members);
-            let acts = processes.any(|process| process.due().is_some());
-            return (acts && time.goes_on(changed, self.hurried)).then(|| Grace {
+            let has_timers = processes.any(|process| process.due().is_some());
+            return (has_timers && time.grant_round(changed, self.quick)).then(|| Grace {
                 outputs: Vec::new(),
                 settle: Nanos::ZERO,
             });
         }
         if changed {
-            self.lull = Lull::default();
+            self.quiescence = Quiescence::default();
         }
-        let patience = self.program.timer_patience;
+        let timeout = self.program.timer_patience;
         let no_timers = !self.time.is_real() && self.tolerated.no_timers.load(Ordering::Relaxed);
-        let over = self.lull.is_over(self.names.len(), patience, self.hurried);
-        if self.rounds >= MOST_ROUNDS || over || no_timers {
+        let is_quiescent = self
+            .quiescence
+            .is_reached(self.names.len(), timeout, self.quick);
+        if self.rounds >= MAX_ROUNDS || is_quiescent || no_timers {
             return None;
         }
         self.rounds += 1;
         let mut outputs = Vec::new();
         if self.time.is_real() {
             // In total as long as the rounds below.
-            let settle = patience / 2;
-            self.lull.add(settle, []);
+            let settle = timeout / 2;
+            self.quiescence.add(settle, []);
             let settle = Nanos(nanos(settle));
             return Some(Grace { outputs, settle });
         }
         let began = now();
-        let mut talk = None;
+        let mut activity = None;
         let mut may_act;
         loop {
             let before = outputs.len();
             may_act = false;
             for node in 0..u32::try_from(self.members.len()).unwrap_or(u32::MAX) {
-                may_act |= self.let_time_pass(node, Duration::ZERO, &mut outputs);
+                may_act |= self.wait_real_time(node, Duration::ZERO, &mut outputs);
             }
             let moment = now();
             if outputs.len() > before {
-                talk = Some((talk.map_or(moment, |(first, _)| first), moment));
+                activity = Some((activity.map_or(moment, |(first, _)| first), moment));
             }
-            let round = talk.is_some_and(|(first, latest)| {
+            let round_ended = activity.is_some_and(|(first, latest)| {
                 moment - latest >= ROUND || moment - first >= ROUND * 2
             });
-            if round || !may_act || moment - began >= patience || self.failure.is_some() {
+            if round_ended || !may_act || moment - began >= timeout || self.failure.is_some() {
                 break;
             }
             let awaited: Vec<&Process> = member::processes(&self.members).collect();
             await_any(&awaited, ROUND / 2);
         }
         if outputs.is_empty() {
-            // Where no time was let pass, there may still be timers that are set on occasion.
+            // If no wait took place, the program may still have timers that it sets only occasionally.
             self.tolerated
                 .no_timers
                 .fetch_or(may_act, Ordering::Relaxed);
             return None;
         }
-        let talkers = outputs.iter().map(|(node, _)| *node);
-        self.lull.add(now() - began, talkers);
+        let senders = outputs.iter().map(|(node, _)| *node);
+        self.quiescence.add(now() - began, senders);
         let settle = Nanos::ZERO;
         Some(Grace { outputs, settle })
     }

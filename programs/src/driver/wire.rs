@@ -1,4 +1,4 @@
-//! The messages of a run with outside programs.
+//! The messages of a run with external programs.
 
 use std::sync::Arc;
 
@@ -23,11 +23,11 @@ pub enum Wire {
         /// The line.
         line: Arc<str>,
     },
-    /// An answer for a client.
+    /// A response to a client.
     Answer {
         /// The position of the node that wrote it.
         node: u32,
-        /// The request that it answers.
+        /// The id of the request that it responds to.
         request: u32,
         /// The body of the message.
         body: Arc<Map<String, Json>>,

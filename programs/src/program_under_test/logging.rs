@@ -5,7 +5,7 @@ use sibcheck_base::outside;
 /// What is printed of each run of a campaign.
 #[derive(Clone, Copy, Debug)]
 pub struct Logging {
-    /// Whether that is what nodes write to stderr.
+    /// Whether the nodes' stderr is printed.
     #[doc(hidden)]
     pub stderr: bool,
     /// The events of the trace, such as `sent`.

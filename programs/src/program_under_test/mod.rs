@@ -1,5 +1,5 @@
-//! An external program under test: single runs, each with new processes in their own folders; campaigns on a
-//! ladder of faults; and the repetition and shrinking of findings.
+//! An external program under test: single runs, each with new processes in their own folders; campaigns over fault
+//! levels; and the reproduction and shrinking of findings.
 //!
 //! A store's own tests can use it in the same way as the command line:
 //!
@@ -8,7 +8,7 @@
 //!     interrupt::Interrupt,
 //!     nodes::external::Program,
 //!     plans::Shape,
-//!     program_under_test::{ProgramCampaign, ProgramUnderTest, Wanted, ladder, settle_time},
+//!     program_under_test::{ProgramCampaign, ProgramUnderTest, WantedFaults, fault_levels, settle_time},
 //!     workloads::Dialect,
 //! };
 //!
@@ -17,8 +17,8 @@
 //! let mut shape = Shape::of_program(Dialect::LinKv, 1);
 //! settle_time(&mut program, None, &mut shape).expect("none of these faults needs virtual time");
 //! let subject = ProgramUnderTest::new(program);
-//! let rungs = ladder(&Wanted::All, &shape.faults, false);
-//! let mut campaign = ProgramCampaign::new(&subject, shape, rungs, 42);
+//! let levels = fault_levels(&WantedFaults::All, &shape.faults, false);
+//! let mut campaign = ProgramCampaign::new(&subject, shape, levels, 42);
 //! let found = campaign.run(&Interrupt::default(), |_, _| {}).expect("the machine refused");
 //! assert!(found.is_none(), "repeat it with {}", found.expect("just seen").command);
 //! assert!(campaign.tally.runs(sibcheck_checkers_core::Outcome::Valid) > 0);
@@ -58,22 +58,22 @@ use sibcheck_simulator::{
 
 use crate::driver::{Deviation, External, FailureKind, NodeFailure, Program, Tolerated};
 
-/// A program under test and what its runs have shown.
+/// A program under test and the observations from its runs.
 #[derive(Debug)]
 pub struct ProgramUnderTest {
     program: Program,
     /// Its command line as the user gave it.
     command_line: String,
     /// Its dialect as the user gave it.
-    named: String,
+    dialect_name: String,
     /// The number of the next run.
-    next: AtomicU64,
-    shown: Mutex<Shown>,
+    next_run: AtomicU64,
+    stats: Mutex<Shown>,
     schedule: Schedule,
     logging: Option<Logging>,
 }
 
-/// What runs of a program have shown apart from their verdicts.
+/// The observations and statistics from runs of a program, apart from their verdicts.
 #[derive(Debug, Default)]
 pub struct Shown {
     tolerated: Tolerated,
@@ -81,10 +81,10 @@ pub struct Shown {
     delivered: u64,
     /// How many messages of each type nodes have sent to each other.
     sent: BTreeMap<String, u64>,
-    heard_opaque: bool,
+    saw_opaque_clock: bool,
     /// The first error that a client got.
     first_error: Option<String>,
-    /// What could not be kept in virtual time.
+    /// The behaviour that could not be bound to virtual time.
     leaks: Leaks,
     /// Why plans are run in real time.
     real_time_because: Option<String>,
@@ -92,20 +92,20 @@ pub struct Shown {
 
 impl Shown {
     /// The part that the next runs may rely on.
-    fn known(&self) -> Self {
+    fn carry_over(&self) -> Self {
         Self {
-            tolerated: self.tolerated.known(),
+            tolerated: self.tolerated.without_counts(),
             real_time_because: self.real_time_because.clone(),
             ..Self::default()
         }
     }
 
-    /// Adds what another run has shown.
-    fn absorb(&mut self, run: Self) {
-        self.tolerated.absorb(&run.tolerated);
+    /// Adds the observations of another run.
+    fn merge(&mut self, run: Self) {
+        self.tolerated.merge(&run.tolerated);
         self.delivered += run.delivered;
         add_counts(&mut self.sent, &run.sent);
-        self.heard_opaque |= run.heard_opaque;
+        self.saw_opaque_clock |= run.saw_opaque_clock;
         self.first_error = self.first_error.take().or(run.first_error);
         self.leaks.add(&run.leaks);
         self.real_time_because = self.real_time_because.take().or(run.real_time_because);
@@ -119,8 +119,8 @@ impl ProgramUnderTest {
     /// A program without any runs yet.
     pub fn new(program: Program) -> Self {
         let command_line = shell_words::join(&program.argv);
-        let named = program.dialect.to_string();
-        Self::named(program, command_line, named)
+        let dialect_name = program.dialect.to_string();
+        Self::named(program, command_line, dialect_name)
     }
 
     /// Does the same as [`ProgramUnderTest::new`], with the command line and the dialect to use in commands
@@ -131,9 +131,9 @@ impl ProgramUnderTest {
         Self {
             program,
             command_line,
-            named: dialect,
-            next: AtomicU64::new(1),
-            shown: Mutex::new(Shown {
+            dialect_name: dialect,
+            next_run: AtomicU64::new(1),
+            stats: Mutex::new(Shown {
                 real_time_because,
                 ..Shown::default()
             }),
@@ -142,7 +142,7 @@ impl ProgramUnderTest {
         }
     }
 
-    /// Sets how the plans of its campaigns are drawn, and what is printed of their runs.
+    /// Sets how the plans of its campaigns are generated, and what is printed of their runs.
     #[doc(hidden)]
     pub fn configure(&mut self, schedule: Schedule, logging: Option<Logging>) {
         (self.schedule, self.logging) = (schedule, logging);
@@ -155,7 +155,7 @@ impl ProgramUnderTest {
 
     /// The beginning of a command that checks the program, without seed and bounds.
     pub fn command(&self) -> String {
-        let (bin, dialect) = (shell_words::quote(&self.command_line), &self.named);
+        let (bin, dialect) = (shell_words::quote(&self.command_line), &self.dialect_name);
         format!("sibcheck check --bin {bin} --dialect {dialect}")
     }
 
@@ -165,36 +165,36 @@ impl ProgramUnderTest {
         self.program.names.flag() + strict + &self.schedule.flags()
     }
 
-    /// Reads what all runs so far have shown.
-    fn shown<T>(&self, look: impl FnOnce(&Shown) -> T) -> T {
-        look(&self.shown.lock().unwrap_or_else(PoisonError::into_inner))
+    /// Reads the statistics of all runs so far.
+    fn with_stats<T>(&self, read: impl FnOnce(&Shown) -> T) -> T {
+        read(&self.stats.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Why plans for virtual time run in real time: the program never becomes idle, or this system cannot
     /// show whether it is idle.
     pub fn real_time_because(&self) -> Option<String> {
-        self.shown(|shown| shown.real_time_because.clone())
+        self.with_stats(|stats| stats.real_time_because.clone())
     }
 
-    /// Lets all runs take place in real time, since the program was seen to be busy all the time.
+    /// Makes all runs use real time, since the program was observed never to become idle.
     pub fn expect_real_time(&self) {
-        let mut shown = self.shown.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut stats = self.stats.lock().unwrap_or_else(PoisonError::into_inner);
         let why = || "the program does something in every moment".to_owned();
-        shown.real_time_because.get_or_insert_with(why);
+        stats.real_time_because.get_or_insert_with(why);
     }
 
-    /// What could not be kept in virtual time in any run.
+    /// The behaviour that could not be bound to virtual time in any run.
     pub fn leaks(&self) -> Leaks {
-        self.shown(|shown| shown.leaks.clone())
+        self.with_stats(|stats| stats.leaks.clone())
     }
 
     /// The deviations that were tolerated in all runs: each kind with its count and its first instance.
     pub fn tolerated(&self) -> Vec<(Deviation, u64, String)> {
-        self.shown(|shown| shown.tolerated.iter().collect())
+        self.with_stats(|stats| stats.tolerated.iter().collect())
     }
 
-    /// Whether the folders of its nodes have links to what is in the working folder of this process, since they do
-    /// not start without.
+    /// Whether the folders of its nodes have symlinks to the entries of this process's working directory, since the
+    /// nodes do not start without them.
     pub fn has_links(&self) -> bool {
         self.program.has_links()
     }
@@ -207,26 +207,26 @@ impl ProgramUnderTest {
     /// What was not exercised with this number of nodes because the dialect cannot express it, one sentence
     /// each.
     pub fn not_exercised(&self, nodes: u32) -> Vec<String> {
-        let opaque = self.shown(|shown| shown.heard_opaque);
-        with_words!(self.program.dialect.words(), W, words => words.not_exercised(nodes, opaque))
+        let opaque = self.with_stats(|stats| stats.saw_opaque_clock);
+        with_words!(self.program.dialect.words(), W, schema => schema.not_exercised(nodes, opaque))
     }
 
     /// The number of messages that were delivered to nodes in all runs.
     pub fn delivered(&self) -> u64 {
-        self.shown(|shown| shown.delivered)
+        self.with_stats(|stats| stats.delivered)
     }
 
     /// The first error that a client got in any run.
     pub fn first_error(&self) -> Option<String> {
-        self.shown(|shown| shown.first_error.clone())
+        self.with_stats(|stats| stats.first_error.clone())
     }
 
     /// How many messages of each type its nodes have sent to each other in all runs.
     pub fn sent(&self) -> BTreeMap<String, u64> {
-        self.shown(|shown| shown.sent.clone())
+        self.with_stats(|stats| stats.sent.clone())
     }
 
-    /// Runs a plan with new processes and judges the history. If a node fails, the history ends there.
+    /// Runs a plan with new processes and checks the history. If a node fails, the history ends there.
     ///
     /// # Errors
     ///
@@ -241,44 +241,50 @@ impl ProgramUnderTest {
         plan: &Plan,
         purpose: Purpose,
         number: u64,
-        shown: &mut Shown,
+        stats: &mut Shown,
     ) -> Result<Observed, RunError> {
-        let observed = self.run_there(plan, purpose, number, shown)?;
+        let observed = self.run_in_folder(plan, purpose, number, stats)?;
         let has_died = |observed: &Result<Observed, RunError>| {
             observed.as_ref().is_ok_and(|observed| {
                 let failure = observed.failure.as_ref().map(NodeFailure::kind);
                 failure == Some(FailureKind::Death) && observed.judged.run.steps.is_empty()
             })
         };
-        let again = || self.run_there(plan, purpose, number, shown);
-        self.program.or_with_links(Ok(observed), has_died, again)
+        let retry = || self.run_in_folder(plan, purpose, number, stats);
+        self.program.retry_with_links(Ok(observed), has_died, retry)
     }
 
-    /// Runs a plan in the folder in which the program is known to start.
-    fn run_there(
+    /// Runs a plan in the folder of the run with this number.
+    fn run_in_folder(
         &self,
         plan: &Plan,
         purpose: Purpose,
         number: u64,
-        shown: &mut Shown,
+        stats: &mut Shown,
     ) -> Result<Observed, RunError> {
         let folder = self.program.folder.join(format!("run-{number}"));
-        let words = self.program.dialect.words();
-        with_words!(words, W, words => self.run_as::<W>(words, plan, purpose, (folder, shown)))
+        let schema = self.program.dialect.words();
+        with_words!(schema, W, schema => self.run_as::<W>(schema, plan, purpose, (folder, stats)))
     }
 
     fn run_as<W: Workload>(
         &self,
-        words: &W::Words,
+        schema: &W::Words,
         plan: &Plan,
         purpose: Purpose,
-        (folder, shown): (PathBuf, &mut Shown),
+        (folder, stats): (PathBuf, &mut Shown),
     ) -> Result<Observed, RunError> {
-        // A process that was killed may have left it, or a run whose nodes died at their start. Nodes must not find old data.
-        remove_folder(&folder).map_err(|error| refused("remove", &folder, &error))?;
-        fs::create_dir_all(&folder).map_err(|error| refused("create", &folder, &error))?;
-        let mut nodes: External<'_, W> =
-            External::new(&self.program, words, &shown.tolerated, plan, folder.clone());
+        // The folder may be left over from a killed process, or from a run whose nodes died at startup. Nodes must not
+        // find old data.
+        remove_folder(&folder).map_err(|error| io_error("remove", &folder, &error))?;
+        fs::create_dir_all(&folder).map_err(|error| io_error("create", &folder, &error))?;
+        let mut nodes: External<'_, W> = External::new(
+            &self.program,
+            schema,
+            &stats.tolerated,
+            plan,
+            folder.clone(),
+        );
         match purpose {
             Purpose::Search => nodes.time_limit = self.schedule.steady_for,
             Purpose::Shrink => nodes.hurry(),
@@ -288,12 +294,12 @@ impl ProgramUnderTest {
         let history = &recorded.history;
         nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
         nodes.finish();
-        shown.delivered += nodes.delivered;
-        add_counts(&mut shown.sent, &nodes.sent);
-        shown.heard_opaque |= nodes.heard_opaque();
-        shown.first_error = shown.first_error.take().or(nodes.first_error.take());
+        stats.delivered += nodes.delivered;
+        add_counts(&mut stats.sent, &nodes.sent);
+        stats.saw_opaque_clock |= nodes.heard_opaque();
+        stats.first_error = stats.first_error.take().or(nodes.first_error.take());
         if let Some(found) = nodes.leaks() {
-            shown.leaks.add(found);
+            stats.leaks.add(found);
         }
         let failure = nodes.failure().cloned();
         recorded.run.machine_was_busy = failure
@@ -306,8 +312,8 @@ impl ProgramUnderTest {
             recorded.history.clients.clone(),
             recorded.history.nodes.clone(),
         );
-        let judged = judged(plan, recorded)?;
-        let found = judged.told.outcome() == Outcome::Violated || kind.is_some();
+        let checked = judged(plan, recorded)?;
+        let found = checked.told.outcome() == Outcome::Violated || kind.is_some();
         let logging = self.logging.filter(|_| purpose == Purpose::Search);
         let kept = found || purpose == Purpose::Repeat || logging.is_some();
         let (trace, logs) = if kept {
@@ -320,21 +326,21 @@ impl ProgramUnderTest {
         }
         // Ends the processes before their folders are removed.
         drop(nodes);
-        let own_fault = kind
+        let node_failed = kind
             .is_some_and(|kind| kind != FailureKind::Restless && kind != FailureKind::Interrupted);
-        let stays = purpose == Purpose::Search && own_fault;
-        if !stays {
-            fs::remove_dir_all(&folder).map_err(|error| refused("remove", &folder, &error))?;
+        let keeps_folder = purpose == Purpose::Search && node_failed;
+        if !keeps_folder {
+            fs::remove_dir_all(&folder).map_err(|error| io_error("remove", &folder, &error))?;
         }
         if kind == Some(FailureKind::Interrupted) {
             return Err(RunError::Interrupted);
         }
         Ok(Observed {
-            judged,
+            judged: checked,
             trace,
             logs,
             failure: failure.map(|failure| {
-                if stays {
+                if keeps_folder {
                     failure
                 } else {
                     failure.without_place()
@@ -365,16 +371,16 @@ impl Subject for ProgramUnderTest {
     }
 
     fn next_run(&self) -> u64 {
-        self.next.fetch_add(1, Ordering::Relaxed)
+        self.next_run.fetch_add(1, Ordering::Relaxed)
     }
 
     fn known(&self) -> Shown {
-        self.shown(Shown::known)
+        self.with_stats(Shown::carry_over)
     }
 
     fn learn(&self, run: Shown) {
-        let mut shown = self.shown.lock().unwrap_or_else(PoisonError::into_inner);
-        shown.absorb(run);
+        let mut stats = self.stats.lock().unwrap_or_else(PoisonError::into_inner);
+        stats.merge(run);
     }
 
     fn attempt(
@@ -384,26 +390,26 @@ impl Subject for ProgramUnderTest {
         number: u64,
         known: &Shown,
     ) -> Result<(Observed, Shown), RunError> {
-        let mut shown = known.known();
-        if shown.real_time_because.is_none() {
-            let observed = self.run_once(plan, purpose, number, &mut shown)?;
-            let restless = observed.failure.as_ref();
-            match restless.and_then(NodeFailure::why_restless) {
-                Some(why) => shown.real_time_because = Some(why.to_owned()),
-                None => return Ok((observed, shown)),
+        let mut stats = known.carry_over();
+        if stats.real_time_because.is_none() {
+            let observed = self.run_once(plan, purpose, number, &mut stats)?;
+            let failure = observed.failure.as_ref();
+            match failure.and_then(NodeFailure::why_restless) {
+                Some(why) => stats.real_time_because = Some(why.to_owned()),
+                None => return Ok((observed, stats)),
             }
         }
-        let observed = self.run_once(&plan.in_real_time(), purpose, number, &mut shown)?;
-        Ok((observed, shown))
+        let observed = self.run_once(&plan.in_real_time(), purpose, number, &mut stats)?;
+        Ok((observed, stats))
     }
 
-    fn was_in_real_time(shown: &Shown) -> bool {
-        shown.real_time_because.is_some()
+    fn was_in_real_time(stats: &Shown) -> bool {
+        stats.real_time_because.is_some()
     }
 
-    /// Shrinking does not wait for timers, so the program may seem to have none. The next wait has its full length.
+    /// Shrinking does not wait for timers, so the program may seem to have none. The next wait uses the full timeout.
     fn end_of_shrinking(&self) {
-        self.shown(|shown| shown.tolerated.expect_timers());
+        self.with_stats(|stats| stats.tolerated.expect_timers());
     }
 }
 
@@ -414,7 +420,7 @@ impl Drop for ProgramUnderTest {
     }
 }
 
-fn refused(what: &str, folder: &Path, error: &io::Error) -> RunError {
+fn io_error(what: &str, folder: &Path, error: &io::Error) -> RunError {
     RunError::Machine(format!(
         "failed to {what} {}: {error}",
         outside::path(folder)

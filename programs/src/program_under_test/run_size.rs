@@ -5,8 +5,8 @@
 //! its clients and keys are in groups ([`Shape::groups`]) of the usual size, and what happens in a group does
 //! not depend on the number of groups.
 //!
-//! If requests without faults go unanswered, clients are in each other's way: then runs stay small, and clients do
-//! things more slowly.
+//! If requests go unanswered without faults, clients contend with each other: then runs stay small, and clients send
+//! requests at a lower rate.
 
 use std::time::Duration;
 
@@ -27,77 +27,77 @@ use super::{ProgramUnderTest, Purpose};
 const GROUPS: [u32; 4] = [1, 3, 10, 30];
 
 /// How often a nearly empty run is timed. The first one must load the program from disk.
-const STARTS: usize = 2;
+const START_SAMPLES: usize = 2;
 
 /// If a nearly empty run takes longer than this, larger ones are not tried.
-const SLOW: Duration = Duration::from_secs(3);
+const MAX_START_TIME: Duration = Duration::from_secs(3);
 
-/// The minimum that is assumed for the operations of a group.
-const LEAST: Duration = Duration::from_millis(1);
+/// The minimum time that is assumed for the operations of a group.
+const MIN_GROUP_TIME: Duration = Duration::from_millis(1);
 
-/// If more of the operations of a group than this get no answer although there are no faults, clients are in each
-/// other's way.
-const MOST_UNANSWERED: usize = 2;
+/// If more operations of a group than this get no response although there are no faults, clients contend with each
+/// other.
+const MAX_UNANSWERED: usize = 2;
 
-/// The time between the operations of such clients: about as long as they wait for an answer.
-const APART: Nanos = Nanos::from_millis(40);
+/// The interval between the operations of such clients: about their response timeout.
+const CONTENDED_INTERVAL: Nanos = Nanos::from_millis(40);
 
-/// How many times the usual number of operations a run has at most if it cannot be divided into groups.
-const MOST_OF_ONE_OBJECT: u32 = 3;
+/// The maximum size of a run that cannot be divided into groups, as a multiple of the usual number of operations.
+const MAX_UNGROUPED_SCALE: u32 = 3;
 
 /// The number of groups for a program with these times for starting and for the operations of one group: as
 /// many as take at most twice as long as the start.
 fn groups(start: Duration, group: Duration) -> u32 {
-    let worth = 2 * start.as_nanos() / group.max(LEAST).as_nanos();
-    let fits = |groups: &&u32| u128::from(**groups) <= worth;
-    let most = GROUPS.iter().rev().find(fits);
-    most.copied().unwrap_or(GROUPS[0])
+    let affordable = 2 * start.as_nanos() / group.max(MIN_GROUP_TIME).as_nanos();
+    let fits = |groups: &&u32| u128::from(**groups) <= affordable;
+    let largest = GROUPS.iter().rev().find(fits);
+    largest.copied().unwrap_or(GROUPS[0])
 }
 
 /// Sets the size of runs according to the program's start time. If the program cannot be started, the size
 /// stays the usual one, and the first run will report why.
 pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
     let mut start: Option<Duration> = None;
-    for _ in 0..STARTS {
-        let Some((took, ..)) = time(subject, shape, 1) else {
+    for _ in 0..START_SAMPLES {
+        let Some((took, ..)) = measure_run(subject, shape, 1) else {
             return;
         };
         start = Some(start.map_or(took, |start| start.min(took)));
     }
     let start = start.unwrap_or_default();
-    if start > SLOW {
+    if start > MAX_START_TIME {
         return;
     }
-    let usual_run = || time(subject, shape, Shape::OPERATIONS);
+    let usual_run = || measure_run(subject, shape, Shape::OPERATIONS);
     let measured = if shape.time == Time::Lockstep {
         usual_run()
     } else {
         // Only the time matters, and a run that takes this long is not made larger.
-        let limit = SLOW.max(start * 2);
+        let limit = MAX_START_TIME.max(start * 2);
         let measured = subject.program.interrupt.within(limit, usual_run);
         measured.or(Some((limit, 0, 0)))
     };
     let Some((usual, succeeded, unanswered)) = measured else {
         return;
     };
-    if unanswered > MOST_UNANSWERED && shape.time == Time::Lockstep && shape.period.is_none() {
-        shape.period = Some(APART);
+    if unanswered > MAX_UNANSWERED && shape.time == Time::Lockstep && shape.period.is_none() {
+        shape.period = Some(CONTENDED_INTERVAL);
         return;
     }
-    // Requests that are refused take less time than those that runs are about.
+    // Refused requests are faster than successful ones, so the measurement is not representative.
     let groups = if succeeded * 2 < Shape::OPERATIONS as usize {
         GROUPS[0]
     } else {
         groups(start, usual.saturating_sub(start))
     };
-    let has_keys = with_words!(subject.dialect().words(), W, words => {
-        <<W as Workload>::Words as Schema<_>>::has_keys(words)
+    let has_keys = with_words!(subject.dialect().words(), W, schema => {
+        <<W as Workload>::Words as Schema<_>>::has_keys(schema)
     });
     if !has_keys {
-        // All clients use one object, and each answer may hold all that was sent.
-        let times = groups.min(MOST_OF_ONE_OBJECT);
-        shape.operations = times * Shape::OPERATIONS;
-        shape.clients = times * Shape::CLIENTS;
+        // All clients use one object, and each response may hold all that was sent.
+        let scale = groups.min(MAX_UNGROUPED_SCALE);
+        shape.operations = scale * Shape::OPERATIONS;
+        shape.clients = scale * Shape::CLIENTS;
         return;
     }
     shape.groups = groups;
@@ -109,7 +109,7 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
 /// Measures a run with this many operations and no faults. Returns how long it took, how many of the planned
 /// operations succeeded, and of how many writes the outcome is unknown; `None` if the program fails. The run is not
 /// counted.
-fn time(
+fn measure_run(
     subject: &ProgramUnderTest,
     shape: &Shape,
     operations: u32,
@@ -121,14 +121,14 @@ fn time(
     let watch = Stopwatch::start();
     let done = subject.attempt(&plan, Purpose::Shrink, 0, &subject.known());
     let (observed, _) = done.ok()?;
-    let ended = |status| {
+    let count_of = |status| {
         let planned = observed.judged.operations();
         let planned = planned.take(observed.judged.run.planned);
         planned
             .filter(|operation| operation.status == status)
             .count()
     };
-    let (succeeded, unanswered) = (ended(Status::Ok), ended(Status::Info));
+    let (succeeded, unanswered) = (count_of(Status::Ok), count_of(Status::Info));
     observed
         .failure
         .is_none()
@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn runs_are_as_large_as_a_start_is_worth() {
+    fn run_size_grows_with_start_time() {
         let groups_of =
             |start, group| groups(Duration::from_millis(start), Duration::from_millis(group));
         assert_eq!(groups_of(0, 0), 1);

@@ -1,8 +1,7 @@
-//! A temporary cluster that is asked by hand, outside of any plan.
+//! A probe cluster: a temporary cluster that gets single requests, outside of any plan.
 //!
-//! It has as many nodes as the check will have. They hear each other, and their timers run: stores that agree
-//! before they answer would otherwise answer nothing. If the program allows it, its clock is simulated, so an
-//! election takes no real time.
+//! It has as many nodes as the check. They exchange messages and their timers run, or stores that need consensus would
+//! never respond. If the program allows it, its clock is simulated, so an election takes no real time.
 
 use std::{
     collections::BTreeMap,
@@ -28,89 +27,88 @@ use crate::{
     driver::{
         FailureKind, INITIATOR, NodeFailure, Program, deviations,
         envelope::MessageIds,
-        intake::Intake,
-        silence::Silence,
-        speech,
+        framing::Framer,
+        parse,
+        silence::SilenceCause,
         startup::{GREETING_TIMEOUT, INIT_TIMEOUT},
     },
     services::Services,
 };
 
 use super::{
-    halt::{Halt, not_started},
+    error::{ProbeError, not_started},
     network::{Network, Packet},
 };
 
-/// The client that asks.
+/// The client that sends the requests.
 const CLIENT: &str = "c1";
 
 /// How long a message takes between two nodes on simulated clocks.
 const LATENCY: Duration = Duration::from_millis(1);
 
-/// Timers may take this much processor time, or else as much as simulated time has passed.
-const FAIR_TIME: Duration = Duration::from_secs(4);
+/// Timers may use this much CPU time, or as much as simulated time has passed if that is more.
+const MIN_TIMER_BUDGET: Duration = Duration::from_secs(4);
 
-/// How much real time a cluster may take for a question, and how many messages its nodes may send.
-const BUDGET: Duration = Duration::from_secs(10);
-const MOST_MESSAGES: u64 = 200_000;
+/// The real-time limit of one probe, and the maximum number of messages that a cluster may send.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_MESSAGES: u64 = 200_000;
 
-/// How many messages nodes may send before all have answered their `init`. A program such as `cat` sends every
-/// message to itself again.
-const MOST_TO_START: u64 = 10_000;
+/// The message limit until all nodes have responded to `init`. A program such as `cat` echoes messages forever.
+const MAX_STARTUP_MESSAGES: u64 = 10_000;
 
-/// How long to wait in real time before looking again.
-const SLICE: Duration = Duration::from_millis(5);
+/// The polling interval in real time.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// How long a starting node is waited for before it is asked whether it has answered its `init`: then it never
-/// becomes idle, else it may be slow to start.
-const STARTING_TURN: Duration = Duration::from_secs(1);
+/// How long a starting node may stay busy before its state is examined: if it has responded to `init`, it never becomes
+/// idle; otherwise it may be slow to start.
+const STARTUP_SLICE: Duration = Duration::from_secs(1);
 
 struct Member {
     process: Process,
-    intake: Intake,
+    framer: Framer,
     initialised: bool,
-    /// Whether it was still busy when it was last waited for, and has not answered its `init`.
+    /// Whether it was still busy after the last wait, and has not responded to its `init`.
     starting: bool,
-    /// When it wrote something because a timer of its own had fired.
-    acts: Vec<Duration>,
+    /// The times at which one of its timers made it write something.
+    timer_activity: Vec<Duration>,
 }
 
-/// A temporary cluster.
+/// A probe cluster.
 pub(in crate::driver) struct Cluster {
     names: Vec<Actor>,
     members: Vec<Member>,
     simulated: bool,
     /// When it started, in real time.
     started: Instant,
-    /// When the present question began.
+    /// When the current probe began.
     began: Instant,
     /// The time on the simulated clock.
     now: Duration,
-    /// How much real time the timers of nodes have taken.
-    fired: Duration,
+    /// The CPU time that the timers of nodes have used.
+    timer_cpu: Duration,
     network: Network,
     ids: MessageIds,
     /// The number of requests of the client.
-    asked: u64,
-    answers: BTreeMap<u64, Map<String, Json>>,
+    last_msg_id: u64,
+    responses: BTreeMap<u64, Map<String, Json>>,
     services: Services,
     leadership: Leadership,
-    /// How long nodes get to answer a greeting, and how many have not answered the last one.
+    /// The timeout for a greeting, and the number of nodes that have not acknowledged the last one.
     greeting_timeout: Duration,
-    ungreeted: usize,
+    pending_acks: usize,
     /// Whether a node wrote to a name such as `n0` that no node has.
-    missed_a_node: bool,
+    misaddressed: bool,
 }
 
 impl Cluster {
-    /// Starts a cluster with its files below `folder`, and waits until every node has answered its `init`.
+    /// Starts a cluster with its files below `folder`, and waits until every node has responded to its `init`.
     pub(in crate::driver) fn start(
         program: &Program,
         nodes: u32,
         folder: &Path,
         simulated: bool,
         ids: MessageIds,
-    ) -> Result<Self, Halt> {
+    ) -> Result<Self, ProbeError> {
         let names: Vec<Actor> = (0..nodes).map(|node| program.names.of(node)).collect();
         let mut members = Vec::new();
         for (node, name) in (0_u32..).zip(&names) {
@@ -126,13 +124,13 @@ impl Cluster {
                 ..program.launch(name.as_str(), folder.join(name.as_str()), stderr)
             };
             let mut process = Process::spawn(&launch).map_err(not_started)?;
-            process.set_patience(STARTING_TURN);
+            process.set_patience(STARTUP_SLICE);
             members.push(Member {
                 process,
-                intake: Intake::default(),
+                framer: Framer::default(),
                 initialised: false,
                 starting: false,
-                acts: Vec::new(),
+                timer_activity: Vec::new(),
             });
         }
         if simulated {
@@ -147,44 +145,44 @@ impl Cluster {
             started: now(),
             began: now(),
             now: Duration::ZERO,
-            fired: Duration::ZERO,
+            timer_cpu: Duration::ZERO,
             network: Network::default(),
             ids,
-            asked: 0,
-            answers: BTreeMap::new(),
+            last_msg_id: 0,
+            responses: BTreeMap::new(),
             services: Services::new(0),
             greeting_timeout: if simulated {
                 GREETING_TIMEOUT
             } else {
                 program.patience
             },
-            ungreeted: 0,
-            missed_a_node: false,
+            pending_acks: 0,
+            misaddressed: false,
         };
         match cluster.initialise(program) {
-            Err(Halt::Failed(failure)) => Err(Halt::NotStarted(failure)),
-            Err(halt) => Err(halt),
+            Err(ProbeError::Failed(failure)) => Err(ProbeError::NotStarted(failure)),
+            Err(error) => Err(error),
             Ok(()) => Ok(cluster),
         }
     }
 
-    fn initialise(&mut self, program: &Program) -> Result<(), Halt> {
+    fn initialise(&mut self, program: &Program) -> Result<(), ProbeError> {
         for node in 0..self.members.len() {
             let body = json!({
                 "type": "init", "msg_id": 1, "node_id": self.names[node], "node_ids": self.names,
             });
-            self.put(
+            self.send_json(
                 None,
                 node,
                 &json!({"src": INITIATOR, "dest": self.names[node], "body": body}),
             );
         }
-        let patience = if self.simulated {
+        let timeout = if self.simulated {
             INIT_TIMEOUT
         } else {
             program.start_patience
         };
-        let until = self.time() + patience;
+        let until = self.time() + timeout;
         let watch = now();
         let silent = |cluster: &Self| {
             cluster
@@ -192,7 +190,10 @@ impl Cluster {
                 .iter()
                 .position(|member| !member.initialised)
         };
-        while silent(self).is_some() && self.network.sent < MOST_TO_START && self.step(until)? {
+        while silent(self).is_some()
+            && self.network.sent < MAX_STARTUP_MESSAGES
+            && self.step(until)?
+        {
             while let Some(node) = self.members.iter().position(|member| member.starting)
                 && watch.elapsed()
                     < program.start_patience
@@ -201,21 +202,21 @@ impl Cluster {
                 self.members[node].starting = false;
                 let mut lines = Vec::new();
                 let idle = self.members[node].process.settle(&mut lines);
-                self.hear(node, &lines, idle)?;
+                self.handle_output(node, &lines, idle)?;
             }
         }
         if let Some(node) = silent(self) {
-            let held_up = self.were_held_up();
+            let stalled = self.any_stalled();
             let process = &mut self.members[node].process;
-            let is_answer = |message: &Map<String, Json>| {
+            let is_response = |message: &Map<String, Json>| {
                 message.get("dest").is_some_and(|dest| dest == INITIATOR)
             };
-            let silence = Silence::of(
+            let cause = SilenceCause::diagnose(
                 process,
-                (self.network.sent > self.names.len() as u64, held_up),
-                is_answer,
+                (self.network.sent > self.names.len() as u64, stalled),
+                is_response,
             );
-            return Err(Halt::Failed(silence.failure(
+            return Err(ProbeError::Failed(cause.failure(
                 FailureKind::Silence,
                 self.names[node].as_str(),
                 "no answer to its init came",
@@ -226,69 +227,69 @@ impl Cluster {
             member.process.set_patience(program.busy_patience);
         }
         self.began = now();
-        let words = program.dialect.words();
+        let schema = program.dialect.words();
         let greeting =
-            with_words!(words, W, words => words.greeting(&self.names, Topology::default()));
-        self.greet(greeting)
+            with_words!(schema, W, schema => schema.greeting(&self.names, Topology::default()));
+        self.send_greeting(greeting)
     }
 
-    /// Tells every node what a workload has to say first, and waits for their responses.
-    pub(in crate::driver) fn greet(
+    /// Sends a workload's greeting to every node, and waits for the responses.
+    pub(in crate::driver) fn send_greeting(
         &mut self,
         greeting: Option<Map<String, Json>>,
-    ) -> Result<(), Halt> {
+    ) -> Result<(), ProbeError> {
         let Some(mut body) = greeting else {
             return Ok(());
         };
         body.insert("msg_id".into(), 2.into());
         for node in 0..self.names.len() {
             let message = json!({"src": INITIATOR, "dest": self.names[node], "body": body});
-            self.put(None, node, &message);
+            self.send_json(None, node, &message);
         }
-        self.ungreeted = self.names.len();
+        self.pending_acks = self.names.len();
         let until = self.time() + self.greeting_timeout;
-        while self.ungreeted > 0 && self.step(until)? {}
+        while self.pending_acks > 0 && self.step(until)? {}
         Ok(())
     }
 
     /// Whether a node wrote to a name such as `n0` that no node has.
-    pub(super) const fn missed_a_node(&self) -> bool {
-        self.missed_a_node
+    pub(super) const fn misaddressed(&self) -> bool {
+        self.misaddressed
     }
 
-    /// Whether a node polls for input all the time.
+    /// Whether a node busy-polls for input.
     pub(super) fn polls_constantly(&self) -> bool {
         (self.members.iter()).any(|member| member.process.polls_constantly())
     }
 
-    /// Whether a node has asked a service.
+    /// Whether a node has called a service.
     pub(super) const fn uses_services(&self) -> bool {
         self.services.requests() > 0
     }
 
     /// Makes the next request reuse the `msg_id` of the last one.
     pub(super) fn reuse_message_id(&mut self) {
-        self.asked = self.asked.saturating_sub(1);
+        self.last_msg_id = self.last_msg_id.saturating_sub(1);
     }
 
-    /// Whether some node had no chance to answer in time.
-    fn were_held_up(&self) -> bool {
-        let held_up = if self.simulated {
+    /// Whether some node was kept from running and could not respond in time.
+    fn any_stalled(&self) -> bool {
+        let stalled = if self.simulated {
             Process::was_starved
         } else {
             Process::was_held_up
         };
         let mut members = self.members.iter();
-        members.any(|member| held_up(&member.process))
+        members.any(|member| stalled(&member.process))
     }
 
-    /// What a node is that does not become idle in time.
-    fn restless(&self, node: usize) -> Halt {
+    /// The error for a node that does not become idle in time.
+    fn busy_error(&self, node: usize) -> ProbeError {
         if self.members[node].process.was_starved() {
             let name = self.names[node].as_str();
-            return Halt::Failed(NodeFailure::busy_machine(name, "a message took very long"));
+            return ProbeError::Failed(NodeFailure::busy_machine(name, "a message took very long"));
         }
-        Halt::Restless
+        ProbeError::NeverIdle
     }
 
     /// The names of the nodes.
@@ -310,81 +311,82 @@ impl Cluster {
         }
     }
 
-    /// Gives the cluster its full time for the next question.
-    pub(in crate::driver) fn begin_question(&mut self) {
+    /// Resets the real-time limit for the next probe.
+    pub(in crate::driver) fn begin_probe(&mut self) {
         self.began = now();
     }
 
-    /// Sends a request of the client to a node, and returns the body of the answer; `None` if there is none
-    /// within `patience` of the cluster's time.
-    pub(in crate::driver) fn ask(
+    /// Sends a request to a node. Returns the response's body; `None` after `timeout` on the cluster's clock.
+    pub(in crate::driver) fn request(
         &mut self,
         node: usize,
         body: &Map<String, Json>,
-        patience: Duration,
-    ) -> Result<Option<Map<String, Json>>, Halt> {
-        self.ask_all([node], body, patience)
+        timeout: Duration,
+    ) -> Result<Option<Map<String, Json>>, ProbeError> {
+        self.request_all([node], body, timeout)
     }
 
-    /// Sends a request of the client to several nodes at once, and returns the body of the first answer.
-    pub(in crate::driver) fn ask_all(
+    /// Sends a request of the client to several nodes at once, and returns the body of the first response.
+    pub(in crate::driver) fn request_all(
         &mut self,
         nodes: impl IntoIterator<Item = usize>,
         body: &Map<String, Json>,
-        patience: Duration,
-    ) -> Result<Option<Map<String, Json>>, Halt> {
-        let first = self.asked + 1;
+        timeout: Duration,
+    ) -> Result<Option<Map<String, Json>>, ProbeError> {
+        let first = self.last_msg_id + 1;
         self.network.restart_window(self.time());
         for node in nodes {
-            self.asked += 1;
+            self.last_msg_id += 1;
             let mut body = body.clone();
-            body.insert("msg_id".into(), self.asked.into());
-            self.put(
+            body.insert("msg_id".into(), self.last_msg_id.into());
+            self.send_json(
                 None,
                 node,
                 &json!({"src": CLIENT, "dest": self.names[node], "body": body}),
             );
         }
-        // Late answers to earlier requests are ignored.
-        self.answers.retain(|id, _| *id >= first);
-        let until = self.time() + patience;
-        while self.answers.is_empty() && self.step(until)? {
-            self.answers.retain(|id, _| *id >= first);
+        // Late responses to earlier requests are ignored.
+        self.responses.retain(|id, _| *id >= first);
+        let until = self.time() + timeout;
+        while self.responses.is_empty() && self.step(until)? {
+            self.responses.retain(|id, _| *id >= first);
         }
-        Ok(self.answers.pop_first().map(|(_, answer)| answer))
+        Ok(self.responses.pop_first().map(|(_, response)| response))
     }
 
-    /// Lets time pass on the cluster's clock. Returns early if nothing is left that could happen.
-    pub(in crate::driver) fn pass(&mut self, span: Duration) -> Result<(), Halt> {
-        let until = self.time() + span;
+    /// Runs the cluster for this long on its clock. Returns early if no events are left.
+    pub(in crate::driver) fn run_for(&mut self, duration: Duration) -> Result<(), ProbeError> {
+        let until = self.time() + duration;
         while self.step(until)? {}
         Ok(())
     }
 
-    /// Whether it may still be asked: it has not used up its real time, nor sent too many messages.
-    pub(in crate::driver) fn goes_on(&self) -> bool {
-        let taken = self.members.iter();
-        let taken = taken.map(|member| member.process.extension(BUDGET));
-        self.network.sent <= MOST_MESSAGES
-            && self.began.elapsed() <= BUDGET + taken.sum::<Duration>()
+    /// Whether the cluster is still within its limits of real time and of messages.
+    pub(in crate::driver) fn has_budget(&self) -> bool {
+        let members = self.members.iter();
+        let extra = members.map(|member| member.process.extension(PROBE_TIMEOUT));
+        self.network.sent <= MAX_MESSAGES
+            && self.began.elapsed() <= PROBE_TIMEOUT + extra.sum::<Duration>()
     }
 
-    /// Cuts a node off from its peers, or heals that.
-    pub(in crate::driver) fn cut_off(&mut self, node: Option<usize>) {
+    /// Partitions a node from its peers; `None` heals the partition.
+    pub(in crate::driver) fn isolate(&mut self, node: Option<usize>) {
         self.network.isolated = node;
     }
 
-    /// The node that the others follow, as far as their messages tell.
+    /// The leader, as inferred from the messages between nodes.
     pub(in crate::driver) fn leader(&self) -> Option<usize> {
         self.leadership.leader().map(|node| node as usize)
     }
 
-    /// For each node, when it wrote something because a timer of its own had fired.
-    pub(in crate::driver) fn acts(&self) -> impl Iterator<Item = &[Duration]> {
-        self.members.iter().map(|member| member.acts.as_slice())
+    /// For each node, the times at which one of its timers made it write something.
+    pub(in crate::driver) fn timer_activity(&self) -> impl Iterator<Item = &[Duration]> {
+        self.members
+            .iter()
+            .map(|member| member.timer_activity.as_slice())
     }
 
-    fn put(&mut self, from: Option<usize>, to: usize, message: &Json) {
+    fn send_json(&mut self, from: Option<usize>, to: usize, message: &Json) {
         self.send(from, to, big_integers::to_text(message));
     }
 
@@ -394,10 +396,10 @@ impl Cluster {
         } else {
             Duration::ZERO
         };
-        self.send_in(latency, from, to, line);
+        self.send_after(latency, from, to, line);
     }
 
-    fn send_in(&mut self, latency: Duration, from: Option<usize>, to: usize, line: String) {
+    fn send_after(&mut self, latency: Duration, from: Option<usize>, to: usize, line: String) {
         let latency = if self.simulated {
             latency
         } else {
@@ -407,9 +409,9 @@ impl Cluster {
             .send(self.now + latency, Packet { from, to, line });
     }
 
-    /// Does what comes next. Returns false if that is later than `until`, or if there is nothing.
-    fn step(&mut self, until: Duration) -> Result<bool, Halt> {
-        if !self.goes_on() {
+    /// Processes the next event. Returns false if it is later than `until`, or if there is none.
+    fn step(&mut self, until: Duration) -> Result<bool, ProbeError> {
+        if !self.has_budget() {
             return Ok(false);
         }
         if self.simulated {
@@ -419,7 +421,7 @@ impl Cluster {
         }
     }
 
-    fn step_simulated(&mut self, until: Duration) -> Result<bool, Halt> {
+    fn step_simulated(&mut self, until: Duration) -> Result<bool, ProbeError> {
         let timers = self.members.iter().map(|member| member.process.due());
         let timer = timers
             .enumerate()
@@ -446,18 +448,18 @@ impl Cluster {
         process.fire()?;
         let mut lines = Vec::new();
         let idle = process.settle(&mut lines);
-        self.fired += process.computed().saturating_sub(computed);
-        if self.fired > FAIR_TIME.max(self.now) {
-            return Err(self.restless(node));
+        self.timer_cpu += process.computed().saturating_sub(computed);
+        if self.timer_cpu > MIN_TIMER_BUDGET.max(self.now) {
+            return Err(self.busy_error(node));
         }
         if !lines.is_empty() {
-            self.members[node].acts.push(self.now);
+            self.members[node].timer_activity.push(self.now);
         }
-        self.hear(node, &lines, idle)?;
+        self.handle_output(node, &lines, idle)?;
         Ok(true)
     }
 
-    fn step_real(&mut self, until: Duration) -> Result<bool, Halt> {
+    fn step_real(&mut self, until: Duration) -> Result<bool, ProbeError> {
         if self.network.next_arrival().is_some() {
             return self.deliver_next().map(|()| true);
         }
@@ -469,7 +471,7 @@ impl Cluster {
             wrote |= !lines.is_empty();
             let process = &self.members[node].process;
             may_act |= !matches!(waited, Ok(WaitOutcome::ForEver)) || process.leaves_input_unread();
-            self.hear(node, &lines, waited.map(|_| Idle::Reached))?;
+            self.handle_output(node, &lines, waited.map(|_| Idle::Reached))?;
         }
         if wrote {
             return Ok(true);
@@ -479,16 +481,16 @@ impl Cluster {
             return Ok(false);
         }
         let all: Vec<&Process> = self.members.iter().map(|member| &member.process).collect();
-        await_any(&all, SLICE.min(left));
+        await_any(&all, POLL_INTERVAL.min(left));
         Ok(true)
     }
 
-    fn deliver_next(&mut self) -> Result<(), Halt> {
+    fn deliver_next(&mut self) -> Result<(), ProbeError> {
         let Some(Packet { from, to, line }) = self.network.receive(self.time()) else {
             return Ok(());
         };
         if let Some(from) = from {
-            self.leadership.note(narrow(from), narrow(to));
+            self.leadership.note(to_u32(from), to_u32(to));
         }
         let line = self.ids.stamp(&line);
         let process = &mut self.members[to].process;
@@ -499,31 +501,31 @@ impl Cluster {
         } else {
             process.send(&line, &mut lines).map(|()| Idle::Reached)
         };
-        self.hear(to, &lines, idle)
+        self.handle_output(to, &lines, idle)
     }
 
-    /// Takes in what a node wrote, and how its work ended.
-    fn hear(
+    /// Routes a node's output, and handles its new state or failure.
+    fn handle_output(
         &mut self,
         node: usize,
         lines: &[Line],
         idle: Result<Idle, ExternalError>,
-    ) -> Result<(), Halt> {
+    ) -> Result<(), ProbeError> {
         let member = &mut self.members[node];
         self.now = self.now.max(member.process.time().unwrap_or_default());
-        let mut rest = Vec::new();
+        let mut unfinished = Vec::new();
         if idle.is_ok()
-            && speech::objects(member.process.unfinished()).is_ok_and(|objects| !objects.is_empty())
+            && parse::objects(member.process.unfinished()).is_ok_and(|objects| !objects.is_empty())
         {
-            member.process.take_unfinished(&mut rest);
+            member.process.take_unfinished(&mut unfinished);
         }
-        for line in lines.iter().chain(&rest) {
-            let taken = self.members[node].intake.push(line);
-            let taken = taken.map_err(|garbage| {
+        for line in lines.iter().chain(&unfinished) {
+            let frame = self.members[node].framer.push(line);
+            let frame = frame.map_err(|malformed| {
                 let name = self.names[node].as_str();
-                Halt::Failed(failures::no_message(name, &garbage))
+                ProbeError::Failed(failures::of_malformed(name, &malformed))
             })?;
-            for message in taken.into_iter().flat_map(|taken| taken.objects) {
+            for message in frame.into_iter().flat_map(|frame| frame.objects) {
                 self.route(node, message)?;
             }
         }
@@ -533,48 +535,48 @@ impl Cluster {
                 Ok(())
             }
             Idle::Never(Unsettled::InputUnread) if self.simulated => {
-                Err(Halt::input_unread(&self.names[node]))
+                Err(ProbeError::input_unread(&self.names[node]))
             }
-            Idle::Never(_) if self.simulated => Err(self.restless(node)),
+            Idle::Never(_) if self.simulated => Err(self.busy_error(node)),
             Idle::Never(_) | Idle::Reached | Idle::Paused => Ok(()),
         }
     }
 
-    fn route(&mut self, node: usize, mut message: Map<String, Json>) -> Result<(), Halt> {
+    fn route(&mut self, node: usize, mut message: Map<String, Json>) -> Result<(), ProbeError> {
         let to = message
             .get("dest")
             .and_then(Json::as_str)
             .unwrap_or_default();
         if let Some(peer) = self.names.iter().position(|name| name.as_str() == to) {
-            self.put(Some(node), peer, &Json::Object(message));
+            self.send_json(Some(node), peer, &Json::Object(message));
             return Ok(());
         }
         if let Some(service) = Services::named(to) {
             let body = message.get("body").and_then(Json::as_object);
             let name = self.names[node].as_str();
-            let answer = body.map(|body| self.services.answer(service, name, body));
-            if let Some(answer) = answer {
-                self.send_in(2 * LATENCY, None, node, answer);
+            let response = body.map(|body| self.services.answer(service, name, body));
+            if let Some(response) = response {
+                self.send_after(2 * LATENCY, None, node, response);
             }
             return Ok(());
         }
-        self.missed_a_node |= to
+        self.misaddressed |= to
             .strip_prefix('n')
             .is_some_and(|number| number.parse::<u32>().is_ok());
         let initiator = to == INITIATOR;
         let client = to == CLIENT || to.is_empty();
         let mut body = match message.remove("body") {
             Some(Json::Object(body)) => body,
-            // An answer without its envelope.
+            // A response without an envelope.
             _ => message,
         };
         if !self.members[node].initialised {
             if initiator && body.get("type").is_some_and(|kind| kind == "error") {
-                let refused = Json::Object(body).to_string();
-                return Err(Halt::Failed(NodeFailure::new(
+                let refusal = Json::Object(body).to_string();
+                return Err(ProbeError::Failed(NodeFailure::new(
                     FailureKind::Output,
                     self.names[node].as_str(),
-                    &format!("it refuses its init: {}", deviations::cut(&refused)),
+                    &format!("it refuses its init: {}", deviations::excerpt(&refusal)),
                     "take whatever node_id and node_ids come; if names are built in, see --node-names",
                 )));
             }
@@ -582,16 +584,16 @@ impl Cluster {
                 initiator || body.get("type").is_some_and(|kind| kind == "init_ok");
             return Ok(());
         }
-        self.ungreeted = self.ungreeted.saturating_sub(initiator.into());
+        self.pending_acks = self.pending_acks.saturating_sub(initiator.into());
         if client {
             body.values_mut().for_each(big_integers::restore_floats);
-            let id = speech::id(&body, "in_reply_to").unwrap_or(self.asked);
-            self.answers.insert(id, body);
+            let id = parse::id(&body, "in_reply_to").unwrap_or(self.last_msg_id);
+            self.responses.insert(id, body);
         }
         Ok(())
     }
 }
 
-fn narrow(node: usize) -> u32 {
+fn to_u32(node: usize) -> u32 {
     u32::try_from(node).unwrap_or(u32::MAX)
 }

@@ -17,26 +17,26 @@ use sibcheck_simulator::{
 
 use crate::driver::{FailureKind, NodeFailure, NodeNames, deviations};
 
-use super::{Prober, Program, halt::Halt, likely, vocabulary::Talk};
+use super::{Prober, Program, error::ProbeError, guess, vocabulary::ProbeClient};
 
 /// Why no dialect was detected.
 #[derive(Debug)]
 pub enum Undetected {
     /// The node failed before the first request, or at every request.
     Failed(NodeFailure),
-    /// The node works, but speaks a workload that cannot be judged yet.
+    /// The node works, but speaks a workload that cannot be checked yet.
     NotJudged(Uncheckable),
 }
 
-/// A healthy node that cannot be judged.
+/// A healthy node that cannot be checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Uncheckable {
     /// The workload that it speaks.
     workload: Workload,
 }
 
-/// The dialects that can be judged, for the message about other programs.
-const JUDGED: &str = "judged are stores of siblings, in the dialects vc, vv, dvv, kv, mv, of registers, in the \
+/// The dialects that can be checked, for the message about other programs.
+const CHECKABLE: &str = "judged are stores of siblings, in the dialects vc, vv, dvv, kv, mv, of registers, in the \
      dialect lin-kv, or in one that a file describes (docs/custom-dialects.md), and Maelstrom's other workloads \
      except those of transactions";
 
@@ -44,13 +44,13 @@ impl fmt::Display for Uncheckable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "this program speaks Maelstrom's workload {}, which is not judged yet; {JUDGED}",
+            "this program speaks Maelstrom's workload {}, which is not judged yet; {CHECKABLE}",
             self.workload
         )
     }
 }
 
-/// Detects which dialect a program speaks, by asking a single node; see [`Prober::detect`].
+/// Detects which dialect a program speaks, by probing a single node; see [`Prober::detect`].
 ///
 /// # Errors
 ///
@@ -60,39 +60,40 @@ pub fn detect(program: &Program) -> Result<Dialect, Undetected> {
     Prober::new(program, 1).detect()
 }
 
-/// The result of asking nodes for a dialect.
-enum Came {
-    /// They speak it.
-    Spoken,
-    /// They only said that they are temporarily unavailable, as nodes of this dialect do without a leader.
+/// The outcome of probing a cluster for a dialect.
+enum Outcome {
+    /// The nodes speak the dialect.
+    Supported,
+    /// The nodes only reported being temporarily unavailable, as nodes of this dialect do without a leader.
     Unavailable,
-    /// They gave another answer.
-    Answered(Json),
-    /// They gave an error without a code, and no other answer.
-    Unclear(Json),
-    /// Nothing came.
-    Nothing,
+    /// The nodes sent some other response.
+    OtherResponse(Json),
+    /// The nodes sent an error without a code, and no other response.
+    UncodedError(Json),
+    /// No response arrived.
+    NoResponse,
 }
 
 /// The results of the probes so far.
 #[derive(Default)]
-struct Probed {
+struct ProbeResults {
     confirmed: Vec<Dialect>,
     /// The dialects that passed their probe, and were not confirmed.
     plausible: Vec<Dialect>,
     /// The first dialect whose probe found the nodes temporarily unavailable, and that was not confirmed.
     unavailable: Option<Dialect>,
-    /// The requests that were answered, but not by an error with a code. If it was one without, the dialect may be spoken.
+    /// The request types whose response was not an error with a code. After an error without a code the dialect is
+    /// included, since the program may speak it.
     answered: Vec<(String, Option<Dialect>)>,
     /// Each reaction to the probes of other dialects, with the requests that caused it.
     refused: Vec<(String, Vec<String>)>,
 }
 
-/// What is said of requests without an answer.
-const NOTHING: &str = "no answer came";
+/// The description of requests without a response.
+const NO_RESPONSE: &str = "no answer came";
 
-/// How often each node is asked in a dialect of nodes that agree with each other before they answer. They may
-/// still have to elect a leader.
+/// The number of attempts per node in a dialect whose nodes need consensus to respond. They may still have to elect a
+/// leader.
 const ROUNDS: usize = 3;
 
 impl Prober {
@@ -102,23 +103,23 @@ impl Prober {
     ///
     /// # Errors
     ///
-    /// When the program fails before the first request, speaks a workload that is not judged, or answers
-    /// the read of no dialect; the last error lists the result for each dialect.
+    /// When the program fails before the first request, speaks a workload that cannot be checked, or responds to the
+    /// read of no dialect; the last error lists the result for each dialect.
     pub fn detect(&mut self) -> Result<Dialect, Undetected> {
         self.find_dialects(false).map(|mut found| found.remove(0))
     }
 
     /// Detects the dialects that the program speaks, at least one: `all` of them, or the first. With `may_rename`, a
-    /// program that needs a node `n0` is asked again with Maelstrom's names, which then stay set.
+    /// program that needs a node `n0` is probed again with Maelstrom's names, which then stay set.
     #[doc(hidden)]
     pub fn dialects(&mut self, all: bool, may_rename: bool) -> Result<Vec<Dialect>, Undetected> {
         let first = self.find_dialects(all);
         let (names, nodes) = (self.program.names.clone(), self.nodes);
         let may_do_better = match &first {
-            Ok(_) => self.missed_a_node,
+            Ok(_) => self.misaddressed,
             Err(Undetected::Failed(failure)) => {
                 matches!(failure.kind(), FailureKind::Output | FailureKind::Death)
-                    || self.missed_a_node
+                    || self.misaddressed
             }
             Err(Undetected::NotJudged(_)) => false,
         };
@@ -143,7 +144,7 @@ impl Prober {
     }
 
     fn find_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
-        let found = self.ask_for_dialects(all);
+        let found = self.probe_dialects(all);
         self.end();
         if !matches!(found, Err(Undetected::Failed(_))) {
             // The files are useful only after a failure.
@@ -152,43 +153,46 @@ impl Prober {
         found
     }
 
-    fn ask_for_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
-        let mut probed = Probed::default();
-        let mut left = Dialect::BUILT_IN.to_vec();
-        // Whoever speaks the first of these speaks `lin-kv`, too, and the last has the words of `g-counter`.
-        left.retain(|dialect| {
+    fn probe_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
+        let mut results = ProbeResults::default();
+        let mut remaining = Dialect::BUILT_IN.to_vec();
+        // A program that speaks the first of these also speaks `lin-kv`, and the last has the schema of `g-counter`.
+        remaining.retain(|dialect| {
             !matches!(
                 dialect,
                 Dialect::Store(_) | Dialect::Calls(Model::PnCounter)
             )
         });
-        likely::first(&mut left, &self.program);
-        while !left.is_empty() && (all || probed.confirmed.is_empty()) {
-            // In real time each question takes long, so Maelstrom's workloads, which are the most common, come first.
+        guess::sort_by_likelihood(&mut remaining, &self.program);
+        while !remaining.is_empty() && (all || results.confirmed.is_empty()) {
+            // In real time each probe is slow, so Maelstrom's workloads, which are the most common, come first.
             let common = |dialect: &Dialect| matches!(dialect, Dialect::Calls(_));
-            let next = left.iter().position(common).filter(|_| !self.simulated);
-            self.probe(left.remove(next.unwrap_or(0)), &mut probed)
+            let next = remaining
+                .iter()
+                .position(common)
+                .filter(|_| !self.simulated);
+            self.probe_dialect(remaining.remove(next.unwrap_or(0)), &mut results)
                 .map_err(Undetected::Failed)?;
         }
-        let Probed {
+        let ProbeResults {
             mut confirmed,
             plausible,
             unavailable,
             answered,
             refused,
-        } = probed;
-        // Whoever answers one request and no other knows it.
+        } = results;
+        // A program that responds to only one request type is taken to support it.
         let only_answered = answered
             .first()
             .filter(|(kind, _)| answered.iter().all(|(other, _)| other == kind));
-        let unclear = only_answered
+        let uncoded = only_answered
             .and_then(|(_, dialect)| dialect.clone())
             .filter(|_| confirmed.is_empty());
         if confirmed.iter().any(Dialect::has_shared_state) {
             return Ok(confirmed);
         }
-        // What a program also says to a meaningless request is no evidence.
-        let suspected = !plausible.is_empty() || unavailable.is_some() || unclear.is_some();
+        // A response that the program also gives to a meaningless request is no evidence.
+        let suspected = !plausible.is_empty() || unavailable.is_some() || uncoded.is_some();
         let control = suspected.then(|| self.send_unknown_request()).flatten();
         let control = control.unwrap_or_default();
         let accepts_anything = control
@@ -196,7 +200,7 @@ impl Prober {
             .is_some_and(|kind| kind == "no_such_request_ok");
         let refuses_anything = ErrorCode::of(&control) == Some(ErrorCode::TemporarilyUnavailable);
         let unavailable = unavailable.filter(|_| confirmed.is_empty() || !refuses_anything);
-        let unconfirmed = plausible.into_iter().next().or(unavailable).or(unclear);
+        let unconfirmed = plausible.into_iter().next().or(unavailable).or(uncoded);
         confirmed.extend(unconfirmed.filter(|_| !accepts_anything));
         if !confirmed.is_empty() {
             return Ok(confirmed);
@@ -204,9 +208,9 @@ impl Prober {
         if accepts_anything {
             return Err(self.no_dialect(refused));
         }
-        let not_judged = self.ask_for_workload().map_err(Undetected::Failed)?;
-        if let Some(not_judged) = not_judged {
-            return Err(Undetected::NotJudged(not_judged));
+        let uncheckable = self.probe_uncheckable().map_err(Undetected::Failed)?;
+        if let Some(uncheckable) = uncheckable {
+            return Err(Undetected::NotJudged(uncheckable));
         }
         Err(self.no_dialect(refused))
     }
@@ -215,82 +219,86 @@ impl Prober {
     ///
     /// # Errors
     ///
-    /// When no request is the cause of a failure.
-    fn probe(&mut self, dialect: Dialect, probed: &mut Probed) -> Result<(), NodeFailure> {
-        let kind = with_words!(dialect.words(), W, words => {
-            let probe = words.probe();
+    /// When a failure was not caused by a request.
+    fn probe_dialect(
+        &mut self,
+        dialect: Dialect,
+        results: &mut ProbeResults,
+    ) -> Result<(), NodeFailure> {
+        let kind = with_words!(dialect.words(), W, schema => {
+            let probe = schema.probe();
             let kind = probe.first().and_then(|body| body.get("type")?.as_str());
             kind.unwrap_or_default().to_owned()
         });
-        let came = self.try_dialect(&dialect);
-        let is_refusal = |answer: &Json| answer.as_object().and_then(ErrorCode::of).is_some();
-        let is_confirmed =
-            matches!(came, Ok(Came::Spoken | Came::Unavailable)) && self.confirms(&dialect);
-        // Unless it refused the request, that may have changed its state or killed a thread. In real time another start
-        // for each unanswered request costs too much.
-        match &came {
-            Ok(Came::Answered(answer)) if is_refusal(answer) => {}
-            Ok(Came::Nothing) if !self.simulated => {}
+        let outcome = self.try_dialect(&dialect);
+        let is_refusal = |response: &Json| response.as_object().and_then(ErrorCode::of).is_some();
+        let is_confirmed = matches!(outcome, Ok(Outcome::Supported | Outcome::Unavailable))
+            && self.confirms(&dialect);
+        // Unless the program refused the request, that may have changed its state or killed a thread. In real time a
+        // restart for each unanswered request costs too much.
+        match &outcome {
+            Ok(Outcome::OtherResponse(response)) if is_refusal(response) => {}
+            Ok(Outcome::NoResponse) if !self.simulated => {}
             _ => self.end(),
         }
-        let came = match came {
+        let outcome = match outcome {
             _ if is_confirmed => {
-                probed.confirmed.push(dialect);
+                results.confirmed.push(dialect);
                 return Ok(());
             }
-            Ok(Came::Spoken) => {
-                probed.plausible.push(dialect);
+            Ok(Outcome::Supported) => {
+                results.plausible.push(dialect);
                 "an answer without the fields that belong to it".to_owned()
             }
-            Ok(Came::Unavailable) => {
-                probed.unavailable.get_or_insert(dialect);
+            Ok(Outcome::Unavailable) => {
+                results.unavailable.get_or_insert(dialect);
                 "error 11 (temporarily unavailable)".to_owned()
             }
-            Ok(Came::Answered(answer)) => {
-                if !is_refusal(&answer) {
-                    probed.answered.push((kind.clone(), None));
+            Ok(Outcome::OtherResponse(response)) => {
+                if !is_refusal(&response) {
+                    results.answered.push((kind.clone(), None));
                 }
-                deviations::cut(&answer.to_string()).replace(&kind, "…")
+                deviations::excerpt(&response.to_string()).replace(&kind, "…")
             }
-            Ok(Came::Unclear(answer)) => {
-                probed.answered.push((kind.clone(), Some(dialect)));
-                deviations::cut(&answer.to_string()).replace(&kind, "…")
+            Ok(Outcome::UncodedError(response)) => {
+                results.answered.push((kind.clone(), Some(dialect)));
+                deviations::excerpt(&response.to_string()).replace(&kind, "…")
             }
-            Ok(Came::Nothing) => NOTHING.to_owned(),
-            Err(Halt::NotStarted(failure)) => return Err(failure),
-            Err(Halt::Failed(failure)) if failure.kind() == FailureKind::Interrupted => {
+            Ok(Outcome::NoResponse) => NO_RESPONSE.to_owned(),
+            Err(ProbeError::NotStarted(failure)) => return Err(failure),
+            Err(ProbeError::Failed(failure)) if failure.kind() == FailureKind::Interrupted => {
                 return Err(failure);
             }
-            Err(Halt::Failed(failure)) => failure.to_string().replace(&kind, "…"),
-            Err(Halt::Unfit(why)) => why,
-            Err(Halt::Restless) => "it never becomes idle".to_owned(),
+            Err(ProbeError::Failed(failure)) => failure.to_string().replace(&kind, "…"),
+            Err(ProbeError::Untraceable(why)) => why,
+            Err(ProbeError::NeverIdle) => "it never becomes idle".to_owned(),
         };
-        match probed
+        match results
             .refused
             .iter_mut()
-            .find(|(before, _)| *before == came)
+            .find(|(before, _)| *before == outcome)
         {
             // Several workloads begin with the same request.
             Some((_, kinds)) if kinds.contains(&kind) => {}
             Some((_, kinds)) => kinds.push(kind),
-            None => probed.refused.push((came, vec![kind])),
+            None => results.refused.push((outcome, vec![kind])),
         }
         Ok(())
     }
 
-    /// Whether some node takes a write in this dialect, and returns something to a read.
+    /// Whether some node accepts a write in this dialect, and returns a value for a read.
     fn confirms(&mut self, dialect: &Dialect) -> bool {
-        let between = self.between_attempts();
-        with_words!(dialect.words(), W, words => {
+        let interval = self.retry_interval();
+        with_words!(dialect.words(), W, schema => {
             let values = [W::plain_value(0, true)];
-            let mut talk = Talk::<W>::new(words, &values, self);
-            let confirmed = self.ask(|cluster| {
+            let mut client = ProbeClient::<W>::new(schema, &values, self);
+            let confirmed = self.with_cluster(|cluster| {
                 let nodes = cluster.names().len();
                 for attempt in 0..ROUNDS * nodes {
-                    if talk.writes_and_reads(cluster, attempt % nodes)? == (true, true) {
+                    if client.write_and_read(cluster, attempt % nodes)? == (true, true) {
                         return Ok(true);
                     }
-                    cluster.pass(between)?;
+                    cluster.run_for(interval)?;
                 }
                 Ok(false)
             });
@@ -298,21 +306,21 @@ impl Prober {
         })
     }
 
-    /// The response to a request that means nothing.
+    /// Sends a meaningless request and returns the response.
     fn send_unknown_request(&mut self) -> Option<Map<String, Json>> {
         let body = Map::from_iter([("type".to_owned(), "no_such_request".into())]);
-        let patience = self.patience();
-        let answer = self.ask(|cluster| cluster.ask(0, &body, patience));
-        answer.ok().flatten()
+        let timeout = self.response_timeout();
+        let response = self.with_cluster(|cluster| cluster.request(0, &body, timeout));
+        response.ok().flatten()
     }
 
-    /// The failure that lists what came, each with the requests that it came of.
+    /// The failure that lists each reaction with the requests that caused it.
     fn no_dialect(&self, tried: Vec<(String, Vec<String>)>) -> Undetected {
         let mut list = String::new();
-        for (came, kinds) in tried {
-            let came = came.trim_end().replace('\n', "\n    ");
+        for (outcome, kinds) in tried {
+            let outcome = outcome.trim_end().replace('\n', "\n    ");
             // Writing to a string cannot fail.
-            let _ = write!(list, "\n  {}: {came}", kinds.join(", "));
+            let _ = write!(list, "\n  {}: {outcome}", kinds.join(", "));
         }
         Undetected::Failed(NodeFailure::new(
             FailureKind::Output,
@@ -325,96 +333,96 @@ impl Prober {
         ))
     }
 
-    /// Asks one node after the other in the words of a dialect, until an answer is clear.
-    fn try_dialect(&mut self, dialect: &Dialect) -> Result<Came, Halt> {
-        let (patience, between) = (self.patience(), self.between_attempts());
-        with_words!(dialect.words(), W, words => {
-            let probe = words.probe();
-            self.ask(|cluster| {
+    /// Sends a dialect's probe to one node after the other, until a response is conclusive.
+    fn try_dialect(&mut self, dialect: &Dialect) -> Result<Outcome, ProbeError> {
+        let (timeout, interval) = (self.response_timeout(), self.retry_interval());
+        with_words!(dialect.words(), W, schema => {
+            let probe = schema.probe();
+            self.with_cluster(|cluster| {
                 let nodes = cluster.names().len();
-                cluster.greet(words.greeting(cluster.names(), Topology::default()))?;
-                // Nodes that agree first may still have to elect a leader, or block each other.
+                cluster.send_greeting(schema.greeting(cluster.names(), Topology::default()))?;
+                // Nodes that need consensus may still have to elect a leader, or block each other.
                 let attempts = if W::AGREES_FIRST { ROUNDS * nodes } else { 1 };
-                let mut came = Came::Nothing;
+                let mut outcome = Outcome::NoResponse;
                 for attempt in 0..attempts {
                     for (at, body) in probe.iter().enumerate() {
-                        let answer = if W::AGREES_FIRST {
-                            cluster.ask(attempt % nodes, body, patience)?
+                        let response = if W::AGREES_FIRST {
+                            cluster.request(attempt % nodes, body, timeout)?
                         } else {
-                            cluster.ask_all(0..nodes, body, patience)?
+                            cluster.request_all(0..nodes, body, timeout)?
                         };
-                        let Some(answer) = answer else {
+                        let Some(response) = response else {
                             continue;
                         };
-                        let code = ErrorCode::of(&answer);
-                        // Without its number the same answer looks the same in every dialect.
-                        let mut answer = answer;
-                        answer.remove("in_reply_to");
-                        let answer = Json::Object(answer);
-                        // A node may say that it is no leader whatever it is asked.
+                        let code = ErrorCode::of(&response);
+                        // Without `in_reply_to`, equal responses compare equal across dialects.
+                        let mut response = response;
+                        response.remove("in_reply_to");
+                        let response = Json::Object(response);
+                        // A node that is not the leader may send this error for any request.
                         if code == Some(ErrorCode::TemporarilyUnavailable) {
-                            came = Came::Answered(answer);
-                        } else if code.is_none() && answer["type"] == "error" {
-                            came = Came::Unclear(answer);
-                        } else if words.is_spoken(&answer) {
-                            return Ok(Came::Spoken);
+                            outcome = Outcome::OtherResponse(response);
+                        } else if code.is_none() && response["type"] == "error" {
+                            outcome = Outcome::UncodedError(response);
+                        } else if schema.is_spoken(&response) {
+                            return Ok(Outcome::Supported);
                         } else if code.is_none() && at + 1 < probe.len() {
-                            // The next answer tells.
-                            came = Came::Answered(answer);
+                            // The next response decides.
+                            outcome = Outcome::OtherResponse(response);
                         } else {
-                            return Ok(Came::Answered(answer));
+                            return Ok(Outcome::OtherResponse(response));
                         }
                     }
-                    if !cluster.goes_on() {
+                    if !cluster.has_budget() {
                         break;
                     }
                     if attempt + 1 < attempts {
-                        cluster.pass(between)?;
+                        cluster.run_for(interval)?;
                     }
                 }
-                Ok(match came {
+                Ok(match outcome {
                     // Nothing contradicts that it speaks the dialect.
-                    Came::Answered(answer) if words.is_spoken(&answer) => Came::Unavailable,
-                    came => came,
+                    Outcome::OtherResponse(response) if schema.is_spoken(&response) => Outcome::Unavailable,
+                    outcome => outcome,
                 })
             })
         })
     }
 
-    /// Tries the requests of Maelstrom's workloads that cannot be judged.
-    fn ask_for_workload(&mut self) -> Result<Option<Uncheckable>, NodeFailure> {
-        let patience = self.patience();
+    /// Tries the requests of Maelstrom's workloads that cannot be checked.
+    fn probe_uncheckable(&mut self) -> Result<Option<Uncheckable>, NodeFailure> {
+        let timeout = self.response_timeout();
         for probe in workload_probes() {
-            let is_judged = |workload: &Workload| {
+            let is_checkable = |workload: &Workload| {
                 let dialects = Dialect::BUILT_IN.iter();
                 dialects
                     .map(Dialect::name)
                     .any(|name| workload.to_string().contains(name))
             };
-            if probe.candidates().iter().any(is_judged) {
+            if probe.candidates().iter().any(is_checkable) {
                 continue;
             }
-            let asked = self.ask(|cluster| {
-                let mut answers = Vec::new();
+            let result = self.with_cluster(|cluster| {
+                let mut responses = Vec::new();
                 for request in probe.requests_to(cluster.names()) {
-                    answers.extend(cluster.ask(0, &request, patience)?.map(Json::Object));
+                    responses.extend(cluster.request(0, &request, timeout)?.map(Json::Object));
                 }
-                Ok(answers)
+                Ok(responses)
             });
-            let answers = match asked {
-                Ok(answers) => answers,
-                Err(Halt::Failed(failure) | Halt::NotStarted(failure))
+            let responses = match result {
+                Ok(responses) => responses,
+                Err(ProbeError::Failed(failure) | ProbeError::NotStarted(failure))
                     if failure.kind() == FailureKind::Interrupted =>
                 {
                     return Err(failure);
                 }
                 Err(_) => Vec::new(),
             };
-            let bodies: Vec<&Json> = answers.iter().collect();
+            let bodies: Vec<&Json> = responses.iter().collect();
             if let Some(workload) = probe.recognise(&bodies) {
                 return Ok(Some(Uncheckable { workload }));
             }
-            if answers.is_empty() && self.simulated {
+            if responses.is_empty() && self.simulated {
                 self.end();
             }
         }

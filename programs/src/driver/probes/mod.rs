@@ -1,17 +1,17 @@
-//! Finds out what a program is like before any plan runs: which dialect it speaks, which keys, values and
-//! requests it takes, and how it does without its leader.
+//! Probes a program before any plan runs: which dialect it speaks, which keys, values and requests it accepts, and how
+//! it fails over when its leader is lost.
 //!
-//! All of that is asked on temporary clusters like the one that will be checked ([`cluster`]). One cluster
-//! serves as long as it works. If a request has killed or silenced a node, the next question gets a new one.
+//! Probes run on temporary clusters like the one that will be checked ([`cluster`]). A probe cluster is reused as long
+//! as it works. If a request has killed or silenced a node, the next probe gets a new one.
 
 mod cluster;
 mod detect;
+mod durability;
+mod error;
 mod followers;
-mod halt;
-mod likely;
+mod guess;
 mod network;
 mod survey;
-mod survival;
 mod tasks;
 mod vocabulary;
 
@@ -30,32 +30,32 @@ use sibcheck_simulator::workloads::Dialect;
 
 use super::{FailureKind, NodeNames, Program, envelope::MessageIds};
 use cluster::Cluster;
-use halt::Halt;
+use error::ProbeError;
 
-/// How much simulated time a node gets to answer.
-const PATIENCE: Duration = Duration::from_secs(2);
+/// The response timeout in simulated time.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The time between two attempts at nodes that have to agree first, on a simulated clock.
-const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(500);
+/// The retry interval for nodes that need consensus to respond, on a simulated clock.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The same in real time.
-const REAL_TIME_BETWEEN_ATTEMPTS: Duration = Duration::from_millis(50);
+const REAL_TIME_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Questions to a program under test.
+/// Runs probes against a program under test.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Prober {
     program: Program,
     nodes: u32,
-    /// Whether the program is asked on a simulated clock, which some programs do not allow.
+    /// Whether probes use a simulated clock, which some programs do not allow.
     simulated: bool,
-    /// Whether it was seen to be busy all the time.
-    restless: bool,
-    /// Whether it was seen to poll for input all the time.
+    /// Whether the program was observed never to become idle.
+    never_idle: bool,
+    /// Whether the program was observed to busy-poll for input.
     #[doc(hidden)]
     pub polls_constantly: bool,
     /// Whether a node wrote to a name such as `n0` that no node has.
-    missed_a_node: bool,
-    /// Whether it dies of a message without an `id`, while its dialect is not known yet.
+    misaddressed: bool,
+    /// Whether the program crashes on a message without an `id`, while its dialect is not known yet.
     needs_ids: bool,
     cluster: Option<Cluster>,
     /// How many clusters were started.
@@ -63,7 +63,7 @@ pub struct Prober {
 }
 
 impl Prober {
-    /// Questions to a program that will be checked on this many nodes. Nothing is started yet.
+    /// Creates a prober for a program that will be checked on this many nodes. Nothing is started yet.
     pub fn new(program: &Program, nodes: u32) -> Self {
         let folder = program.folder.join("trials");
         Self {
@@ -73,25 +73,25 @@ impl Prober {
             },
             nodes: nodes.max(1),
             simulated: true,
-            restless: false,
+            never_idle: false,
             polls_constantly: false,
-            missed_a_node: false,
+            misaddressed: false,
             needs_ids: false,
             cluster: None,
             started: 0,
         }
     }
 
-    /// Sets the dialect of the next questions.
+    /// Sets the dialect of the next probes.
     pub fn speak(&mut self, dialect: Dialect) {
         self.program.dialect = dialect;
     }
 
-    /// Sets the names and the number of the nodes for the next questions.
+    /// Sets the names and the number of the nodes for the next probes.
     #[doc(hidden)]
     pub fn set_cluster(&mut self, names: NodeNames, nodes: u32) {
         self.end();
-        (self.program.names, self.nodes, self.missed_a_node) = (names, nodes.max(1), false);
+        (self.program.names, self.nodes, self.misaddressed) = (names, nodes.max(1), false);
     }
 
     /// The names of the nodes.
@@ -100,48 +100,48 @@ impl Prober {
         &self.program.names
     }
 
-    /// Whether the program was seen to be busy all the time, so that it has to be checked in real time.
+    /// Whether the program was observed never to become idle, so that it has to be checked in real time.
     pub fn is_restless(&self) -> bool {
-        self.restless
+        self.never_idle
     }
 
-    /// Ends the cluster, so that the next question gets a new one.
+    /// Stops the cluster, so that the next probe gets a new one.
     pub fn end(&mut self) {
         self.cluster = None;
     }
 
-    /// Asks the present cluster, or a new one if there is none. A cluster that failed is ended. If the program
-    /// turns out not to work on a simulated clock, the question is asked again on the machine's clock.
-    fn ask<T>(
+    /// Runs a probe on the current cluster, or on a new one if there is none. A cluster that failed is stopped. If the
+    /// program turns out not to work on a simulated clock, the probe is retried on the machine's clock.
+    fn with_cluster<T>(
         &mut self,
-        mut question: impl FnMut(&mut Cluster) -> Result<T, Halt>,
-    ) -> Result<T, Halt> {
+        mut probe: impl FnMut(&mut Cluster) -> Result<T, ProbeError>,
+    ) -> Result<T, ProbeError> {
         loop {
             let cluster = match self.cluster.take() {
                 Some(cluster) => Ok(cluster),
                 None => self.start(),
             };
-            let answer = cluster.and_then(|mut cluster| {
-                cluster.begin_question();
-                let answer = question(&mut cluster);
-                self.missed_a_node |= cluster.missed_a_node();
+            let result = cluster.and_then(|mut cluster| {
+                cluster.begin_probe();
+                let result = probe(&mut cluster);
+                self.misaddressed |= cluster.misaddressed();
                 self.polls_constantly |= cluster.polls_constantly();
-                if answer.is_ok() {
+                if result.is_ok() {
                     self.cluster = Some(cluster);
                 }
-                answer
+                result
             });
-            match answer {
-                Err(Halt::Unfit(_)) if self.simulated => self.simulated = false,
-                Err(Halt::Restless) if self.simulated => {
-                    (self.simulated, self.restless) = (false, true);
+            match result {
+                Err(ProbeError::Untraceable(_)) if self.simulated => self.simulated = false,
+                Err(ProbeError::NeverIdle) if self.simulated => {
+                    (self.simulated, self.never_idle) = (false, true);
                 }
-                answer => return answer,
+                result => return result,
             }
         }
     }
 
-    fn start(&mut self) -> Result<Cluster, Halt> {
+    fn start(&mut self) -> Result<Cluster, ProbeError> {
         let program = self.program.clone();
         let mut start_with = |needs_ids| {
             self.started += 1;
@@ -149,8 +149,8 @@ impl Prober {
             let ids = MessageIds::new(&program.dialect, needs_ids);
             Cluster::start(&program, self.nodes, &folder, self.simulated, ids)
         };
-        let has_died = |started: &Result<Cluster, Halt>| match started {
-            Err(Halt::NotStarted(failure)) => failure.kind() == FailureKind::Death,
+        let has_died = |started: &Result<Cluster, ProbeError>| match started {
+            Err(ProbeError::NotStarted(failure)) => failure.kind() == FailureKind::Death,
             _ => false,
         };
         let mut start = || {
@@ -163,24 +163,24 @@ impl Prober {
             with_ids.or(started)
         };
         let started = start();
-        program.or_with_links(started, has_died, start)
+        program.retry_with_links(started, has_died, start)
     }
 
-    /// How long to wait for an answer on the cluster's clock.
-    fn patience(&self) -> Duration {
+    /// The response timeout on the cluster's clock.
+    fn response_timeout(&self) -> Duration {
         if self.simulated {
-            PATIENCE
+            RESPONSE_TIMEOUT
         } else {
             self.program.patience
         }
     }
 
-    /// The time between two attempts on the cluster's clock.
-    fn between_attempts(&self) -> Duration {
+    /// The retry interval on the cluster's clock.
+    fn retry_interval(&self) -> Duration {
         if self.simulated {
-            BETWEEN_ATTEMPTS
+            RETRY_INTERVAL
         } else {
-            REAL_TIME_BETWEEN_ATTEMPTS
+            REAL_TIME_RETRY_INTERVAL
         }
     }
 

@@ -1,4 +1,4 @@
-//! The messages in flight in a temporary cluster.
+//! The messages in flight in a probe cluster.
 //!
 //! Messages beyond the limits below are dropped. That ends a message storm; reporting it is left to the runs.
 
@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, time::Duration};
 /// The longest chain of messages between nodes in which each causes the next.
 const MAX_HOPS: u32 = 200;
 
-/// The most messages between nodes that are delivered in one [`WINDOW`] without a new request.
+/// The maximum number of messages between nodes that are delivered in one [`WINDOW`] without a new request.
 const RATE_LIMIT: u32 = 1_000;
 const WINDOW: Duration = Duration::from_millis(200);
 
@@ -22,13 +22,13 @@ pub(super) struct Packet {
 /// A network without random faults.
 #[derive(Default)]
 pub(super) struct Network {
-    /// By the time of their arrival, and in the order in which they were sent, each with its hop.
+    /// The messages with their hops, ordered by arrival time and then by send order.
     in_flight: BTreeMap<(Duration, u64), (Packet, u32)>,
     /// The hop of the message that is being handled; 0 for a request or timer.
     pub(super) hop: u32,
     /// The number of messages so far.
     pub(super) sent: u64,
-    /// The node that is cut off from its peers.
+    /// The node that is partitioned from its peers.
     pub(super) isolated: Option<usize>,
     window_start: Duration,
     in_window: u32,

@@ -1,4 +1,4 @@
-//! Finds out under which names a cluster works, and whether its nodes cooperate.
+//! Probes which node names a cluster works with, and whether its nodes cooperate.
 //!
 //! Maelstrom calls nodes `n0`, `n1`, … and The Store `n1`, `n2`, …, and programs for either may depend on that.
 
@@ -11,47 +11,47 @@ use crate::driver::NodeNames;
 use super::{
     Prober,
     cluster::Cluster,
-    halt::Halt,
-    vocabulary::{ROUNDS, Talk},
+    error::ProbeError,
+    vocabulary::{ProbeClient, ROUNDS},
 };
 
 /// How many writes and reads are made. A node may keep some keys to itself.
 const REQUESTS: usize = 8;
 
-/// In how many steps of [`IDLE_STEP`] nodes may begin to talk by themselves.
+/// The number of steps of [`IDLE_STEP`] in which nodes may start sending messages on their own.
 const IDLE_STEPS: u32 = 20;
 
 /// A step of simulated time.
 const IDLE_STEP: Duration = Duration::from_millis(500);
 
-/// What writes and reads at all nodes have shown.
+/// The observations from writes and reads at all nodes.
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Survey {
     /// Whether no node failed or wrote to a node that does not exist.
     clean: bool,
-    /// Whether all requests succeeded; where nodes agree first, whether any did.
+    /// Whether all requests succeeded; where nodes need consensus, whether any did.
     available: bool,
     /// Whether nodes sent messages to each other.
-    talks_to_peers: bool,
-    /// Whether nodes asked a service.
+    sends_to_peers: bool,
+    /// Whether nodes called a service.
     uses_services: bool,
 }
 
 impl Survey {
-    /// Whether the nodes share state through messages that pass through us.
+    /// Whether the nodes share state through messages that pass through the harness.
     pub const fn cooperates(self) -> bool {
-        self.talks_to_peers || self.uses_services
+        self.sends_to_peers || self.uses_services
     }
 }
 
 impl Prober {
     /// Whether nodes send messages to each other, by themselves or when a client writes or reads.
     pub fn talk_to_each_other(&mut self) -> bool {
-        self.survey().talks_to_peers
+        self.survey().sends_to_peers
     }
 
-    /// Keeps the present names of the nodes, unless the program does better with the other usual ones.
+    /// Keeps the current names of the nodes, unless the program does better with the other usual ones.
     #[doc(hidden)]
     pub fn choose_names(&mut self) -> Survey {
         let (names, first) = (self.program.names.clone(), self.survey());
@@ -76,11 +76,11 @@ impl Prober {
     #[doc(hidden)]
     pub fn survey(&mut self) -> Survey {
         let dialect = self.program.dialect.clone();
-        let found = with_words!(dialect.words(), W, words => {
+        let found = with_words!(dialect.words(), W, schema => {
             let values = [W::plain_value(0, true)];
-            let mut talk = Talk::<W>::new(words, &values, self);
-            let between = self.between_attempts();
-            self.ask(|cluster| survey(&mut talk, cluster, between))
+            let mut client = ProbeClient::<W>::new(schema, &values, self);
+            let interval = self.retry_interval();
+            self.with_cluster(|cluster| survey(&mut client, cluster, interval))
         });
         self.end();
         self.remove_files();
@@ -89,26 +89,26 @@ impl Prober {
 }
 
 fn survey<W: Workload>(
-    talk: &mut Talk<'_, W>,
+    client: &mut ProbeClient<'_, W>,
     cluster: &mut Cluster,
-    between: Duration,
-) -> Result<Survey, Halt> {
+    interval: Duration,
+) -> Result<Survey, ProbeError> {
     let nodes = cluster.names().len();
     let mut succeeded = 0;
     for attempt in 0..REQUESTS.max(ROUNDS * nodes * usize::from(W::AGREES_FIRST)) {
-        let (success, _) = talk.writes_and_reads(cluster, attempt % nodes)?;
+        let (success, _) = client.write_and_read(cluster, attempt % nodes)?;
         succeeded += usize::from(success);
-        let is_known = if W::AGREES_FIRST {
+        let is_decided = if W::AGREES_FIRST {
             success && cluster.leader().is_some()
         } else {
             !success
         };
-        if is_known || cluster.missed_a_node() {
+        if is_decided || cluster.misaddressed() {
             break;
         }
         if !success {
             // They may still have to elect a leader.
-            cluster.pass(between)?;
+            cluster.run_for(interval)?;
         }
     }
     for _ in 0..if cluster.is_simulated() {
@@ -116,16 +116,16 @@ fn survey<W: Workload>(
     } else {
         0
     } {
-        let has_talked = cluster.leader().is_some() || cluster.uses_services();
-        cluster.pass(IDLE_STEP)?;
-        if has_talked {
+        let has_sent = cluster.leader().is_some() || cluster.uses_services();
+        cluster.run_for(IDLE_STEP)?;
+        if has_sent {
             break;
         }
     }
     Ok(Survey {
-        clean: !cluster.missed_a_node(),
+        clean: !cluster.misaddressed(),
         available: succeeded >= if W::AGREES_FIRST { 1 } else { REQUESTS },
-        talks_to_peers: cluster.leader().is_some(),
+        sends_to_peers: cluster.leader().is_some(),
         uses_services: cluster.uses_services(),
     })
 }

@@ -1,89 +1,90 @@
-//! Finds out which tasks of a store on Raft a program does, besides those of `lin-kv`.
+//! Probes which tasks of a store on Raft a program implements, besides those of `lin-kv`.
 //!
-//! Each task adds a way to read or to write. One request tells whether the program knows it; that a write is carried out once
-//! shows only after several.
+//! Each task adds a way to read or to write. One request shows whether the program supports it; exactly-once writes
+//! take several requests to verify.
 
 use sibcheck_simulator::workloads::{AnySchema, Dialect, registers::Task};
 
 use super::Prober;
 
-/// How often nodes are asked before a request counts as unknown. They may still have to elect a leader.
+/// The number of attempts before a request counts as unsupported. Nodes may still have to elect a leader.
 const ATTEMPTS: usize = 6;
 
 impl Prober {
-    /// The tasks that a program does which speaks `lin-kv`.
+    /// The tasks that a program implements, given that it speaks `lin-kv`.
     pub fn tasks(&mut self) -> Vec<Task> {
-        let mut done = Vec::new();
+        let mut supported = Vec::new();
         for task in Task::ALL {
             let dialect = Dialect::Store(task);
-            let AnySchema::Registers(words) = dialect.words() else {
+            let AnySchema::Registers(schema) = dialect.words() else {
                 continue;
             };
-            let (patience, between) = (self.patience(), self.between_attempts());
-            let asked = self.ask(|cluster| {
+            let (timeout, interval) = (self.response_timeout(), self.retry_interval());
+            let result = self.with_cluster(|cluster| {
                 for attempt in 0..ATTEMPTS {
                     let node = attempt % cluster.names().len();
                     let mut last = None;
-                    for body in words.asks_for_task(task) {
-                        last = cluster.ask(node, &body, patience)?;
+                    for body in schema.asks_for_task(task) {
+                        last = cluster.request(node, &body, timeout)?;
                         if last.is_none() {
                             return Ok(None);
                         }
                     }
-                    let knows = last.and_then(|answer| words.does_task(task, &answer));
-                    if knows.is_some() || !cluster.goes_on() {
-                        return Ok(knows);
+                    let is_supported = last.and_then(|response| schema.does_task(task, &response));
+                    if is_supported.is_some() || !cluster.has_budget() {
+                        return Ok(is_supported);
                     }
-                    cluster.pass(between)?;
+                    cluster.run_for(interval)?;
                 }
                 Ok(None)
             });
-            match asked {
-                Ok(Some(true)) => done.push(task),
-                Ok(Some(false)) if task == Task::Retries && self.heeds_client_ids() => {
-                    done.push(task);
+            match result {
+                Ok(Some(true)) => supported.push(task),
+                Ok(Some(false)) if task == Task::Retries && self.uses_client_ids() => {
+                    supported.push(task);
                 }
                 Ok(Some(false)) => {}
-                // It may have died of the request, or a thread of it. The next question gets a new cluster.
+                // The request may have crashed the node or one of its threads. The next probe gets a new cluster.
                 Ok(None) | Err(_) => self.end(),
             }
         }
         self.end();
         self.remove_files();
-        done
+        supported
     }
 
-    /// Whether a program that applies a repeated write again still treats writes differently if they have a `client_id`
-    /// and a `seq`: it ignores the repetition only if the `msg_id` is the same, too. That is the task done wrongly, while a
-    /// program that ignores these fields has not promised anything.
-    fn heeds_client_ids(&mut self) -> bool {
-        self.ignores_copy(&Dialect::Store(Task::Retries)) && !self.ignores_copy(&Dialect::LinKv)
+    /// Whether a program that applies a duplicate write again still treats writes differently if they have a
+    /// `client_id` and a `seq`: it ignores the duplicate only if the `msg_id` is the same, too. That is a faulty
+    /// implementation of the task, while a program that ignores these fields has not promised anything.
+    fn uses_client_ids(&mut self) -> bool {
+        self.ignores_duplicate(&Dialect::Store(Task::Retries))
+            && !self.ignores_duplicate(&Dialect::LinKv)
     }
 
     /// Whether a write in this dialect is ignored if it has the `msg_id` of the one before.
-    fn ignores_copy(&mut self, dialect: &Dialect) -> bool {
-        let AnySchema::Registers(words) = dialect.words() else {
+    fn ignores_duplicate(&mut self, dialect: &Dialect) -> bool {
+        let AnySchema::Registers(schema) = dialect.words() else {
             return false;
         };
-        let [first, second, copy, read] = &words.asks_for_task(Task::Retries)[..] else {
+        let [first, second, duplicate, read] = &schema.asks_for_task(Task::Retries)[..] else {
             return false;
         };
-        let (patience, between) = (self.patience(), self.between_attempts());
+        let (timeout, interval) = (self.response_timeout(), self.retry_interval());
         self.end();
-        let ignored = self.ask(|cluster| {
+        let ignored = self.with_cluster(|cluster| {
             for attempt in 0..ATTEMPTS {
                 let node = attempt % cluster.names().len();
-                cluster.ask(node, first, patience)?;
-                cluster.ask(node, second, patience)?;
+                cluster.request(node, first, timeout)?;
+                cluster.request(node, second, timeout)?;
                 cluster.reuse_message_id();
-                cluster.ask(node, copy, patience)?;
-                let answer = cluster.ask(node, read, patience)?;
+                cluster.request(node, duplicate, timeout)?;
+                let response = cluster.request(node, read, timeout)?;
                 if let Some(ignored) =
-                    answer.and_then(|answer| words.does_task(Task::Retries, &answer))
+                    response.and_then(|response| schema.does_task(Task::Retries, &response))
                 {
                     return Ok(ignored);
                 }
-                cluster.pass(between)?;
+                cluster.run_for(interval)?;
             }
             Ok(false)
         });

@@ -1,14 +1,13 @@
-//! Finds out which kinds of keys and values a program accepts, and whether it knows all requests.
+//! Probes which kinds of keys and values a program accepts, and whether it supports all requests.
 //!
 //! For each kind, all its shapes are written one after the other, and read back. A kind counts as not
 //! accepted when one of them is refused, not answered, or returned as something else: tests for
 //! siblings need not care about such values, which would only hide real findings. Whether two keys or
 //! values are mistaken for one another is *not* tried here, since that is a violation.
 //!
-//! One cluster is used for all kinds as long as it lives, answers, and still accepts plain values, so
-//! the outcome is the same for every cluster of a deterministic program. All requests go to one node that
-//! accepts them. This costs two requests per shape, about two hundred in all, and a new cluster for each that
-//! was lost.
+//! One cluster is used for all kinds as long as it runs, responds, and still accepts plain values, so the outcome is
+//! the same for every cluster of a deterministic program. All requests go to one node that accepts them. This costs two
+//! requests per shape, about two hundred in all, and a new cluster for each that was lost.
 
 use std::time::Duration;
 
@@ -25,7 +24,7 @@ use sibcheck_stores::Key;
 
 use crate::driver::FailureKind;
 
-use super::{BETWEEN_ATTEMPTS, Prober, Program, cluster::Cluster, halt::Halt};
+use super::{Prober, Program, RETRY_INTERVAL, cluster::Cluster, error::ProbeError};
 
 /// A kind of keys or values that a program does not accept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,7 +35,7 @@ pub struct UnsupportedKind {
     pub how: String,
 }
 
-/// A request of the dialect that a program does not know. Stores can be checked without it.
+/// A request of the dialect that a program does not support. Stores can be checked without it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UnknownRequest {
     /// Its type.
@@ -45,51 +44,56 @@ pub struct UnknownRequest {
     pub how: String,
 }
 
-/// What a program accepts of the words of its dialect.
+/// The parts of its dialect's schema that a program accepts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Vocabulary {
     /// The kinds of keys and values that it does not accept, in the order of [`Kind::ALL`]; all kinds, if it
     /// does not even accept plain ones.
     pub not_taken: Vec<UnsupportedKind>,
-    /// The request that it does not know, if any: compare-and-set.
+    /// The request that it does not support, if any: compare-and-set.
     pub unknown: Option<UnknownRequest>,
 }
 
 /// After this many clusters have died, hung or become useless, no more kinds are tried.
-const MOST_CLUSTERS: u32 = 5;
+const MAX_CLUSTERS: u32 = 5;
 
 /// The time limit for everything; kinds that are left then are not tried.
-const BUDGET: Duration = Duration::from_secs(20);
+const TIME_LIMIT: Duration = Duration::from_secs(20);
 
-/// What is said of kinds that are left when the time is over.
-const NO_TIME: &str = "not tried for want of time";
+/// The description of kinds that are left when the time limit expires.
+const OUT_OF_TIME: &str = "not tried for want of time";
 
-/// How often each node is asked for a plain value before nodes that agree first are given up.
+/// The number of attempts per node to write a plain value, for nodes that need consensus to respond.
 pub(super) const ROUNDS: usize = 4;
 
-/// The first of the plain keys that are used for values, each key once.
-const OWN_KEYS: usize = 1_000;
+/// The index of the first plain key that is used to probe values. Each key is used once.
+const FIRST_FRESH_KEY: usize = 1_000;
 
 /// The name of the client.
 const CLIENT: &str = "c1";
 
-/// The step of a trial that a store need not know.
+/// The step of a probe that a store need not support.
 const OPTIONAL: &str = "compare-and-set";
 
-/// The kinds of keys and values that a program does not accept when a single node of it is asked; see
+/// The kinds of keys and values that a program does not accept when a single node of it is probed; see
 /// [`Prober::vocabulary`].
 #[deprecated(note = "use `Trials::vocabulary`, which asks a whole cluster")]
-pub fn kinds_not_taken(program: &Program, go_on: impl Fn() -> bool) -> Vec<UnsupportedKind> {
-    Prober::new(program, 1).vocabulary(go_on).not_taken
+pub fn kinds_not_taken(
+    program: &Program,
+    should_continue: impl Fn() -> bool,
+) -> Vec<UnsupportedKind> {
+    Prober::new(program, 1)
+        .vocabulary(should_continue)
+        .not_taken
 }
 
 impl Prober {
-    /// Finds out what the program accepts of the words of its dialect. `go_on` is called between kinds, and
-    /// stops the search when it returns false.
-    pub fn vocabulary(&mut self, go_on: impl Fn() -> bool) -> Vocabulary {
+    /// Probes which parts of its dialect's schema the program accepts. `should_continue` is called between kinds, and
+    /// stops the probe when it returns false.
+    pub fn vocabulary(&mut self, should_continue: impl Fn() -> bool) -> Vocabulary {
         let dialect = self.program.dialect.clone();
-        let found = with_words!(dialect.words(), W, words => {
-            self.vocabulary_of::<W>(words, go_on)
+        let found = with_words!(dialect.words(), W, schema => {
+            self.vocabulary_of::<W>(schema, should_continue)
         });
         self.end();
         // Nothing here counts as a failure.
@@ -99,47 +103,47 @@ impl Prober {
 
     fn vocabulary_of<W: Workload>(
         &mut self,
-        words: &W::Words,
-        go_on: impl Fn() -> bool,
+        schema: &W::Words,
+        should_continue: impl Fn() -> bool,
     ) -> Vocabulary {
         let shapes = Kind::ALL.into_iter().flat_map(shapes);
         let mut values = vec![W::plain_value(0, true)];
         values
             .extend(shapes.filter_map(|(table, shape)| (table == Table::Values).then_some(shape)));
         let watch = Stopwatch::start();
-        let most = self.started + MOST_CLUSTERS;
+        let max_started = self.started + MAX_CLUSTERS;
         let mut vocabulary = Vocabulary::default();
-        let mut talk = None;
-        let mut given_up = None;
+        let mut client = None;
+        let mut skip_reason = None;
         for kind in Kind::ALL {
-            if given_up.is_none() && (watch.elapsed() > BUDGET || !go_on()) {
-                given_up = Some(NO_TIME.to_owned());
+            if skip_reason.is_none() && (watch.elapsed() > TIME_LIMIT || !should_continue()) {
+                skip_reason = Some(OUT_OF_TIME.to_owned());
             }
-            if given_up.is_none() && talk.is_none() {
-                match self.begin_talk::<W>(words, &values, most, &mut vocabulary.unknown) {
-                    Ok(begun) => talk = Some(begun),
-                    Err(why) => given_up = Some(why),
+            if skip_reason.is_none() && client.is_none() {
+                match self.connect::<W>(schema, &values, max_started, &mut vocabulary.unknown) {
+                    Ok(connected) => client = Some(connected),
+                    Err(why) => skip_reason = Some(why),
                 }
             }
-            let how = match (&given_up, &mut talk) {
-                (None, Some(speaking)) => {
-                    let tried = self.ask(|cluster| speaking.try_kind(cluster, kind));
-                    let (how, of_use) = match tried {
-                        Ok(tried) => tried,
-                        Err(halt) => (Some(died(&halt)), false),
+            let how = match (&skip_reason, &mut client) {
+                (None, Some(connected)) => {
+                    let result = self.with_cluster(|cluster| connected.try_kind(cluster, kind));
+                    let (how, is_usable) = match result {
+                        Ok(result) => result,
+                        Err(error) => (Some(describe_error(&error)), false),
                     };
-                    let over = self
+                    let exhausted = self
                         .cluster
                         .as_ref()
-                        .is_some_and(|cluster| !cluster.goes_on());
-                    if over && how.is_some() {
-                        // It may have had no time to answer.
-                        given_up = Some(NO_TIME.to_owned());
-                    } else if !of_use {
-                        talk = None;
+                        .is_some_and(|cluster| !cluster.has_budget());
+                    if exhausted && how.is_some() {
+                        // It may have had no time to respond.
+                        skip_reason = Some(OUT_OF_TIME.to_owned());
+                    } else if !is_usable {
+                        client = None;
                         self.end();
                     }
-                    given_up.clone().or(how)
+                    skip_reason.clone().or(how)
                 }
                 (why, _) => why.clone(),
             };
@@ -150,34 +154,32 @@ impl Prober {
         vocabulary
     }
 
-    /// Finds a node that accepts plain values. Notes if it knows all requests but one.
+    /// Returns a client for a node that accepts plain values. Sets `unknown` if only the optional request fails.
     ///
     /// # Errors
     ///
     /// With the reason why none of them does, or why no more clusters are started.
-    fn begin_talk<'p, W: Workload>(
+    fn connect<'p, W: Workload>(
         &mut self,
-        words: &'p W::Words,
+        schema: &'p W::Words,
         values: &'p [Json],
-        most: u32,
+        max_started: u32,
         unknown: &mut Option<UnknownRequest>,
-    ) -> Result<Talk<'p, W>, String> {
-        let between = self.between_attempts();
+    ) -> Result<ProbeClient<'p, W>, String> {
+        let interval = self.retry_interval();
         loop {
-            if self.started >= most && self.cluster.is_none() {
-                return Err(format!(
-                    "not tried after {MOST_CLUSTERS} clusters were lost"
-                ));
+            if self.started >= max_started && self.cluster.is_none() {
+                return Err(format!("not tried after {MAX_CLUSTERS} clusters were lost"));
             }
-            let mut talk = Talk::<W>::new(words, values, self);
-            talk.knows_all = unknown.is_none();
-            let how = match self.ask(|cluster| talk.find_home(cluster, between)) {
-                Ok(Ok(())) => return Ok(talk),
+            let mut client = ProbeClient::<W>::new(schema, values, self);
+            client.sends_optional = unknown.is_none();
+            let how = match self.with_cluster(|cluster| client.find_target(cluster, interval)) {
+                Ok(Ok(())) => return Ok(client),
                 Ok(Err(how)) => how,
-                Err(halt) => died(&halt),
+                Err(error) => describe_error(&error),
             };
-            if talk.knows_all && talk.step == OPTIONAL {
-                let request = std::mem::take(&mut talk.request);
+            if client.sends_optional && client.step == OPTIONAL {
+                let request = std::mem::take(&mut client.request_type);
                 *unknown = Some(UnknownRequest { request, how });
                 self.end();
                 continue;
@@ -191,80 +193,82 @@ fn shapes(kind: Kind) -> impl Iterator<Item = (Table, Json)> {
     (0..kind.shapes()).filter_map(move |at| Some((kind.table(), kind.member(at)?)))
 }
 
-/// The result of a request that ended a cluster.
-fn died(halt: &Halt) -> String {
-    match halt {
-        Halt::Failed(failure) if failure.kind() == FailureKind::Death => "died of it".to_owned(),
-        Halt::Failed(failure) | Halt::NotStarted(failure) => {
+/// Describes the error with which a request ended a cluster.
+fn describe_error(error: &ProbeError) -> String {
+    match error {
+        ProbeError::Failed(failure) if failure.kind() == FailureKind::Death => {
+            "died of it".to_owned()
+        }
+        ProbeError::Failed(failure) | ProbeError::NotStarted(failure) => {
             failure.clone().without_place().to_string()
         }
-        Halt::Unfit(why) => why.clone(),
-        Halt::Restless => "never becomes idle".to_owned(),
+        ProbeError::Untraceable(why) => why.clone(),
+        ProbeError::NeverIdle => "never becomes idle".to_owned(),
     }
 }
 
-/// The requests to one node of a cluster.
-pub(super) struct Talk<'p, W: Workload> {
+/// A client that sends requests to one node of a probe cluster.
+pub(super) struct ProbeClient<'p, W: Workload> {
     values: &'p [Json],
-    speaker: W::Speaker<'p>,
-    patience: Duration,
-    /// The node that is asked.
-    home: usize,
+    codec: W::Speaker<'p>,
+    timeout: Duration,
+    /// The node that receives the requests.
+    target: usize,
     /// The number of requests so far.
-    asked: u32,
+    requests: u32,
     /// Whether the optional request is made, too.
-    knows_all: bool,
+    sends_optional: bool,
     /// The step of the last request, and its type.
     step: &'static str,
-    request: String,
+    request_type: String,
 }
 
-/// The result of a request, or in a few words why it is none.
-type Tried<T> = Result<Result<T, String>, Halt>;
+/// The result of a request, or a short description of why it failed.
+type ProbeResult<T> = Result<Result<T, String>, ProbeError>;
 
-impl<'p, W: Workload> Talk<'p, W> {
-    pub(super) fn new(words: &'p W::Words, values: &'p [Json], trials: &Prober) -> Self {
-        let names = (0..trials.nodes).map(|node| trials.program.names.of(node));
+impl<'p, W: Workload> ProbeClient<'p, W> {
+    pub(super) fn new(schema: &'p W::Words, values: &'p [Json], prober: &Prober) -> Self {
+        let names = (0..prober.nodes).map(|node| prober.program.names.of(node));
         let names: Vec<_> = names.collect();
         Self {
             values,
-            speaker: W::Speaker::new(words, &names, 1, Some(values)),
-            patience: trials.patience(),
-            home: 0,
-            asked: 0,
-            knows_all: true,
+            codec: W::Speaker::new(schema, &names, 1, Some(values)),
+            timeout: prober.response_timeout(),
+            target: 0,
+            requests: 0,
+            sends_optional: true,
             step: "",
-            request: String::new(),
+            request_type: String::new(),
         }
     }
 
-    /// Asks one node after the other until one accepts a plain value.
-    fn find_home(&mut self, cluster: &mut Cluster, between: Duration) -> Tried<()> {
+    /// Tries one node after the other until one accepts a plain value.
+    fn find_target(&mut self, cluster: &mut Cluster, interval: Duration) -> ProbeResult<()> {
         let nodes = cluster.names().len();
-        // Nodes that agree first may still have to elect a leader.
+        // Nodes that need consensus may still have to elect a leader.
         let rounds = if W::AGREES_FIRST { ROUNDS } else { 1 };
         let mut optional_failed = 0;
         for attempt in 0.. {
-            self.home = attempt % nodes;
-            let Err(how) = self.round_trip_alone(cluster, 0)? else {
+            self.target = attempt % nodes;
+            let Err(how) = self.round_trip_fresh_key(cluster, 0)? else {
                 break;
             };
             optional_failed += usize::from(self.step == OPTIONAL);
-            if attempt + 1 == rounds * nodes || optional_failed > nodes || !cluster.goes_on() {
+            if attempt + 1 == rounds * nodes || optional_failed > nodes || !cluster.has_budget() {
                 return Ok(Err(how));
             }
-            cluster.pass(between)?;
+            cluster.run_for(interval)?;
         }
         Ok(Ok(()))
     }
 
     /// Writes and reads all shapes of a kind. Returns what is wrong with it, if anything, and whether the
-    /// cluster is still of use.
+    /// cluster is still usable.
     fn try_kind(
         &mut self,
         cluster: &mut Cluster,
         kind: Kind,
-    ) -> Result<(Option<String>, bool), Halt> {
+    ) -> Result<(Option<String>, bool), ProbeError> {
         for (table, shape) in shapes(kind) {
             let key = match (table, &shape) {
                 (Table::Keys, Json::String(key)) => Some(Key::from(key.as_str())),
@@ -276,48 +280,49 @@ impl<'p, W: Workload> Talk<'p, W> {
                 .iter()
                 .position(|value| key.is_none() && *value == shape);
             let position = position.unwrap_or(0);
-            let mut tried = self.round_trip(cluster, key.clone(), position)?;
+            let mut result = self.round_trip(cluster, key.clone(), position)?;
             // It may have been refused for another reason, such as an election.
-            if tried.is_err() && W::AGREES_FIRST && self.round_trip_alone(cluster, 0)?.is_ok() {
-                tried = self.round_trip(cluster, key, position)?;
+            if result.is_err() && W::AGREES_FIRST && self.round_trip_fresh_key(cluster, 0)?.is_ok()
+            {
+                result = self.round_trip(cluster, key, position)?;
             }
-            if let Err(how) = tried {
+            if let Err(how) = result {
                 // A value that it does not accept may have broken the node for later ones.
-                let of_use = self.round_trip_alone(cluster, 0)?.is_ok();
-                return Ok((Some(how), of_use));
+                let is_usable = self.round_trip_fresh_key(cluster, 0)?.is_ok();
+                return Ok((Some(how), is_usable));
             }
         }
         Ok((None, true))
     }
 
     /// Whether a node accepts a plain write.
-    pub(super) fn writes_plainly(
+    pub(super) fn write_plain(
         &mut self,
         cluster: &mut Cluster,
         node: usize,
-        patience: Duration,
-    ) -> Result<bool, Halt> {
-        (self.home, self.patience) = (node, patience);
-        let key = W::plain_key(OWN_KEYS + self.asked as usize);
-        let Some((what, ask)) = self.speaker.trial(0, self.asked.into()).into_iter().next() else {
+        timeout: Duration,
+    ) -> Result<bool, ProbeError> {
+        (self.target, self.timeout) = (node, timeout);
+        let key = W::plain_key(FIRST_FRESH_KEY + self.requests as usize);
+        let Some((step, ask)) = self.codec.trial(0, self.requests.into()).into_iter().next() else {
             return Ok(false);
         };
-        Ok(self.try_one(cluster, what, key, ask)?.is_ok())
+        Ok(self.request(cluster, step, key, ask)?.is_ok())
     }
 
     /// Writes a plain value at a node and reads. Returns whether both responses are successful and have the fields that
-    /// the dialect asks for, and whether the read returned something.
-    pub(super) fn writes_and_reads(
+    /// the dialect requires, and whether the read returned something.
+    pub(super) fn write_and_read(
         &mut self,
         cluster: &mut Cluster,
         node: usize,
-    ) -> Result<(bool, bool), Halt> {
-        self.home = node;
-        let key = W::plain_key(OWN_KEYS + self.asked as usize);
+    ) -> Result<(bool, bool), ProbeError> {
+        self.target = node;
+        let key = W::plain_key(FIRST_FRESH_KEY + self.requests as usize);
         let mut returned = Vec::new();
-        for (what, ask) in self.speaker.trial(0, self.asked.into()) {
-            if what != OPTIONAL {
-                let Ok(values) = self.try_one(cluster, what, key.clone(), ask)? else {
+        for (step, ask) in self.codec.trial(0, self.requests.into()) {
+            if step != OPTIONAL {
+                let Ok(values) = self.request(cluster, step, key.clone(), ask)? else {
                     return Ok((false, false));
                 };
                 returned = values;
@@ -326,34 +331,39 @@ impl<'p, W: Workload> Talk<'p, W> {
         Ok((true, returned.iter().any(|value| !value.is_null())))
     }
 
-    /// Writes a value to a certain key, or reads whether it is still there. Asks one node after the other, since
-    /// they may still have to elect a leader.
-    pub(super) fn keeps_one(&mut self, cluster: &mut Cluster, later: bool) -> Result<bool, Halt> {
+    /// Writes a value to a fixed key or, with `is_read`, checks that it is still there. Tries one node after the other,
+    /// since they may still have to elect a leader.
+    pub(super) fn write_or_read_back(
+        &mut self,
+        cluster: &mut Cluster,
+        is_read: bool,
+    ) -> Result<bool, ProbeError> {
         let nodes = cluster.names().len();
         for attempt in 0..ROUNDS * nodes {
-            self.home = attempt % nodes;
-            let asks = self.speaker.trial(0, 0);
-            let Some((what, ask)) = asks
+            self.target = attempt % nodes;
+            let steps = self.codec.trial(0, 0);
+            let Some((step, ask)) = steps
                 .into_iter()
-                .find(|(what, _)| (*what == "read") == later)
+                .find(|(step, _)| (*step == "read") == is_read)
             else {
                 return Ok(false);
             };
-            let done = self.try_one(cluster, what, W::plain_key(OWN_KEYS), ask)?;
-            if done.is_ok_and(|returned| !later || returns::<W>(&returned, &self.values[0]).is_ok())
-            {
+            let done = self.request(cluster, step, W::plain_key(FIRST_FRESH_KEY), ask)?;
+            if done.is_ok_and(|returned| {
+                !is_read || check_returned::<W>(&returned, &self.values[0]).is_ok()
+            }) {
                 return Ok(true);
             }
-            if !cluster.goes_on() {
+            if !cluster.has_budget() {
                 break;
             }
-            cluster.pass(BETWEEN_ATTEMPTS)?;
+            cluster.run_for(RETRY_INTERVAL)?;
         }
         Ok(false)
     }
 
     /// Writes a value to an unused key and reads it back.
-    fn round_trip_alone(&mut self, cluster: &mut Cluster, position: usize) -> Tried<()> {
+    fn round_trip_fresh_key(&mut self, cluster: &mut Cluster, position: usize) -> ProbeResult<()> {
         self.round_trip(cluster, None, position)
     }
 
@@ -363,20 +373,20 @@ impl<'p, W: Workload> Talk<'p, W> {
         cluster: &mut Cluster,
         key: Option<Key>,
         position: usize,
-    ) -> Tried<()> {
-        let key = key.unwrap_or_else(|| W::plain_key(OWN_KEYS + self.asked as usize));
+    ) -> ProbeResult<()> {
+        let key = key.unwrap_or_else(|| W::plain_key(FIRST_FRESH_KEY + self.requests as usize));
         let value = &self.values[position];
         let position = u32::try_from(position).unwrap_or(u32::MAX);
-        for (what, ask) in self.speaker.trial(position, self.asked.into()) {
-            if what == OPTIONAL && !self.knows_all {
+        for (step, ask) in self.codec.trial(position, self.requests.into()) {
+            if step == OPTIONAL && !self.sends_optional {
                 continue;
             }
-            let returned = match self.try_one(cluster, what, key.clone(), ask)? {
+            let returned = match self.request(cluster, step, key.clone(), ask)? {
                 Ok(returned) => returned,
                 Err(how) => return Ok(Err(how)),
             };
-            if what == "read"
-                && let Err(how) = returns::<W>(&returned, value)
+            if step == "read"
+                && let Err(how) = check_returned::<W>(&returned, value)
             {
                 return Ok(Err(how));
             }
@@ -384,37 +394,37 @@ impl<'p, W: Workload> Talk<'p, W> {
         Ok(Ok(()))
     }
 
-    /// Sends a request, and returns the values in the answer.
-    fn try_one(
+    /// Sends a request, and returns the values in the response.
+    fn request(
         &mut self,
         cluster: &mut Cluster,
-        what: &'static str,
+        step: &'static str,
         key: Key,
         ask: W::Ask,
-    ) -> Tried<Vec<Json>> {
-        let (body, question) = self.speaker.ask(&Request {
-            id: self.asked,
+    ) -> ProbeResult<Vec<Json>> {
+        let (body, context) = self.codec.ask(&Request {
+            id: self.requests,
             client: CLIENT.into(),
             identity: 0,
-            node: u32::try_from(self.home).unwrap_or(0),
+            node: u32::try_from(self.target).unwrap_or(0),
             key,
             ask,
         });
-        self.asked += 1;
-        self.step = what;
-        self.speaker.kind(&question).clone_into(&mut self.request);
-        let Some(answer) = cluster.ask(self.home, &body, self.patience)? else {
+        self.requests += 1;
+        self.step = step;
+        self.codec.kind(&context).clone_into(&mut self.request_type);
+        let Some(response) = cluster.request(self.target, &body, self.timeout)? else {
             return Ok(Err("got no answer".to_owned()));
         };
-        Ok(match self.speaker.understand(&question, &answer) {
-            Ok(reply) => W::Speaker::came(reply).ok_or_else(|| refused(what, &answer)),
+        Ok(match self.codec.understand(&context, &response) {
+            Ok(reply) => W::Speaker::came(reply).ok_or_else(|| describe_refusal(step, &response)),
             Err(why) => Err(format!("got an answer without sense: {why}")),
         })
     }
 }
 
 /// Fails unless a read returned exactly the written value.
-fn returns<W: Workload>(returned: &[Json], value: &Json) -> Result<(), String> {
+fn check_returned<W: Workload>(returned: &[Json], value: &Json) -> Result<(), String> {
     match returned {
         [one] if same::<W>(one, value) => Ok(()),
         [] => Err("was not returned".to_owned()),
@@ -444,10 +454,10 @@ fn same<W: Workload>(one: &Json, other: &Json) -> bool {
     one == other
 }
 
-fn refused(what: &str, body: &Map<String, Json>) -> String {
+fn describe_refusal(step: &str, body: &Map<String, Json>) -> String {
     let code = body.get("code").filter(|code| code.is_number());
     match code {
-        Some(code) => format!("{what}: error {code}"),
-        None => format!("{what} refused"),
+        Some(code) => format!("{step}: error {code}"),
+        None => format!("{step} refused"),
     }
 }

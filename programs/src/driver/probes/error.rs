@@ -1,4 +1,4 @@
-//! Why a probe cluster cannot go on.
+//! The errors of probe clusters.
 
 use sibcheck_clocks::Actor;
 use sibcheck_process::{ExternalError, Process};
@@ -6,21 +6,21 @@ use sibcheck_process::{ExternalError, Process};
 use crate::driver::failures;
 use crate::driver::{FailureKind, NodeFailure};
 
-/// Why a cluster cannot go on.
+/// Why a probe cluster cannot continue.
 #[derive(Debug)]
-pub(in crate::driver) enum Halt {
+pub(in crate::driver) enum ProbeError {
     /// A node failed.
     Failed(NodeFailure),
-    /// The nodes did not start, or failed before anything was asked.
+    /// The nodes did not start, or failed before the first request.
     NotStarted(NodeFailure),
     /// The program's clock cannot be simulated here, with the reason as a sentence.
-    Unfit(String),
+    Untraceable(String),
     /// The program never becomes idle, or only for such short moments that simulated time passes more slowly than
     /// real time.
-    Restless,
+    NeverIdle,
 }
 
-impl From<ExternalError> for Halt {
+impl From<ExternalError> for ProbeError {
     fn from(error: ExternalError) -> Self {
         match error {
             ExternalError::System {
@@ -28,14 +28,14 @@ impl From<ExternalError> for Halt {
                 source,
                 remedy,
                 ..
-            } => Self::Unfit(format!("{source}; {remedy}")),
+            } => Self::Untraceable(format!("{source}; {remedy}")),
             error => Self::Failed(failures::of_process(&error)),
         }
     }
 }
 
-impl Halt {
-    /// The failure of a node that no longer reads its input. Its reading thread may have died of an earlier request.
+impl ProbeError {
+    /// The failure of a node that no longer reads its input. Its reading thread may have crashed on an earlier request.
     pub(super) fn input_unread(node: &Actor) -> Self {
         let remedy = "it should read every line of its stdin as it comes";
         Self::Failed(NodeFailure::new(
@@ -47,10 +47,10 @@ impl Halt {
     }
 }
 
-/// The same error for a cluster that has not started yet.
-pub(super) fn not_started(error: ExternalError) -> Halt {
+/// Converts an error of a cluster that has not started yet.
+pub(super) fn not_started(error: ExternalError) -> ProbeError {
     match error.into() {
-        Halt::Failed(failure) => Halt::NotStarted(failure),
-        halt => halt,
+        ProbeError::Failed(failure) => ProbeError::NotStarted(failure),
+        error => error,
     }
 }

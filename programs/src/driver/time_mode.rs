@@ -1,4 +1,4 @@
-//! The three kinds of time in which nodes can run.
+//! The three time modes in which nodes can run.
 
 use std::time::Instant;
 
@@ -7,17 +7,17 @@ use sibcheck_simulator::plans::{Plan, Time};
 
 use super::virtual_time::VirtualTime;
 
-/// The kind of time of a run, with what it keeps.
-pub(super) enum Pace {
+/// The time mode of a run, with its state.
+pub(super) enum TimeMode {
     /// Nodes run until they are idle; their clocks are the machine's.
     Lockstep,
     /// Nodes are on simulated clocks.
     Virtual(VirtualTime),
-    /// Nodes run by themselves. The clients began at this time, unless they have not yet.
+    /// Nodes run freely. Holds the time at which the clients began, once they have.
     Real(Option<Instant>),
 }
 
-impl Pace {
+impl TimeMode {
     pub(super) fn of(plan: &Plan) -> Self {
         match plan.time {
             Time::Lockstep => Self::Lockstep,
@@ -42,7 +42,7 @@ impl Pace {
         }
     }
 
-    /// Notes that the clients begin now.
+    /// Records that the clients begin now.
     pub(super) fn begin(&mut self) {
         match self {
             Self::Lockstep => {}

@@ -1,7 +1,7 @@
-//! Parses the output of outside programs into JSON objects and ids.
+//! Parses the output of external programs into JSON objects and ids.
 //!
 //! Real programs are often careless with types and envelopes. Deviations that can be understood
-//! without guessing are accepted and noted; all others are failures of the node, reported with the
+//! without guessing are accepted and recorded; all others are failures of the node, reported with the
 //! line.
 
 use serde_json::{Map, Value as Json};
@@ -12,24 +12,24 @@ use crate::big_integers;
 
 /// Why a line holds no messages.
 #[derive(Debug, PartialEq)]
-pub(super) struct Unreadable {
+pub(super) struct ParseError {
     /// It is an incomplete object, which more text could complete.
-    pub(super) cut_off: bool,
+    pub(super) is_truncated: bool,
     pub(super) why: String,
 }
 
 /// The JSON objects on a line: usually one, but more when threads write without a lock.
-pub(super) fn objects(line: &[u8]) -> Result<Vec<Map<String, Json>>, Unreadable> {
+pub(super) fn objects(line: &[u8]) -> Result<Vec<Map<String, Json>>, ParseError> {
     serde_json::Deserializer::from_slice(&big_integers::wrap(line))
         .into_iter::<Json>()
         .map(|json| match json {
             Ok(Json::Object(object)) => Ok(object),
-            Ok(other) => Err(Unreadable {
-                cut_off: false,
+            Ok(other) => Err(ParseError {
+                is_truncated: false,
                 why: format!("it is not a JSON object: {}", kind(&other)),
             }),
-            Err(error) => Err(Unreadable {
-                cut_off: error.is_eof() && line.trim_ascii_start().starts_with(b"{"),
+            Err(error) => Err(ParseError {
+                is_truncated: error.is_eof() && line.trim_ascii_start().starts_with(b"{"),
                 why: format!("it is not JSON: {}", Outside(error)),
             }),
         })
@@ -65,19 +65,19 @@ mod tests {
     }
 
     #[test]
-    fn two_objects_on_one_line_are_two() {
+    fn several_objects_on_one_line_are_split() {
         assert_eq!(objects(b"{\"a\":1}{\"b\":2}\r\n").unwrap().len(), 2);
         let why = |line: &[u8]| objects(line).unwrap_err();
         assert!(why(b"[1]").why.contains("an array"));
         assert!(why(b"starting up").why.contains("not JSON"));
         assert!(why(b"{\"a\":").why.contains("not JSON"));
-        let cut_off = |line: &[u8]| why(line).cut_off;
-        assert!(cut_off(b" {\"a\":") && cut_off(b"{}{"));
-        assert!(!cut_off(b"[1, 2") && !cut_off(b"{\"a\"}") && !cut_off(b"{} x"));
+        let is_truncated = |line: &[u8]| why(line).is_truncated;
+        assert!(is_truncated(b" {\"a\":") && is_truncated(b"{}{"));
+        assert!(!is_truncated(b"[1, 2") && !is_truncated(b"{\"a\"}") && !is_truncated(b"{} x"));
     }
 
     #[test]
-    fn loose_types_are_understood() {
+    fn ids_of_other_types_are_parsed() {
         let ids = body(json!({"a": 3, "b": "4", "c": 0, "d": null, "e": "x", "g": 5.0, "h": 5.5}));
         let found: Vec<_> = ["a", "b", "c", "d", "e", "f", "g", "h"]
             .map(|field| id(&ids, field))
