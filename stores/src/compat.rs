@@ -1,4 +1,5 @@
 //! Released lists that cannot grow. [`Store`](crate::Store) and the rows of its registry succeed them.
+//! Also released names: each `raft_*` submodule is re-exported by the module of that name in `raft`.
 
 #![allow(missing_docs, reason = "the rows of the registry describe them")]
 
@@ -145,6 +146,45 @@ impl Default for RaftRules {
             leases_are_short: true,
             only_leaders_read: true,
             transactions_are_whole: true,
+        }
+    }
+}
+
+pub(crate) mod raft_configuration {
+    #[deprecated = "renamed"]
+    pub use crate::raft::configuration::PendingChanges as Wishes;
+}
+
+pub(crate) mod raft_message {
+    #[deprecated = "renamed"]
+    pub use crate::raft::message::HardState as Promise;
+}
+
+/// Message traces contain the `Debug` output of these types, so it keeps their released names.
+pub(crate) mod raft_identity {
+    use std::fmt;
+
+    use crate::raft::identity::{Incarnation, RequestKey};
+
+    #[deprecated = "renamed"]
+    pub use crate::raft::identity::{Incarnation as Life, RequestKey as Asked};
+
+    impl fmt::Debug for Incarnation {
+        fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.debug_struct("Life")
+                .field("disk", &self.disk)
+                .field("starts", &self.starts)
+                .finish()
+        }
+    }
+
+    impl fmt::Debug for RequestKey {
+        fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.debug_struct("Asked")
+                .field("node", &self.node)
+                .field("life", &self.life)
+                .field("id", &self.id)
+                .finish()
         }
     }
 }

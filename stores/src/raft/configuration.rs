@@ -1,4 +1,4 @@
-//! What nodes know of the members and of their disks.
+//! Cluster configurations and their quorums, including joint consensus (paper §6, thesis §4.3), and disk identities.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,13 +6,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::Change;
 
-/// A node with one of its disks. With another disk it is another member, since it has forgotten what it promised.
+pub use crate::compat::raft_configuration::*;
+
+/// A node with one of its disks. With another disk it is another member, since it has lost its persistent state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Member {
     /// The position of the node.
     pub node: u32,
     /// The number of the disk; [`Member::FIRST_DISK`] for the one with which the cluster began.
-    #[serde(default, skip_serializing_if = "is_first")]
+    #[serde(default, skip_serializing_if = "is_first_disk")]
     pub disk: u64,
 }
 
@@ -22,25 +24,25 @@ impl Member {
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
-pub(super) const fn is_first(disk: &u64) -> bool {
+pub(super) const fn is_first_disk(disk: &u64) -> bool {
     *disk == Member::FIRST_DISK
 }
 
-/// Who decides, from an entry of the log on.
+/// A cluster configuration: the voting members from a log entry on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Members {
-    /// How many steps of changes there were before.
+    /// The number of configuration entries up to this one.
     pub version: u64,
-    /// The members.
+    /// The members; `C_old` during joint consensus.
     pub now: BTreeSet<Member>,
-    /// The members after the change that is under way, if one is. Until then both sets must agree.
+    /// `C_new` during joint consensus, when every decision needs a majority of both sets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<BTreeSet<Member>>,
 }
 
 impl Members {
-    /// The members with which a cluster begins: every node.
-    pub(super) fn first(nodes: u32) -> Self {
+    /// The initial configuration: every node.
+    pub(super) fn initial(nodes: u32) -> Self {
         let disk = Member::FIRST_DISK;
         Self {
             version: 0,
@@ -53,29 +55,29 @@ impl Members {
         std::iter::once(&self.now).chain(&self.next)
     }
 
-    pub(super) fn include(&self, member: Member) -> bool {
+    pub(super) fn contains(&self, member: Member) -> bool {
         self.sets().any(|set| set.contains(&member))
     }
 
-    /// Whether these decide something: more than half of each set.
-    pub(super) fn decide(&self, agrees: impl Fn(Member) -> bool) -> bool {
-        self.reached(|member| u64::from(agrees(member))) > 0
+    /// Whether the members that agree form a quorum: a majority of each set.
+    pub(super) fn has_quorum(&self, agrees: impl Fn(Member) -> bool) -> bool {
+        self.quorum_value(|member| u64::from(agrees(member))) > 0
     }
 
-    /// The greatest number that more than half of each set have reached.
-    pub(super) fn reached(&self, number: impl Fn(Member) -> u64) -> u64 {
+    /// The highest value that a majority of each set has reached.
+    pub(super) fn quorum_value(&self, value: impl Fn(Member) -> u64) -> u64 {
         let reached = self.sets().map(|set| {
-            let mut numbers: Vec<u64> = set.iter().map(|member| number(*member)).collect();
-            numbers.sort_unstable();
-            numbers.reverse();
-            numbers.get(numbers.len() / 2).copied().unwrap_or(0)
+            let mut values: Vec<u64> = set.iter().map(|member| value(*member)).collect();
+            values.sort_unstable();
+            values.reverse();
+            values.get(values.len() / 2).copied().unwrap_or(0)
         });
         reached.min().unwrap_or(0)
     }
 
-    /// The first step of a change. `None` if it changes nothing, if another change is under way, or if nobody would be
-    /// left. A node that joins with a new disk takes the place of its old one.
-    pub(super) fn changing(&self, member: Member, change: Change) -> Option<Self> {
+    /// The joint configuration `C_old,new` that starts a change. `None` if nothing would change, another change is in
+    /// progress, or no member would be left. A node that joins with a new disk replaces its old one.
+    pub(super) fn enter_joint(&self, member: Member, change: Change) -> Option<Self> {
         let others = self.now.iter().filter(|other| other.node != member.node);
         let mut next: BTreeSet<Member> = others.copied().collect();
         if change == Change::Join {
@@ -89,15 +91,15 @@ impl Members {
         })
     }
 
-    /// Whether a member gets another disk in the change that is under way.
-    pub(super) fn replace_a_disk(&self) -> bool {
+    /// Whether the change in progress replaces a member's disk.
+    pub(super) fn replaces_disk(&self) -> bool {
         let nodes = |set: &BTreeSet<Member>| set.iter().map(|member| member.node).collect();
         let before: BTreeSet<u32> = nodes(&self.now);
         self.next.as_ref().is_some_and(|next| nodes(next) == before)
     }
 
-    /// The second step of the change that is under way, if one is.
-    pub(super) fn changed(&self) -> Option<Self> {
+    /// The configuration `C_new` that ends joint consensus; `None` if no change is in progress.
+    pub(super) fn leave_joint(&self) -> Option<Self> {
         Some(Self {
             version: self.version + 1,
             now: self.next.clone()?,
@@ -106,48 +108,50 @@ impl Members {
     }
 }
 
-/// What a node was told about the members, and asks the leader for until it is so.
+/// The membership changes that a node was told to make. It requests them from the leader until they are committed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wishes {
-    /// Whether it is to be a member itself.
-    pub(super) own: Change,
-    /// Nodes that never come back.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(super) gone: BTreeSet<u32>,
+#[serde(rename = "Wishes", expecting = "struct Wishes")]
+pub struct PendingChanges {
+    /// Whether this node is to be a member.
+    #[serde(rename = "own")]
+    pub(super) own_change: Change,
+    /// The nodes to remove, which were declared permanently down.
+    #[serde(rename = "gone", default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) removals: BTreeSet<u32>,
 }
 
-impl Default for Wishes {
+impl Default for PendingChanges {
     fn default() -> Self {
         Self {
-            own: Change::Join,
-            gone: BTreeSet::new(),
+            own_change: Change::Join,
+            removals: BTreeSet::new(),
         }
     }
 }
 
-/// What a node knows of its disk and those of others.
+/// The identity of a node's disk, and the disks of others that it vouches for.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Disks {
-    /// The number under which its disk is a member; `None` until the node knows whether it is the first one.
+    /// The disk's number in configurations; `None` until the node knows whether it is its first disk.
     pub(super) own: Option<u64>,
-    /// The first disks of other nodes for which it vouches, by position.
+    /// The first disks of other nodes for which this node vouches, by position.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) vouched: BTreeMap<u32, u64>,
 }
 
 impl Disks {
-    /// On the first disk of a node.
+    /// The state on a node's first disk.
     pub(super) const FIRST: Self = Self {
         own: Some(Member::FIRST_DISK),
         vouched: BTreeMap::new(),
     };
 
-    /// Whether the node knows whether its disk is the first one. Until then it takes no part in anything.
+    /// Whether the node knows whether its disk is the first one. Until then it takes no part in Raft.
     pub(super) const fn is_known(&self) -> bool {
         self.own.is_some()
     }
 
-    /// The number under which its disk is a member.
+    /// The disk's number in configurations.
     pub(super) fn number(&self) -> u64 {
         self.own.unwrap_or(u64::MAX)
     }
@@ -162,34 +166,38 @@ mod tests {
     }
 
     #[test]
-    fn a_change_needs_both_majorities_until_it_is_over() {
-        let first = Members::first(3);
-        let joint = first.changing(member(2, 0), Change::Leave).unwrap();
+    fn joint_consensus_needs_both_majorities() {
+        let first = Members::initial(3);
+        let joint = first.enter_joint(member(2, 0), Change::Leave).unwrap();
         let agree = |members: &Members, nodes: &[u32]| {
-            members.decide(|member| nodes.contains(&member.node))
+            members.has_quorum(|member| nodes.contains(&member.node))
         };
         assert!(agree(&first, &[0, 2]) && !agree(&first, &[0]));
         assert!(agree(&joint, &[0, 1]) && !agree(&joint, &[0, 2]));
-        assert_eq!(joint.changing(member(1, 0), Change::Leave), None);
-        let two = joint.changed().unwrap();
-        assert_eq!((two.now.len(), two.changed()), (2, None));
+        assert_eq!(joint.enter_joint(member(1, 0), Change::Leave), None);
+        let two = joint.leave_joint().unwrap();
+        assert_eq!((two.now.len(), two.leave_joint()), (2, None));
         assert_eq!(
-            two.changing(member(2, 0), Change::Leave),
+            two.enter_joint(member(2, 0), Change::Leave),
             None,
             "it is gone"
         );
-        let one = two.changing(member(1, 0), Change::Leave).unwrap();
-        let one = one.changed().unwrap();
+        let one = two.enter_joint(member(1, 0), Change::Leave).unwrap();
+        let one = one.leave_joint().unwrap();
         assert!(agree(&one, &[0]));
-        assert_eq!(one.changing(member(0, 0), Change::Leave), None, "the last");
+        assert_eq!(
+            one.enter_joint(member(0, 0), Change::Leave),
+            None,
+            "the last"
+        );
     }
 
     #[test]
-    fn a_new_disk_takes_the_place_of_the_old_one() {
-        let joint = Members::first(3).changing(member(1, 7), Change::Join);
+    fn a_new_disk_replaces_the_old_one() {
+        let joint = Members::initial(3).enter_joint(member(1, 7), Change::Join);
         let joint = joint.unwrap();
-        assert!(joint.include(member(1, 0)) && joint.include(member(1, 7)));
-        let settled = joint.changed().unwrap();
-        assert!(settled.now.len() == 3 && !settled.include(member(1, 0)));
+        assert!(joint.contains(member(1, 0)) && joint.contains(member(1, 7)));
+        let settled = joint.leave_joint().unwrap();
+        assert!(settled.now.len() == 3 && !settled.contains(member(1, 0)));
     }
 }

@@ -1,39 +1,42 @@
-//! Terms and votes.
+//! Leader election: terms and `RequestVote` (paper §5.2), and the election restriction (paper §5.4.1).
 //!
-//! A node that hears of no leader first asks whether it could win (Ongaro 2014, section 9.6). Only if a majority says so,
-//! it begins a new term. So a node that was cut off does not depose a leader that works when it comes back.
+//! After its election timeout a node first runs a pre-vote (thesis §9.6), and increments its term only if a majority
+//! grants it. So a node that returns from a partition does not depose a working leader. Leader stickiness
+//! (thesis §4.2.3) makes nodes ignore candidates while they hear from a leader.
 //!
-//! The time-out of each election is drawn from the node, its life and the term, so that the same plan gives the same
-//! run, and that two candidates who hinder each other hardly do so again.
+//! The randomized election timeout is derived from the node, its incarnation and the term. So the same plan gives the
+//! same run, and a split vote is unlikely to repeat.
 
 use sibcheck_base::random::mixed;
 
 use super::{
-    Effects, LOYALTY, Raft, Role, Safeguard,
+    Effects, LEADER_STICKINESS_TICKS, Raft, Role, Safeguard,
     configuration::Member,
     identity::Position,
-    message::{Consensus, Place, Promise, Record},
+    message::{
+        HardState, Place, PreVote, PreVoteGranted, Record, RequestVote, RequestVoteResponse,
+    },
     replication::Leader,
 };
 use crate::Effect;
 
-/// The fewest ticks without a leader after which a node stands for election.
-const LEAST_PATIENCE: u32 = LOYALTY + 1;
+/// The shortest election timeout.
+const MIN_ELECTION_TICKS: u32 = LEADER_STICKINESS_TICKS + 1;
 
-/// By how many ticks the patience of nodes differs at most.
-const SPREAD: u64 = 6;
+/// The election timeout exceeds the minimum by fewer ticks than this.
+const ELECTION_JITTER_TICKS: u64 = 6;
 
 impl Raft {
-    /// Draws after how long without a leader it stands for election.
-    pub(super) fn be_patient(&mut self) {
-        let life = mixed(self.life.disk, self.life.starts) ^ u64::from(self.me);
-        let drawn = mixed(life, self.promise.term) % SPREAD;
-        self.patience = LEAST_PATIENCE + u32::try_from(drawn).unwrap_or(0);
+    /// Restarts the election timer with a randomized election timeout.
+    pub(super) fn reset_election_timeout(&mut self) {
+        let seed = mixed(self.incarnation.disk, self.incarnation.starts) ^ u64::from(self.me);
+        let jitter = mixed(seed, self.hard_state.term) % ELECTION_JITTER_TICKS;
+        self.election_timeout_ticks = MIN_ELECTION_TICKS + u32::try_from(jitter).unwrap_or(0);
     }
 
-    /// Whether it votes for nobody at present.
-    pub(super) const fn is_loyal(&self) -> bool {
-        self.loyal > 0 || matches!(self.role, Role::Leader(_))
+    /// Whether leader stickiness applies: this node leads, or has recently heard from a leader.
+    pub(super) const fn has_leader_stickiness(&self) -> bool {
+        self.leader_stickiness_ticks > 0 || matches!(self.role, Role::Leader(_))
     }
 
     /// The election restriction: whether a candidate's log, which ends at `last`, is at least as up to date as ours.
@@ -41,116 +44,142 @@ impl Raft {
         last >= self.log.last() || self.omitted == Some(Safeguard::ElectionRestriction)
     }
 
-    fn promise(&mut self, promise: Promise, effects: &mut Effects) {
-        self.promise = promise;
-        effects.push(Effect::Persist(Place::Promise, Record::Promise(promise)));
+    fn persist_hard_state(&mut self, hard_state: HardState, effects: &mut Effects) {
+        self.hard_state = hard_state;
+        effects.push(Effect::Persist(Place::Promise, Record::Promise(hard_state)));
         self.sync(effects);
     }
 
-    /// Follows others into a later term.
-    pub(super) fn enter(&mut self, term: u64, effects: &mut Effects) {
-        let promise = Promise {
+    /// Moves to a later term, as a follower that has not voted.
+    pub(super) fn advance_term(&mut self, term: u64, effects: &mut Effects) {
+        let hard_state = HardState {
             term,
-            ..Promise::default()
+            ..HardState::default()
         };
-        self.promise(promise, effects);
+        self.persist_hard_state(hard_state, effects);
         self.leader = None;
-        self.follow();
+        self.become_follower();
     }
 
-    /// Becomes a follower.
-    pub(super) fn follow(&mut self) {
+    /// Becomes a follower. A leader that steps down restarts its election timer.
+    pub(super) fn become_follower(&mut self) {
         if let Role::Leader(_) = std::mem::replace(&mut self.role, Role::Follower) {
-            self.be_patient();
+            self.reset_election_timeout();
         }
     }
 
-    /// Asks the others whether they would vote for it in a new term.
-    pub(super) fn sound_out(&mut self, effects: &mut Effects) {
+    /// Becomes a pre-candidate and broadcasts `PreVote`, without incrementing the term.
+    pub(super) fn start_pre_vote(&mut self, effects: &mut Effects) {
         self.leader = None;
-        self.be_patient();
-        self.role = Role::Hopeful([self.myself()].into());
+        self.reset_election_timeout();
+        self.role = Role::PreCandidate([self.myself()].into());
         let last = self.log.last();
         for peer in self.peers() {
-            self.send(peer, Consensus::SoundOut { last }, effects);
+            self.send(peer, PreVote { last }, effects);
         }
-        self.stand_if_wanted(effects);
+        self.start_election_if_pre_vote_won(effects);
     }
 
-    /// Tells a node that it would get a vote, if its log is not behind. That is no promise.
-    pub(super) fn encourage(&mut self, hopeful: Member, last: Position, effects: &mut Effects) {
+    /// Handles `PreVote`: grants it if the pre-candidate's log is up to date. A pre-vote is not binding.
+    pub(super) fn handle_pre_vote(
+        &mut self,
+        pre_candidate: Member,
+        last: Position,
+        effects: &mut Effects,
+    ) {
         if self.is_up_to_date(last) {
-            self.send(hopeful.node, Consensus::WouldVote, effects);
+            self.send(pre_candidate.node, PreVoteGranted, effects);
         }
     }
 
-    /// Counts a node that would vote for it.
-    pub(super) fn count_wanted(&mut self, by: Member, effects: &mut Effects) {
-        if let Role::Hopeful(wanted) = &mut self.role {
-            wanted.insert(by);
-            self.stand_if_wanted(effects);
+    /// Handles `PreVoteGranted`: counts the pre-vote.
+    pub(super) fn handle_pre_vote_granted(&mut self, from: Member, effects: &mut Effects) {
+        if let Role::PreCandidate(pre_votes) = &mut self.role {
+            pre_votes.insert(from);
+            self.start_election_if_pre_vote_won(effects);
         }
     }
 
-    fn stand_if_wanted(&mut self, effects: &mut Effects) {
-        if let Role::Hopeful(wanted) = &self.role
-            && self.log.members().decide(|member| wanted.contains(&member))
+    fn start_election_if_pre_vote_won(&mut self, effects: &mut Effects) {
+        if let Role::PreCandidate(pre_votes) = &self.role
+            && self
+                .log
+                .members()
+                .has_quorum(|member| pre_votes.contains(&member))
         {
-            self.stand_for_election(None, effects);
+            self.start_election(None, effects);
         }
     }
 
-    /// Asks the others for their votes in a new term. They must not be loyal to a leader any more, unless that has resigned
-    /// in favour of this node; `resigned` is that leader's term.
-    pub(super) fn stand_for_election(&mut self, resigned: Option<u64>, effects: &mut Effects) {
+    /// Becomes a candidate in the next term and broadcasts `RequestVote`. Voters ignore it under leader stickiness,
+    /// except in a leadership transfer: `resigned` is then the term of the leader that stepped down.
+    pub(super) fn start_election(&mut self, resigned: Option<u64>, effects: &mut Effects) {
         self.mechanisms.elections += 1;
         let myself = self.myself();
-        self.promise(Promise::to(self.promise.term + 1, myself), effects);
+        self.persist_hard_state(
+            HardState::voted_for(self.hard_state.term + 1, myself),
+            effects,
+        );
         self.leader = None;
-        self.be_patient();
+        self.reset_election_timeout();
         self.role = Role::Candidate([myself].into());
         let last = self.log.last();
         for peer in self.peers() {
-            self.send(peer, Consensus::RequestVote { last, resigned }, effects);
+            self.send(peer, RequestVote { last, resigned }, effects);
         }
-        self.lead_if_elected(effects);
+        self.become_leader_if_elected(effects);
     }
 
-    /// Votes for a candidate, unless it has voted for another one or the candidate's log is behind. It need not be a
-    /// member, nor need the candidate, as far as it knows: the candidate may know more.
-    pub(super) fn vote(&mut self, candidate: Member, last: Position, effects: &mut Effects) {
-        let vote = Promise::to(self.promise.term, candidate);
-        let is_free = self.promise.vote.is_none() || self.promise == vote;
-        let granted = is_free && self.is_up_to_date(last);
+    /// Handles `RequestVote`: grants the vote unless this node has voted for another candidate or the candidate's log
+    /// is behind. Neither need be in this node's configuration, since the candidate may have a newer one.
+    pub(super) fn handle_request_vote(
+        &mut self,
+        candidate: Member,
+        last: Position,
+        effects: &mut Effects,
+    ) {
+        let voted = HardState::voted_for(self.hard_state.term, candidate);
+        let can_vote = self.hard_state.vote.is_none() || self.hard_state == voted;
+        let granted = can_vote && self.is_up_to_date(last);
         if granted {
-            if self.promise != vote {
-                self.promise(vote, effects);
+            if self.hard_state != voted {
+                self.persist_hard_state(voted, effects);
             }
-            self.be_patient();
+            self.reset_election_timeout();
         }
-        self.send(candidate.node, Consensus::Vote { granted }, effects);
+        self.send(candidate.node, RequestVoteResponse { granted }, effects);
     }
 
-    /// Counts a vote for itself.
-    pub(super) fn count_vote(&mut self, from: Member, granted: bool, effects: &mut Effects) {
+    /// Handles `RequestVoteResponse`: counts the vote if it was granted.
+    pub(super) fn handle_request_vote_response(
+        &mut self,
+        from: Member,
+        granted: bool,
+        effects: &mut Effects,
+    ) {
         if let Role::Candidate(votes) = &mut self.role
             && granted
         {
             votes.insert(from);
-            self.lead_if_elected(effects);
+            self.become_leader_if_elected(effects);
         }
     }
 
-    fn lead_if_elected(&mut self, effects: &mut Effects) {
+    /// Becomes the leader if a quorum has granted its vote.
+    fn become_leader_if_elected(&mut self, effects: &mut Effects) {
         let Role::Candidate(votes) = &self.role else {
             return;
         };
-        if !self.log.members().decide(|member| votes.contains(&member)) {
+        if !self
+            .log
+            .members()
+            .has_quorum(|member| votes.contains(&member))
+        {
             return;
         }
-        self.mechanisms.elected += 1;
+        self.mechanisms.elections_won += 1;
         self.leader = Some(self.me);
         self.role = Role::Leader(Leader::new(self.nodes, self.log.last().index));
-        self.begin_term(effects);
+        self.start_leader_term(effects);
     }
 }

@@ -1,13 +1,14 @@
-//! Reads that any node answers from its own state, since their clients accept an older value.
+//! Follower reads: any node serves a read from its own state machine if the client accepts a stale value. Unlike the
+//! follower reads of thesis §6.4, they are not linearizable.
 //!
-//! A node that follows does not know what has happened since it last heard from the leader, nor whether that leader was
-//! replaced. But each answer of a leader tells it something: whoever has carried out all entries up to the one that the
-//! answer rests on lacks nothing that was answered before the question. So the node notes when it has asked, and answers by
-//! itself until that is too long ago. Then it asks the leader again, and a client that accepts no age always gets the
-//! leader's answer.
+//! A follower does not know what was committed since it last heard from the leader, nor whether that leader was
+//! deposed. But each response of a leader bounds its staleness: a node that has applied the log up to the response's
+//! index has every write acknowledged before the request. So the node records when it sent the request, and serves
+//! reads locally until that time is too long ago. Then it forwards a read again. A client that accepts no staleness
+//! always gets the leader's response.
 //!
-//! Time is measured by the ticks of the node and by its wall clock, and the longer one counts: a node that stood still has
-//! missed its ticks, and a wall clock may have been set back. Both at once would go unnoticed.
+//! Staleness is measured in ticks and by the wall clock, and the larger counts: a paused node misses ticks, and a wall
+//! clock may be set back. Both at once would go unnoticed.
 
 use serde::{Deserialize, Serialize};
 use sibcheck_base::time::Nanos;
@@ -15,71 +16,71 @@ use sibcheck_base::time::Nanos;
 use super::{Raft, TICK};
 use crate::{Key, RegisterAct, RegisterAnswer, RegisterRequest};
 
-/// How new a value must be, where it need not be the latest.
+/// How fresh a value must be, if it need not be the latest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Freshness {
-    /// It was replaced less than this time before the request, or not at all.
+    /// Bounded staleness: the value was overwritten less than this long before the request, or not at all.
     Within(Nanos),
-    /// The entry with this index was carried out before.
+    /// Read your writes: the entry at this index has been applied.
     After(u64),
 }
 
-/// An answer to a client, and what it rests on.
+/// A response to a client, with the state it was served from.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answered {
-    /// The answer.
+    /// The response.
     pub answer: RegisterAnswer,
-    /// The state that it is from; `None` if the request never got that far.
+    /// The state it was served from; `None` if the request never reached a state machine.
     pub basis: Option<Basis>,
 }
 
-/// The state of a node at the time of an answer.
+/// The state of a node when it served a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Basis {
     /// The position of the node.
     pub node: u32,
-    /// The last entry that it had carried out.
+    /// `lastApplied`: the index of the last entry that the node had applied.
     pub index: u64,
-    /// Why it was new enough.
+    /// Why that state was fresh enough.
     pub because: Because,
 }
 
-/// Why a state is new enough to answer from it.
+/// Why a state is fresh enough to serve a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Because {
-    /// The request was an entry of the log itself.
+    /// The request was itself a log entry.
     Logged,
-    /// A majority had confirmed that the node leads.
+    /// `ReadIndex`: a majority had confirmed the node's leadership.
     Confirmed,
-    /// The node leads as long as its lease runs.
+    /// Lease read: the leader's lease had not expired.
     Leased,
-    /// It lacked only what was answered within this time before the request.
+    /// Bounded staleness: the state lacked only writes acknowledged within this time before the request.
     Recent(Nanos),
-    /// It had the entry that the client asked for.
+    /// The node had applied the entry that the client required.
     Reached,
 }
 
 /// Reads the wall clock, in nanoseconds.
 pub(super) type Clock<'a> = &'a mut dyn FnMut() -> u64;
 
-/// A point in time, by both measures of a node.
+/// A point in time, in ticks and by the wall clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Moment {
+pub(super) struct Timestamp {
     ticks: u64,
     wall_ns: u64,
 }
 
-/// Since when a node lacks nothing, once it has carried out an entry.
+/// A node that has applied `index` has every write acknowledged before `as_of`.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct LacksNothing {
-    before: Moment,
+pub(super) struct FreshnessBound {
+    as_of: Timestamp,
     index: u64,
 }
 
-impl Moment {
-    /// How long ago it was; `None` if the wall clock was set back since.
+impl Timestamp {
+    /// The time elapsed until `now`; `None` if the wall clock was set back since.
     fn age(self, now: Self) -> Option<Nanos> {
         let by_clock = Nanos(now.wall_ns.checked_sub(self.wall_ns)?);
         Some(by_clock.max(TICK.times(now.ticks - self.ticks)))
@@ -87,61 +88,65 @@ impl Moment {
 }
 
 impl Raft {
-    /// The time of a request, if the answer to it will tell how new this node's state is.
-    pub(super) fn moment_of(&self, what: &RegisterRequest, wall_ns: Clock<'_>) -> Option<Moment> {
-        matches!(what.fresh, Some(Freshness::Within(_))).then(|| Moment {
+    /// The arrival time of a request, if its response will bound the staleness of this node's state.
+    pub(super) fn arrival_time(
+        &self,
+        request: &RegisterRequest,
+        wall_ns: Clock<'_>,
+    ) -> Option<Timestamp> {
+        matches!(request.fresh, Some(Freshness::Within(_))).then(|| Timestamp {
             ticks: self.ticks,
             wall_ns: wall_ns(),
         })
     }
 
-    /// Why this node may answer a request by itself, if it may.
-    pub(super) fn may_answer(
+    /// Why this node may serve a request from its own state; `None` if it may not.
+    pub(super) fn local_read_reason(
         &self,
-        what: &RegisterRequest,
-        now: Option<Moment>,
+        request: &RegisterRequest,
+        now: Option<Timestamp>,
     ) -> Option<Because> {
-        if what.act != RegisterAct::Read {
+        if request.act != RegisterAct::Read {
             return None;
         }
-        match what.fresh? {
-            Freshness::Within(most) => {
-                let known = self.lacks_nothing?;
-                let age = known.before.age(now?)?;
-                let has_all = self.committed >= known.index;
-                (has_all && age < most).then_some(Because::Recent(age))
+        match request.fresh? {
+            Freshness::Within(max_staleness) => {
+                let bound = self.freshness_bound?;
+                let age = bound.as_of.age(now?)?;
+                let is_applied = self.commit_index >= bound.index;
+                (is_applied && age < max_staleness).then_some(Because::Recent(age))
             }
-            Freshness::After(index) => (self.committed >= index).then_some(Because::Reached),
+            Freshness::After(index) => (self.commit_index >= index).then_some(Because::Reached),
         }
     }
 
-    /// Learns from an answer of a leader to a request of that time.
-    pub(super) fn learn(&mut self, before: Moment, index: u64) {
-        if self.lacks_nothing.is_none_or(|known| known.before < before) {
-            self.lacks_nothing = Some(LacksNothing { before, index });
+    /// Records that a leader served a request of the time `as_of` at `index`.
+    pub(super) fn update_freshness_bound(&mut self, as_of: Timestamp, index: u64) {
+        if self.freshness_bound.is_none_or(|bound| bound.as_of < as_of) {
+            self.freshness_bound = Some(FreshnessBound { as_of, index });
         }
     }
 
-    /// The answer to a read from this node's state.
-    pub(super) fn answer_here(&self, key: &Key, because: Because) -> Answered {
+    /// Serves a read from this node's state machine.
+    pub(super) fn read_locally(&self, key: &Key, because: Because) -> Answered {
         Answered {
             answer: self.state.value(key),
             basis: Some(self.basis(because)),
         }
     }
 
-    /// This node's state, as the basis of an answer.
+    /// This node's state, as the basis of a response.
     pub(super) fn basis(&self, because: Because) -> Basis {
         Basis {
             node: self.me,
-            index: self.committed,
+            index: self.commit_index,
             because,
         }
     }
 }
 
 impl From<RegisterAnswer> for Answered {
-    /// An answer that rests on no state.
+    /// A response that was served from no state.
     fn from(answer: RegisterAnswer) -> Self {
         Self {
             answer,

@@ -1,95 +1,106 @@
-//! What people ask of a node who test it from outside: an election now, a state to begin with, a snapshot now.
+//! Hooks for testing a node from outside: leadership transfer (thesis §3.10), an initial state, and log compaction on
+//! demand (paper §7).
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use serde_json::Value as Json;
 
 use super::{
-    Effects, Raft, Role, configuration::Member, identity::Position, log::Snapshot,
-    message::Consensus, state::State,
+    Effects, Raft, Role,
+    configuration::Member,
+    identity::Position,
+    log::Snapshot,
+    message::{TimeoutNow, TransferLeadership},
+    state::State,
 };
 use crate::Key;
 
 impl Raft {
-    /// Stands for election, in this term or a later one, unless it leads already. A leader of which it has heard may answer
-    /// reads by a lease, so that one has to resign first. If it does not, this node stands once it hears no more of it.
+    /// Starts an election in `term` or a later one, unless this node already leads. A current leader may be serving
+    /// lease reads, so it is first asked for a leadership transfer. If it does not step down, this node campaigns once
+    /// its heartbeats stop.
     pub fn stand_in_term(&mut self, term: u64, effects: &mut Effects) {
-        if matches!(self.role, Role::Leader(_)) || !self.may_lead() {
+        if matches!(self.role, Role::Leader(_)) || !self.may_campaign() {
             return;
         }
-        if self.loyal == 0 {
-            self.stand_in(term, None, effects);
+        if self.leader_stickiness_ticks == 0 {
+            self.start_election_in_term(term, None, effects);
             return;
         }
-        self.patience = self.loyal;
+        self.election_timeout_ticks = self.leader_stickiness_ticks;
         if let Some(leader) = self.leader {
-            self.send(leader, Consensus::HandOver { term }, effects);
+            self.send(leader, TransferLeadership { term }, effects);
         }
     }
 
-    fn stand_in(&mut self, term: u64, resigned: Option<u64>, effects: &mut Effects) {
-        if self.promise.term + 1 < term {
-            self.enter(term - 1, effects);
+    fn start_election_in_term(&mut self, term: u64, resigned: Option<u64>, effects: &mut Effects) {
+        if self.hard_state.term + 1 < term {
+            self.advance_term(term - 1, effects);
         }
-        self.stand_for_election(resigned, effects);
+        self.start_election(resigned, effects);
     }
 
-    /// Resigns as the leader in favour of a follower, if that has the whole log.
-    pub(super) fn hand_over(&mut self, to: Member, term: u64, effects: &mut Effects) {
+    /// Handles `TransferLeadership`: if the follower has the whole log, sends it `TimeoutNow` and steps down.
+    pub(super) fn handle_transfer_leadership(
+        &mut self,
+        to: Member,
+        term: u64,
+        effects: &mut Effects,
+    ) {
         let last = self.log.last().index;
         if let Role::Leader(leader) = &self.role
-            && leader.has_all(to, last)
+            && leader.has_whole_log(to, last)
         {
-            self.send(to.node, Consensus::TakeOver { term }, effects);
+            self.send(to.node, TimeoutNow { term }, effects);
             self.leader = None;
-            self.follow();
+            self.become_follower();
         }
     }
 
-    /// Takes over from the leader of this term, which has resigned.
-    pub(super) fn take_over(&mut self, term: u64, effects: &mut Effects) {
-        if self.may_lead() {
-            self.stand_in(term, Some(self.promise.term), effects);
+    /// Handles `TimeoutNow`: starts an election at once, since the leader of the current term has stepped down.
+    pub(super) fn handle_timeout_now(&mut self, term: u64, effects: &mut Effects) {
+        if self.may_campaign() {
+            self.start_election_in_term(term, Some(self.hard_state.term), effects);
         }
     }
 
-    /// Begins with these registers, as if its log had led to them. Returns false, and does nothing, if it is not alone or
-    /// has any register: what others have agreed on must not change.
+    /// Installs these registers as a snapshot. Returns false and does nothing if the node has peers or any register, or
+    /// has already committed `index`: committed state must not change.
     pub fn begin_with(
         &mut self,
         registers: BTreeMap<Key, Json>,
         (index, term): (u64, u64),
         effects: &mut Effects,
     ) -> bool {
-        if self.nodes > 1 || self.state.len() > 0 || index <= self.committed {
+        if self.nodes > 1 || self.state.len() > 0 || index <= self.commit_index {
             return false;
         }
-        self.enter(term.max(self.promise.term), effects);
-        let state = Arc::new(State::with(registers));
+        self.advance_term(term.max(self.hard_state.term), effects);
+        let state = Arc::new(State::with_registers(registers));
         let last = Position { term, index };
-        let members = self.log.members_at(self.committed).clone();
-        self.committed = index;
+        let members = self.log.members_at(self.commit_index).clone();
+        self.commit_index = index;
         self.state = Arc::clone(&state);
         let snapshot = Snapshot {
             last,
             state,
             members,
         };
-        self.begin_log_with(snapshot, effects);
-        self.stand_for_election(None, effects);
+        self.replace_log_prefix(snapshot, effects);
+        self.start_election(None, effects);
         true
     }
 
-    /// Puts a snapshot in the place of the entries up to this one, as far as they are committed. Returns the index and the
-    /// term of the last entry in it.
+    /// Compacts the log up to `up_to`, or to the commit index if that is lower. Returns the snapshot's last included
+    /// index and term.
     pub fn take_snapshot(&mut self, up_to: u64, effects: &mut Effects) -> (u64, u64) {
-        let index = up_to.min(self.committed);
-        let before = self.log.snapshot();
-        if index > before.last.index
+        let index = up_to.min(self.commit_index);
+        let previous = self.log.snapshot();
+        if index > previous.last.index
             && let Some(last) = self.log.position(index)
         {
-            let mut state = (*before.state).clone();
-            for index in before.last.index + 1..=index {
+            let mut state = (*previous.state).clone();
+            for index in previous.last.index + 1..=index {
                 if let Some(entry) = self.log.entry(index) {
                     state.apply(&entry.command, index);
                 }
@@ -99,7 +110,7 @@ impl Raft {
                 state: Arc::new(state),
                 members: self.log.members_at(index).clone(),
             };
-            self.begin_log_with(snapshot, effects);
+            self.replace_log_prefix(snapshot, effects);
             self.sync(effects);
         }
         let last = self.log.snapshot().last;

@@ -1,32 +1,36 @@
-//! What identifies entries and requests.
+//! Identifiers of log entries (paper §5.3) and of client requests (thesis §6.3).
 
 use serde::{Deserialize, Serialize};
 
 use crate::RequestId;
 
-/// The place of an entry in the log.
+pub use crate::compat::raft_identity::*;
+
+/// The term and index of a log entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Position {
-    /// The term in which it was proposed. It comes first, since logs are compared by it first.
+    /// The term in which the entry was proposed. It comes first, since logs are compared by term first.
     pub term: u64,
-    /// Its index, from 1.
+    /// The index, from 1.
     pub index: u64,
 }
 
-/// Identifies a client's request in the whole cluster and for ever.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Asked {
-    /// The node that the client has asked.
+/// Identifies a client request across all nodes and restarts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename = "Asked", expecting = "struct Asked")]
+pub struct RequestKey {
+    /// The node that received the request from the client.
     pub node: u32,
-    /// The life of that node. A node that was started again gives the same numbers to other requests.
-    pub life: Life,
-    /// The number of the request there.
+    /// The incarnation of that node. A restarted node reuses request ids.
+    pub life: Incarnation,
+    /// The request's id within that incarnation.
     pub id: RequestId,
 }
 
-/// One life of a node, from a start to the next.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Life {
+/// One incarnation of a node, from one start to the next.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename = "Life", expecting = "struct Life")]
+pub struct Incarnation {
     /// The number of the node's disk.
     pub disk: u64,
     /// How often the node was started with this disk.

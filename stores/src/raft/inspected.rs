@@ -1,4 +1,4 @@
-//! A read-only view of a node's state.
+//! A read-only view of a node's state (paper, figure 2).
 
 use std::sync::Arc;
 
@@ -7,43 +7,43 @@ use serde_json::Value as Json;
 use super::{Raft, Role, identity::Position, log::Entry};
 use crate::{Key, RegisterAnswer};
 
-/// What a node does in its term.
+/// A node's role in the current term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeRole {
-    /// It follows a leader, or waits for one.
+    /// Follows a leader, or waits for one.
     Follower,
-    /// It asks the others for their votes, or whether it would get them.
+    /// A candidate, or a pre-candidate in the pre-vote phase.
     Candidate,
-    /// It was elected, and has not heard of a later term.
+    /// Was elected and has seen no later term.
     Leader,
 }
 
-/// What a node knows of the log, of the other nodes and of one key. Nodes are named by their positions.
+/// A node's role, its log and its value of one key. Nodes are named by their positions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Inspected {
-    /// What it does in its term.
+    /// The role in the current term.
     pub role: NodeRole,
-    /// The latest term that it has heard of.
+    /// `currentTerm`: the latest term that the node has seen.
     pub term: u64,
-    /// The leader of that term, if it knows one.
+    /// The leader of that term, if known.
     pub leader: Option<u32>,
-    /// The place of the last entry that is in its snapshot only; index 0 if there is no snapshot.
+    /// The last entry included in the snapshot; index 0 if there is no snapshot.
     pub snapshot: Position,
     /// The entries after the snapshot.
     pub entries: Vec<Arc<Entry>>,
-    /// The index of the last entry that it knows to be committed.
+    /// `commitIndex`: the last entry known to be committed.
     pub committed: u64,
-    /// The value of the key after the committed entries.
+    /// The value of the key with all committed entries applied.
     pub value: Option<Json>,
 }
 
 impl Inspected {
-    /// The index of its last entry.
+    /// The index of the last log entry.
     pub fn last_index(&self) -> u64 {
         self.snapshot.index + self.entries.len() as u64
     }
 
-    /// The entry with an index; `None` if it is gone or does not exist yet.
+    /// The entry at `index`; `None` if it was compacted or does not exist yet.
     pub fn entry(&self, index: u64) -> Option<&Arc<Entry>> {
         let after = index.checked_sub(self.snapshot.index + 1)?;
         self.entries.get(usize::try_from(after).ok()?)
@@ -57,14 +57,14 @@ impl Raft {
         Inspected {
             role: match self.role {
                 Role::Follower => NodeRole::Follower,
-                Role::Hopeful(_) | Role::Candidate(_) => NodeRole::Candidate,
+                Role::PreCandidate(_) | Role::Candidate(_) => NodeRole::Candidate,
                 Role::Leader(_) => NodeRole::Leader,
             },
-            term: self.promise.term,
+            term: self.hard_state.term,
             leader: self.leader,
             snapshot,
-            entries: self.log.from(snapshot.index + 1, usize::MAX),
-            committed: self.committed,
+            entries: self.log.entries_from(snapshot.index + 1, usize::MAX),
+            committed: self.commit_index,
             value: match self.state.value(key) {
                 RegisterAnswer::Value(value) => value,
                 _ => None,

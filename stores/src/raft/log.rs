@@ -1,4 +1,4 @@
-//! A node's log: a snapshot of the state up to some entry, and the entries after it.
+//! A node's log (paper §5.3) with log compaction (paper §7): a snapshot, and the entries after it.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -13,33 +13,33 @@ use super::{
     state::{Command, State},
 };
 
-/// An entry of the log.
+/// A log entry.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
     /// The term in which a leader proposed it.
     pub term: u64,
-    /// What it does to the state.
+    /// The command for the state machine.
     pub command: Command,
 }
 
-/// The state after an entry, in place of all entries up to that one.
+/// The state machine after an entry. It replaces the log up to and including that entry.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Snapshot {
-    /// The place of the last entry in it.
+    /// `lastIncludedTerm` and `lastIncludedIndex`.
     pub last: Position,
-    /// The state.
+    /// The state machine.
     pub state: Arc<State>,
-    /// The members after that entry.
+    /// The configuration as of that entry.
     #[serde(default)]
     pub members: Members,
 }
 
 impl Snapshot {
-    /// Earlier versions of this program did not say who the members are: all nodes.
+    /// Fills in the initial configuration, all nodes, if the snapshot is of an earlier release that stored none.
     #[must_use]
-    pub(super) fn with_members(mut self, nodes: u32) -> Self {
+    pub(super) fn or_initial_members(mut self, nodes: u32) -> Self {
         if self.members == Members::default() {
-            self.members = Members::first(nodes);
+            self.members = Members::initial(nodes);
         }
         self
     }
@@ -50,13 +50,13 @@ impl Snapshot {
 pub(super) struct Log {
     snapshot: Snapshot,
     entries: VecDeque<Arc<Entry>>,
-    /// The entries that change the members, by index.
-    changes: BTreeMap<u64, Members>,
+    /// The configuration entries, by index.
+    configurations: BTreeMap<u64, Members>,
 }
 
 impl Log {
-    /// The log with a snapshot and the entries after it, by index in order. A crash may have left entries that the
-    /// snapshot has already, and an entry whose predecessor is gone was never acknowledged.
+    /// Rebuilds the log from a snapshot and the stored entries, in index order. A crash may have left entries that the
+    /// snapshot covers. An entry after a gap was never acknowledged.
     pub(super) fn recovered(snapshot: Snapshot, found: Vec<(u64, Arc<Entry>)>) -> Self {
         let mut log = Self {
             snapshot,
@@ -70,7 +70,7 @@ impl Log {
         log
     }
 
-    /// The place of the last entry.
+    /// The term and index of the last entry.
     pub(super) fn last(&self) -> Position {
         self.entries
             .back()
@@ -89,12 +89,12 @@ impl Log {
         usize::try_from(after).ok()
     }
 
-    /// The entry with an index; `None` if it is gone or does not exist yet.
+    /// The entry at `index`; `None` if it was compacted or does not exist yet.
     pub(super) fn entry(&self, index: u64) -> Option<&Arc<Entry>> {
         self.entries.get(self.offset(index)?)
     }
 
-    /// The place of the entry with an index, unless it is unknown.
+    /// The term and index of the entry at `index`, if known.
     pub(super) fn position(&self, index: u64) -> Option<Position> {
         if index == self.snapshot.last.index {
             return Some(self.snapshot.last);
@@ -103,10 +103,10 @@ impl Log {
         Some(Position { term, index })
     }
 
-    /// At most `most` entries from an index on.
-    pub(super) fn from(&self, index: u64, most: usize) -> Vec<Arc<Entry>> {
+    /// At most `max` entries from `index` on.
+    pub(super) fn entries_from(&self, index: u64, max: usize) -> Vec<Arc<Entry>> {
         let skipped = self.offset(index).unwrap_or(0);
-        let entries = self.entries.iter().skip(skipped).take(most);
+        let entries = self.entries.iter().skip(skipped).take(max);
         entries.cloned().collect()
     }
 
@@ -114,7 +114,7 @@ impl Log {
     pub(super) fn push(&mut self, entry: Arc<Entry>) -> u64 {
         let index = self.last().index + 1;
         if let Command::Members(members) = &entry.command {
-            self.changes.insert(index, members.clone());
+            self.configurations.insert(index, members.clone());
         }
         self.entries.push_back(entry);
         index
@@ -122,49 +122,49 @@ impl Log {
 
     /// Removes the last entry.
     pub(super) fn pop(&mut self) {
-        self.changes.remove(&self.last().index);
+        self.configurations.remove(&self.last().index);
         self.entries.pop_back();
     }
 
-    /// The members after the last entry.
+    /// The latest configuration, committed or not.
     pub(super) fn members(&self) -> &Members {
         self.members_at(u64::MAX)
     }
 
-    /// The members after the entry with an index.
+    /// The configuration as of `index`.
     pub(super) fn members_at(&self, index: u64) -> &Members {
-        let latest = self.changes.range(..=index).next_back();
+        let latest = self.configurations.range(..=index).next_back();
         latest.map_or(&self.snapshot.members, |(_, members)| members)
     }
 
-    /// The members after the entry with an index, and all later ones.
+    /// The configuration as of `index`, and all later ones.
     pub(super) fn members_since(&self, index: u64) -> impl Iterator<Item = &Members> {
-        let later = self.changes.range(index.saturating_add(1)..);
+        let later = self.configurations.range(index.saturating_add(1)..);
         std::iter::once(self.members_at(index)).chain(later.map(|(_, members)| members))
     }
 
-    /// The index of the last entry that changes the members; 0 if it is gone.
+    /// The index of the latest configuration entry; 0 if it was compacted.
     pub(super) fn members_index(&self) -> u64 {
-        let last = self.changes.last_key_value();
+        let last = self.configurations.last_key_value();
         last.map_or(0, |(index, _)| *index)
     }
 
-    /// Replaces the beginning of the log by a snapshot. The entries after it stay if they continue it. Returns the
-    /// indices of the entries that are gone.
-    pub(super) fn begin_with(&mut self, snapshot: Snapshot) -> std::ops::RangeInclusive<u64> {
+    /// Replaces a prefix of the log with a snapshot. Later entries are kept only if the log has the snapshot's last
+    /// included entry. Returns the indices of the discarded entries.
+    pub(super) fn compact_to(&mut self, snapshot: Snapshot) -> std::ops::RangeInclusive<u64> {
         let first = self.snapshot.last.index + 1;
         let last = self.last().index;
         let continues = self.position(snapshot.last.index) == Some(snapshot.last);
-        let gone = if continues { snapshot.last.index } else { last };
-        for _ in first..=gone {
+        let last_discarded = if continues { snapshot.last.index } else { last };
+        for _ in first..=last_discarded {
             self.entries.pop_front();
         }
-        self.changes = self.changes.split_off(&(gone + 1));
+        self.configurations = self.configurations.split_off(&(last_discarded + 1));
         self.snapshot = snapshot;
-        first..=gone
+        first..=last_discarded
     }
 
-    /// The number of entries that are kept.
+    /// The number of entries after the snapshot.
     pub(super) fn len(&self) -> usize {
         self.entries.len()
     }
@@ -173,9 +173,10 @@ impl Log {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::raft::message::NoOp;
 
     fn entry(term: u64) -> Arc<Entry> {
-        let command = Command::Nothing;
+        let command = NoOp;
         Arc::new(Entry { term, command })
     }
 
@@ -187,23 +188,23 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_takes_the_place_of_what_it_has() {
+    fn a_snapshot_replaces_the_entries_it_covers() {
         let mut log = Log::default();
         for term in [1, 1, 2, 2] {
             log.push(entry(term));
         }
-        assert_eq!(log.begin_with(snapshot(1, 2)), 1..=2);
+        assert_eq!(log.compact_to(snapshot(1, 2)), 1..=2);
         assert_eq!((log.len(), log.last().index), (2, 4));
         assert_eq!(log.position(2), Some(Position { term: 1, index: 2 }));
         assert_eq!((log.position(1), log.entry(3).unwrap().term), (None, 2));
-        // It has another entry there, so what follows belongs to another history.
-        assert_eq!(log.begin_with(snapshot(3, 3)), 3..=4);
+        // The log has a conflicting entry there, so the entries after it are discarded too.
+        assert_eq!(log.compact_to(snapshot(3, 3)), 3..=4);
         assert_eq!((log.len(), log.last()), (0, Position { term: 3, index: 3 }));
         assert_eq!(log.push(entry(3)), 4);
     }
 
     #[test]
-    fn what_a_crash_has_left_behind_is_no_part_of_the_log() {
+    fn recovery_drops_compacted_entries_and_those_after_a_gap() {
         let found = [2, 3, 4, 6].map(|index| (index, entry(index)));
         let log = Log::recovered(snapshot(1, 2), found.to_vec());
         assert_eq!((log.len(), log.last().index), (2, 4));

@@ -1,40 +1,40 @@
-//! Counts how often a node's mechanisms were at work. A test in which no leader was replaced, for example, says
+//! Counts how often a node's mechanisms were exercised. A test in which no leader was replaced, for example, says
 //! little about elections.
 
 use super::Reads;
 use crate::{Amount, Load};
 
-/// How often each mechanism was at work.
+/// How often each mechanism was exercised on one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct MechanismCounts {
-    /// Elections in which it stood.
+    /// Elections started.
     pub(super) elections: u64,
-    /// Those that it won.
-    pub(super) elected: u64,
-    /// Requests that it passed on to the leader.
-    pub(super) passed_on: u64,
-    /// Entries of other leaders that it replaced.
-    pub(super) replaced: u64,
-    /// Snapshots that took the place of a part of its log.
-    pub(super) shortened: u64,
-    /// Snapshots that it got from a leader.
-    pub(super) installed: u64,
-    /// Reads that it answered by a lease.
-    pub(super) by_lease: u64,
-    /// Changes of the members that it completed.
-    pub(super) changed: u64,
-    /// Changes in which a new disk took the place of a lost one.
-    pub(super) new_disks: u64,
+    /// Elections won.
+    pub(super) elections_won: u64,
+    /// Requests forwarded to the leader.
+    pub(super) forwarded: u64,
+    /// Conflicting entries truncated from the log.
+    pub(super) truncated: u64,
+    /// Log compactions.
+    pub(super) compactions: u64,
+    /// Snapshots installed from a leader.
+    pub(super) snapshots_installed: u64,
+    /// Reads served under a lease.
+    pub(super) lease_reads: u64,
+    /// Membership changes completed.
+    pub(super) membership_changes: u64,
+    /// Membership changes in which a new disk replaced a lost one.
+    pub(super) disk_replacements: u64,
 }
 
-const ELECTED: &str = "leaders elected";
-const PASSED_ON: &str = "requests passed on to the leader";
-const REPLACED: &str = "entries replaced by those of another leader";
-const SHORTENED: &str = "logs shortened by a snapshot";
-const INSTALLED: &str = "snapshots sent to a node that was far behind";
-const BY_LEASE: &str = "reads answered by a lease";
-const CHANGED: &str = "changes of the members";
-const NEW_DISKS: &str = "new disks in place of lost ones";
+const ELECTIONS_WON: &str = "leaders elected";
+const FORWARDED: &str = "requests passed on to the leader";
+const TRUNCATED: &str = "entries replaced by those of another leader";
+const COMPACTIONS: &str = "logs shortened by a snapshot";
+const SNAPSHOTS_INSTALLED: &str = "snapshots sent to a node that was far behind";
+const LEASE_READS: &str = "reads answered by a lease";
+const MEMBERSHIP_CHANGES: &str = "changes of the members";
+const DISK_REPLACEMENTS: &str = "new disks in place of lost ones";
 
 /// The name of the number of elections in reports.
 const ELECTIONS: &str = "elections";
@@ -43,15 +43,15 @@ impl MechanismCounts {
     /// The counts by name.
     pub(super) fn named(self, reads: Reads) -> Vec<(&'static str, u64)> {
         let mut all = vec![
-            (ELECTED, self.elected),
-            (PASSED_ON, self.passed_on),
-            (REPLACED, self.replaced),
-            (SHORTENED, self.shortened),
-            (INSTALLED, self.installed),
-            (CHANGED, self.changed),
-            (NEW_DISKS, self.new_disks),
+            (ELECTIONS_WON, self.elections_won),
+            (FORWARDED, self.forwarded),
+            (TRUNCATED, self.truncated),
+            (COMPACTIONS, self.compactions),
+            (SNAPSHOTS_INSTALLED, self.snapshots_installed),
+            (MEMBERSHIP_CHANGES, self.membership_changes),
+            (DISK_REPLACEMENTS, self.disk_replacements),
         ];
-        all.extend((reads == Reads::Lease).then_some((BY_LEASE, self.by_lease)));
+        all.extend((reads == Reads::Lease).then_some((LEASE_READS, self.lease_reads)));
         all
     }
 
@@ -60,25 +60,25 @@ impl MechanismCounts {
     }
 }
 
-/// The mechanisms of a cluster of this size, by name, each with the text that is shown if it was never at work.
+/// The mechanisms of a cluster of this size, by name, each with the text shown if it was never exercised.
 pub(crate) fn mechanisms(reads: Reads, nodes: u32) -> Vec<(&'static str, &'static str)> {
-    let mut all = vec![(SHORTENED, "no log was shortened")];
+    let mut all = vec![(COMPACTIONS, "no log was shortened")];
     if nodes > 1 {
         all.extend([
-            (PASSED_ON, "every request went to the leader"),
+            (FORWARDED, "every request went to the leader"),
             (
-                INSTALLED,
+                SNAPSHOTS_INSTALLED,
                 "no node was so far behind that it needed a snapshot",
             ),
-            (CHANGED, "nobody left or joined"),
+            (MEMBERSHIP_CHANGES, "nobody left or joined"),
         ]);
     }
     if nodes > 2 {
-        // Of two nodes none is elected without the other's entries.
-        all.push((REPLACED, "no entry of a replaced leader was dropped"));
+        // With two nodes, neither is elected without the other's entries.
+        all.push((TRUNCATED, "no entry of a replaced leader was dropped"));
     }
     if reads == Reads::Lease {
-        all.push((BY_LEASE, "no read was answered by a lease"));
+        all.push((LEASE_READS, "no read was answered by a lease"));
     }
     all
 }

@@ -1,196 +1,214 @@
-//! What the nodes of a Raft store send to each other and keep on storage.
+//! The RPCs and the persistent state of a Raft node (paper, figures 2 and 13).
+//!
+//! Variants and fields have their released names. The rest of the store uses the standard names imported below.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::{
-    configuration::{Disks, Member, Wishes, is_first},
+    configuration::{Disks, Member, PendingChanges, is_first_disk},
     freshness::Basis,
-    identity::{Asked, Position},
+    identity::{Position, RequestKey},
     log::{Entry, Snapshot},
+    state::Command,
 };
 use crate::{Change, RegisterAnswer, RegisterRequest, RequestId};
+
+pub use crate::compat::raft_message::*;
+
+pub(super) use Command::Nothing as NoOp;
+pub(super) use Consensus::{
+    Append as AppendEntries, Appended as AppendAccepted, HandOver as TransferLeadership,
+    Install as InstallSnapshot, Mismatch as AppendRejected, RequestVote, SoundOut as PreVote,
+    TakeOver as TimeoutNow, Vote as RequestVoteResponse, WouldVote as PreVoteGranted,
+};
+pub(super) use Message::{
+    Ask as Forward, Change as ChangeMembership, First as FirstDiskResponse,
+    IsFirst as FirstDiskQuery, Remove as RemoveServer, Tell as ForwardResponse,
+};
 
 /// A message from node to node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Message {
-    /// A message of the protocol for consensus, with its sender's term.
+    /// A Raft RPC or its response, with the sender's term.
     Consensus {
-        /// The term.
+        /// The sender's current term.
         term: u64,
         /// The number of the sender's disk, see [`Member`].
-        #[serde(default, skip_serializing_if = "is_first")]
+        #[serde(default, skip_serializing_if = "is_first_disk")]
         disk: u64,
-        /// The content.
+        /// The RPC.
         body: Consensus,
     },
-    /// A client's request, passed on to the leader.
+    /// `Forward`: a client request, forwarded to the leader (thesis §6.2).
     Ask {
         /// Identifies the request at the sender.
-        request: Asked,
-        /// The sender's requests before this one have been answered or given up.
+        request: RequestKey,
+        /// The sender's oldest pending request. Earlier ones have completed or timed out.
         oldest: RequestId,
         /// The request.
         what: RegisterRequest,
     },
-    /// The leader's answer to such a request.
+    /// `ForwardResponse`: the leader's response to a forwarded request.
     Tell {
         /// Identifies the request.
-        request: Asked,
-        /// The answer.
+        request: RequestKey,
+        /// The response.
         answer: RegisterAnswer,
-        /// The leader's state at that time.
+        /// The leader's state when it responded.
         basis: Basis,
     },
-    /// A node asks the leader to let it join or leave.
+    /// `ChangeMembership`: the sender asks the leader to let it join or leave.
     Change {
-        /// The number of its disk.
+        /// The number of the sender's disk.
         disk: u64,
-        /// What it asks for.
+        /// The requested change.
         change: Change,
     },
-    /// A node that was told that another one never comes back asks the leader to remove that one.
+    /// `RemoveServer`: the sender asks the leader to remove a node that was declared permanently down.
     Remove {
-        /// Its position.
+        /// The position of the node to remove.
         node: u32,
     },
-    /// A node with an empty disk asks whether that is its first one.
+    /// `FirstDiskQuery`: a node with an empty disk asks whether that is its first disk.
     IsFirst {
-        /// The number of its disk.
+        /// The number of the sender's disk.
         disk: u64,
     },
-    /// The answer to that.
+    /// `FirstDiskResponse`: the response to a `FirstDiskQuery`.
     First {
         /// The number of the disk in question.
         disk: u64,
-        /// Whether the sender vouches for it: it has heard of no other disk of that node.
+        /// Whether the sender vouches for the disk: it knows no other disk of that node.
         vouches: bool,
         /// The number of the sender's own disk.
         own: u64,
     },
 }
 
-/// The messages of the protocol for consensus (Ongaro and Ousterhout 2014, figures 2 and 13).
+/// The Raft RPCs and their responses (paper, figures 2 and 13).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Consensus {
-    /// A candidate asks for a vote.
+    /// `RequestVote`: a candidate asks for a vote (paper §5.2).
     RequestVote {
-        /// The place of its last entry.
+        /// `lastLogTerm` and `lastLogIndex` of the candidate.
         last: Position,
-        /// The leader of this term has resigned in favour of the candidate, so nobody has to be loyal to it.
+        /// In a leadership transfer, the term of the leader that stepped down. It overrides leader stickiness.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         resigned: Option<u64>,
     },
-    /// The answer to a candidate.
+    /// `RequestVoteResponse`: the response to a `RequestVote`.
     Vote {
-        /// Whether it gets the vote.
+        /// `voteGranted`: whether the candidate gets the vote.
         granted: bool,
     },
-    /// A node that hears of no leader asks whether it would get a vote, before it begins a new term.
+    /// `PreVote`: a pre-candidate asks whether it would get a vote, before it increments its term (thesis §9.6).
     SoundOut {
-        /// The place of its last entry.
+        /// `lastLogTerm` and `lastLogIndex` of the pre-candidate.
         last: Position,
     },
-    /// The answer, if it would.
+    /// `PreVoteGranted`: the response to a `PreVote`, sent only if the pre-vote is granted.
     WouldVote,
-    /// A follower that is to lead in this term, or in a later one, asks the leader to resign.
+    /// `TransferLeadership`: a follower asks the leader for a leadership transfer to itself (thesis §3.10).
     HandOver {
-        /// The term.
+        /// The lowest term in which the follower is to lead.
         term: u64,
     },
-    /// The leader has resigned in favour of the node that gets this.
+    /// `TimeoutNow`: the leader has stepped down, and the receiver is to start an election at once.
     TakeOver {
-        /// As in `HandOver`.
+        /// As in `TransferLeadership`.
         term: u64,
     },
-    /// The leader sends entries, or none as a sign of life.
+    /// `AppendEntries`: the leader replicates entries, or sends none as a heartbeat (paper §5.3).
     Append {
-        /// The place of the entry before them.
+        /// `prevLogTerm` and `prevLogIndex`: the entry that precedes the new ones.
         previous: Position,
         /// The entries.
         entries: Vec<Arc<Entry>>,
-        /// All entries up to this index are committed.
+        /// `leaderCommit`: the leader's commit index.
         committed: u64,
-        /// The number of the leader's latest question whether it still leads.
+        /// The leader's latest heartbeat round, which confirms its leadership for `ReadIndex`.
         round: u64,
     },
-    /// The leader sends a snapshot, since the entries that the follower lacks are gone.
+    /// `InstallSnapshot`: the leader sends its snapshot, having compacted entries that the follower lacks (paper §7).
     Install {
         /// The snapshot.
         snapshot: Snapshot,
-        /// As in `Append`.
+        /// As in `AppendEntries`.
         round: u64,
     },
-    /// The answer of a follower whose log is equal to the leader's up to `matched`.
+    /// `AppendAccepted`: the response to a successful `AppendEntries` or `InstallSnapshot`.
     Appended {
-        /// The index.
+        /// `matchIndex`: the follower's log matches the leader's up to this index.
         matched: u64,
-        /// The round of the message that is answered.
+        /// The heartbeat round of the request.
         round: u64,
     },
-    /// The answer of a follower that lacks the entry before those that were sent, or has another one.
+    /// `AppendRejected`: the consistency check failed, as the follower lacks the previous entry or has a conflicting
+    /// one.
     Mismatch {
-        /// The index from which on the leader should send; 0 if the request was of an earlier term.
+        /// The `nextIndex` with which the leader should retry; 0 if the request had a stale term.
         from: u64,
-        /// The round of the message that is answered.
+        /// The heartbeat round of the request.
         round: u64,
     },
 }
 
-/// Where a record is kept.
+/// The storage key of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Place {
-    /// How often the node was started.
+    /// The number of starts.
     Starts,
-    /// What it has promised.
+    /// The [`HardState`].
     Promise,
-    /// Which disks it knows.
+    /// The known [`Disks`].
     Disks,
-    /// What it was told about the members.
+    /// The [`PendingChanges`].
     Wishes,
-    /// The beginning of the log.
+    /// The snapshot.
     Snapshot,
-    /// The entry with this index.
+    /// The log entry at this index.
     Entry(u64),
 }
 
-/// What is kept there.
+/// A record of the persistent state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Record {
-    /// How often the node was started.
+    /// The number of starts.
     Starts(u64),
-    /// Its term, and whom it has given its vote in that term.
-    Promise(Promise),
-    /// Which disks it knows.
+    /// The [`HardState`]: current term and vote.
+    Promise(HardState),
+    /// The known [`Disks`].
     Disks(Disks),
-    /// What it was told about the members.
-    Wishes(Wishes),
-    /// The state after the entries that are gone.
+    /// The [`PendingChanges`].
+    Wishes(PendingChanges),
+    /// The snapshot that replaces the compacted entries.
     Snapshot(Snapshot),
-    /// An entry.
+    /// A log entry.
     Entry(Arc<Entry>),
 }
 
-/// What a node has promised, and must not forget.
+/// The term and vote, which must be durable before the node responds to an RPC (paper, figure 2).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Promise {
-    /// The latest term that it has heard of.
+#[serde(rename = "Promise", expecting = "struct Promise")]
+pub struct HardState {
+    /// `currentTerm`: the latest term that the node has seen.
     pub term: u64,
-    /// The candidate that got its vote in that term.
+    /// `votedFor`: the candidate that got the node's vote in that term.
     pub vote: Option<u32>,
     /// The number of that candidate's disk.
-    #[serde(default, skip_serializing_if = "is_first")]
+    #[serde(default, skip_serializing_if = "is_first_disk")]
     pub disk: u64,
 }
 
-impl Promise {
-    /// The promise to vote for nobody else in this term.
-    pub(super) const fn to(term: u64, candidate: Member) -> Self {
+impl HardState {
+    /// The hard state after voting for `candidate` in `term`.
+    pub(super) const fn voted_for(term: u64, candidate: Member) -> Self {
         Self {
             term,
             vote: Some(candidate.node),
@@ -203,20 +221,20 @@ impl Message {
     /// The kind of a message, for statistics.
     pub const fn kind_name(&self) -> &'static str {
         match self {
-            Self::Ask { .. } => "requests passed on to the leader",
-            Self::Tell { .. } => "answers passed back",
-            Self::Change { .. } | Self::Remove { .. } => "requests to leave or join",
-            Self::IsFirst { .. } | Self::First { .. } => "questions about new disks",
+            Forward { .. } => "requests passed on to the leader",
+            ForwardResponse { .. } => "answers passed back",
+            ChangeMembership { .. } | RemoveServer { .. } => "requests to leave or join",
+            FirstDiskQuery { .. } | FirstDiskResponse { .. } => "questions about new disks",
             Self::Consensus { body, .. } => match body {
-                Consensus::RequestVote { .. }
-                | Consensus::Vote { .. }
-                | Consensus::SoundOut { .. }
-                | Consensus::WouldVote
-                | Consensus::HandOver { .. }
-                | Consensus::TakeOver { .. } => "messages of elections",
-                Consensus::Install { .. } => "snapshots",
-                Consensus::Append { .. } => "messages with entries or signs of life",
-                Consensus::Appended { .. } | Consensus::Mismatch { .. } => "answers to the leader",
+                RequestVote { .. }
+                | RequestVoteResponse { .. }
+                | PreVote { .. }
+                | PreVoteGranted
+                | TransferLeadership { .. }
+                | TimeoutNow { .. } => "messages of elections",
+                InstallSnapshot { .. } => "snapshots",
+                AppendEntries { .. } => "messages with entries or signs of life",
+                AppendAccepted { .. } | AppendRejected { .. } => "answers to the leader",
             },
         }
     }
@@ -232,9 +250,12 @@ mod tests {
     #[test]
     fn records_from_before_members_could_change_are_read() {
         let read = |record| serde_json::from_value::<Record>(record).unwrap();
-        let promise = read(json!({"promise": {"term": 3, "vote": 1}}));
+        let hard_state = read(json!({"promise": {"term": 3, "vote": 1}}));
         let candidate = Member { node: 1, disk: 0 };
-        assert_eq!(promise, Record::Promise(Promise::to(3, candidate)));
+        assert_eq!(
+            hard_state,
+            Record::Promise(HardState::voted_for(3, candidate))
+        );
         let state = json!({"registers": [], "sessions": {}});
         let last = json!({"term": 3, "index": 40});
         let snapshot = read(json!({"snapshot": {"last": last, "state": state}}));

@@ -1,22 +1,27 @@
-//! A linearizable store of registers: all nodes carry out the same log of requests, which they agree on by Raft
-//! (Ongaro and Ousterhout 2014).
+//! A linearizable store of registers: a replicated state machine whose log the nodes agree on by Raft.
 //!
-//! One node leads. It puts each write into its log, sends the entry to the others, and answers when a majority
-//! has it on storage. If the others hear nothing from it for a while, they elect another leader, which has every
-//! entry that was answered, since a majority votes for nobody whose log is behind.
+//! The leader appends each write to its log, replicates the entry, and responds once a majority has stored it. A
+//! follower that receives no heartbeat within its election timeout starts an election. The new leader has every
+//! committed entry, since no majority votes for a candidate whose log is behind.
 //!
-//! - [`log`]: the entries, and the snapshot that takes the place of old ones.
-//! - [`state`]: what the entries do, and why a request that arrives twice is carried out once.
-//! - `election`: terms, votes, and how long a node is loyal to a leader.
-//! - `replication`: how the logs become equal, and when an entry is committed.
-//! - [`configuration`]: who decides.
-//! - `members`: how nodes leave and join.
-//! - `disks`: why a node that has lost its disk does no harm.
-//! - `requests`: clients' requests at any node, and the three ways to read the latest value.
-//! - [`freshness`]: reads of older values, which any node answers.
-//! - `rules`: the ways to read, and the safeguards that planted bugs omit.
+//! Comments cite the *paper* (Ongaro and Ousterhout 2014, extended version) and the *thesis* (Ongaro 2014).
 //!
-//! A node has no clock but its ticks. Only a leader that answers reads by a lease uses the wall clock.
+//! | concept | file |
+//! | --- | --- |
+//! | server state, roles, ticks, dispatch of RPCs | `mod.rs` |
+//! | RPCs, persistent state | [`message`] |
+//! | terms, election timeout, pre-vote, `RequestVote`, leader stickiness | `election.rs` |
+//! | `AppendEntries`, heartbeat, `CheckQuorum`, no-op, commit, apply | `replication.rs` |
+//! | log compaction, `InstallSnapshot` | `replication.rs`, [`log`] |
+//! | state machine, client sessions | [`state`], [`identity`] |
+//! | forwarding to the leader, `ReadIndex`, lease reads | `requests.rs` |
+//! | follower reads of stale values | [`freshness`] |
+//! | membership changes, joint consensus | `membership.rs`, [`configuration`] |
+//! | loss of persistent state | `disks.rs` |
+//! | leadership transfer | `hooks.rs` |
+//! | read modes; the safeguards that planted bugs omit | `rules.rs` |
+//!
+//! Timeouts are counted in ticks. Only leases and reads of bounded staleness use the wall clock.
 
 pub mod configuration;
 mod disks;
@@ -27,12 +32,12 @@ pub mod identity;
 mod inspected;
 pub mod log;
 mod mechanisms;
-mod members;
+mod membership;
 pub mod message;
-mod parts;
 mod replication;
 mod requests;
 mod rules;
+mod split_transactions;
 pub mod state;
 
 pub use inspected::{Inspected, NodeRole};
@@ -55,22 +60,27 @@ use super::{
     Change, Effect, EffectsOf, Load, Membership, RegisterRequest, RequestId, Setting, Store,
     StoreName, StoreNode,
 };
-use configuration::{Disks, Member, Wishes};
-use disks::Vouching;
-use freshness::{Answered, LacksNothing};
-use identity::{Asked, Life};
+use configuration::{Disks, Member, PendingChanges};
+use disks::Vouchers;
+use freshness::{Answered, FreshnessBound};
+use identity::{Incarnation, RequestKey};
 use log::{Log, Snapshot};
 use mechanisms::MechanismCounts;
-use message::{Consensus, Place, Promise, Record};
-use parts::InParts;
+use message::{
+    AppendAccepted, AppendEntries, AppendRejected, ChangeMembership, Consensus, FirstDiskQuery,
+    FirstDiskResponse, Forward, ForwardResponse, HardState, InstallSnapshot, Place, PreVote,
+    PreVoteGranted, Record, RemoveServer, RequestVote, RequestVoteResponse, TimeoutNow,
+    TransferLeadership,
+};
 use replication::Leader;
-use requests::Waiting;
+use requests::PendingRequest;
+use split_transactions::SplitTransactions;
 use state::State;
 
 /// The effects of a node.
 pub(crate) type Effects = EffectsOf<Raft>;
 
-/// A node of the store.
+/// A Raft server (paper, figure 2).
 #[derive(Debug)]
 pub struct Raft {
     me: u32,
@@ -78,61 +88,62 @@ pub struct Raft {
     reads: Reads,
     /// The safeguard that a planted bug omits.
     omitted: Option<Safeguard>,
-    life: Life,
+    incarnation: Incarnation,
     disks: Disks,
-    /// Who has vouched for its disk.
-    vouching: Vouching,
-    wishes: Wishes,
-    promise: Promise,
+    /// The peers that have vouched for this node's disk.
+    vouchers: Vouchers,
+    pending_changes: PendingChanges,
+    hard_state: HardState,
     log: Log,
-    /// The state after the committed entries.
+    /// The state machine, with all committed entries applied.
     state: Arc<State>,
-    /// The index of the last committed entry.
-    committed: u64,
+    /// The index of the last committed entry. Entries are applied at once, so it is also the paper's `lastApplied`.
+    commit_index: u64,
     role: Role,
-    /// The leader of this term, if it is known.
+    /// The leader of the current term, if known.
     leader: Option<u32>,
-    /// For how many more ticks it votes for nobody, since it has heard from a leader.
-    loyal: u32,
-    /// After how many more ticks without a leader it stands for election.
-    patience: u32,
-    /// Who waits for which entry that it has proposed as a leader, with the term of the entry.
-    proposed: BTreeMap<u64, (u64, Asked)>,
-    /// The clients' requests that it has not answered yet.
-    waiting: BTreeMap<RequestId, Waiting>,
-    /// Those of them that wait until the entry with this index is carried out here.
-    behind: BTreeSet<(u64, RequestId)>,
-    /// What it knows of how new its state is.
-    lacks_nothing: Option<LacksNothing>,
-    /// How many ticks it has lived.
+    /// Leader stickiness: the remaining ticks in which this node ignores candidates, having heard from a leader.
+    leader_stickiness_ticks: u32,
+    /// The remaining ticks until the election timeout.
+    election_timeout_ticks: u32,
+    /// The entries that this node proposed as leader, by index: their term and the request that awaits them.
+    proposals: BTreeMap<u64, (u64, RequestKey)>,
+    /// The client requests without a response yet.
+    pending_requests: BTreeMap<RequestId, PendingRequest>,
+    /// The pending reads that wait until this node has applied the entry at this index.
+    awaiting_apply: BTreeSet<(u64, RequestId)>,
+    /// How stale the state machine is at most, if known.
+    freshness_bound: Option<FreshnessBound>,
+    /// The ticks since this incarnation started.
     ticks: u64,
-    /// The transactions that a planted bug carries out in parts.
-    parts: InParts,
+    /// The transactions that a planted bug splits into single operations.
+    split_transactions: SplitTransactions,
     mechanisms: MechanismCounts,
 }
 
-/// What a node does in its term.
+/// A node's role in the current term (paper, figure 4).
 #[derive(Debug)]
 enum Role {
     Follower,
-    /// It hears of no leader, and these would vote for it.
-    Hopeful(BTreeSet<Member>),
-    /// It stands for election and has these votes.
+    /// In the pre-vote phase, with the pre-votes granted so far.
+    PreCandidate(BTreeSet<Member>),
+    /// In an election, with the votes granted so far.
     Candidate(BTreeSet<Member>),
     Leader(Leader),
 }
 
-/// The time between two ticks, at which a leader gives a sign of life.
+/// The time between two ticks, which is also the heartbeat interval.
 pub(super) const TICK: Nanos = Nanos::from_millis(20);
 
-/// The time in which most likely another leader is found.
+/// The time within which a new leader is most likely elected.
 pub(super) const RECOVERY: Nanos = TICK.times(15);
 
-/// For how many ticks a node votes for nobody after it has heard from a leader. A lease is shorter than that.
-const LOYALTY: u32 = 5;
+/// Leader stickiness: for how many ticks a node ignores candidates after it has heard from a leader (thesis §4.2.3). A
+/// lease must be shorter.
+const LEADER_STICKINESS_TICKS: u32 = 5;
 
 /// The only timer.
-const TICKS: u32 = 0;
+const TICK_TIMER: u32 = 0;
 
 impl StoreNode for Raft {
     type Request = RegisterRequest;
@@ -159,27 +170,27 @@ impl StoreNode for Raft {
                 .max(1),
             reads: store.base().reads(),
             omitted: store.mutation().omitted(),
-            life: Life {
+            incarnation: Incarnation {
                 disk: setting.disk,
                 starts: 0,
             },
             disks: Disks::FIRST,
-            vouching: Vouching::new(),
-            wishes: Wishes::default(),
-            promise: Promise::default(),
+            vouchers: Vouchers::new(),
+            pending_changes: PendingChanges::default(),
+            hard_state: HardState::default(),
             log: Log::default(),
             state: Arc::default(),
-            committed: 0,
+            commit_index: 0,
             role: Role::Follower,
             leader: None,
-            loyal: 0,
-            patience: 0,
-            proposed: BTreeMap::new(),
-            waiting: BTreeMap::new(),
-            behind: BTreeSet::new(),
-            lacks_nothing: None,
+            leader_stickiness_ticks: 0,
+            election_timeout_ticks: 0,
+            proposals: BTreeMap::new(),
+            pending_requests: BTreeMap::new(),
+            awaiting_apply: BTreeSet::new(),
+            freshness_bound: None,
             ticks: 0,
-            parts: InParts::new(),
+            split_transactions: SplitTransactions::new(),
             mechanisms: MechanismCounts::default(),
         }
     }
@@ -188,10 +199,10 @@ impl StoreNode for Raft {
         let (mut snapshot, mut entries) = (Snapshot::default(), BTreeMap::new());
         for (place, record) in found {
             match (place, record) {
-                (_, Record::Starts(starts)) => self.life.starts = starts,
-                (_, Record::Promise(promise)) => self.promise = promise,
+                (_, Record::Starts(starts)) => self.incarnation.starts = starts,
+                (_, Record::Promise(hard_state)) => self.hard_state = hard_state,
                 (_, Record::Disks(disks)) => self.disks = disks,
-                (_, Record::Wishes(wishes)) => self.wishes = wishes,
+                (_, Record::Wishes(pending_changes)) => self.pending_changes = pending_changes,
                 (_, Record::Snapshot(found)) => snapshot = found,
                 (Place::Entry(index), Record::Entry(entry)) => {
                     entries.insert(index, entry);
@@ -200,30 +211,30 @@ impl StoreNode for Raft {
                 (_, Record::Entry(_)) => {}
             }
         }
-        let snapshot = snapshot.with_members(self.nodes);
-        self.committed = snapshot.last.index;
+        let snapshot = snapshot.or_initial_members(self.nodes);
+        self.commit_index = snapshot.last.index;
         self.state = Arc::clone(&snapshot.state);
         self.log = Log::recovered(snapshot, entries.into_iter().collect());
-        if self.life.starts > 0 {
-            // It may have heard from a leader just before it ended.
-            self.loyal = LOYALTY;
+        if self.incarnation.starts > 0 {
+            // The node may have heard from a leader just before it crashed.
+            self.leader_stickiness_ticks = LEADER_STICKINESS_TICKS;
         } else {
-            self.begin_with_empty_disk(effects);
+            self.init_empty_disk(effects);
         }
-        self.life.starts += 1;
+        self.incarnation.starts += 1;
         effects.push(Effect::Persist(
             Place::Starts,
-            Record::Starts(self.life.starts),
+            Record::Starts(self.incarnation.starts),
         ));
         effects.push(Effect::Sync);
-        self.be_patient();
+        self.reset_election_timeout();
         if self.nodes == 1 {
-            self.stand_for_election(None, effects);
+            self.start_election(None, effects);
             return;
         }
-        effects.push(Effect::SetTimer(TICK, TICKS));
+        effects.push(Effect::SetTimer(TICK, TICK_TIMER));
         if !self.disks.is_known() {
-            self.ask_about_disk(effects);
+            self.send_first_disk_query(effects);
         }
     }
 
@@ -234,69 +245,70 @@ impl StoreNode for Raft {
         wall_ns: &mut dyn FnMut() -> u64,
         effects: &mut Effects,
     ) {
-        self.asked(id, request, wall_ns, effects);
+        self.handle_client_request(id, request, wall_ns, effects);
     }
 
     fn message(&mut self, from: u32, message: &Message, effects: &mut Effects) {
         match message {
-            Message::Ask {
+            Forward {
                 request,
                 oldest,
                 what,
-            } => self.lead(*request, *oldest, what.clone(), None, effects),
-            Message::Tell {
+            } => self.handle_forward(*request, *oldest, what.clone(), None, effects),
+            ForwardResponse {
                 request,
                 answer,
                 basis,
-            } => self.answer(*request, answer.clone(), *basis, effects),
+            } => self.handle_forward_response(*request, answer.clone(), *basis, effects),
             Message::Consensus { term, disk, body } => {
                 let from = Member {
                     node: from,
                     disk: *disk,
                 };
-                self.agree(from, *term, body, effects);
+                self.handle_consensus(from, *term, body, effects);
             }
-            Message::Change { disk, change } => {
+            ChangeMembership { disk, change } => {
                 let member = Member {
                     node: from,
                     disk: *disk,
                 };
-                self.change(member, *change, effects);
+                self.handle_change_membership(member, *change, effects);
             }
-            Message::Remove { node } => self.remove(*node, effects),
-            Message::IsFirst { disk } => self.tell_about_disk(from, *disk, effects),
-            Message::First { disk, vouches, own } => {
-                self.hear_about_disk((from, *own), (*disk, *vouches), effects);
+            RemoveServer { node } => self.handle_remove_server(*node, effects),
+            FirstDiskQuery { disk } => self.handle_first_disk_query(from, *disk, effects),
+            FirstDiskResponse { disk, vouches, own } => {
+                self.handle_first_disk_response((from, *own), (*disk, *vouches), effects);
             }
         }
     }
 
+    /// Handles a tick: a leader sends a heartbeat, and any other node counts down its election timeout.
     fn timer(&mut self, _: u32, effects: &mut Effects) {
-        effects.push(Effect::SetTimer(TICK, TICKS));
+        effects.push(Effect::SetTimer(TICK, TICK_TIMER));
         self.ticks += 1;
-        self.ask_again(effects);
+        self.retry_requests(effects);
         if !self.disks.is_known() {
-            self.ask_about_disk(effects);
+            self.send_first_disk_query(effects);
             return;
         }
-        self.ask_for_changes(effects);
+        self.send_pending_changes(effects);
         if matches!(self.role, Role::Leader(_)) {
-            self.give_a_sign_of_life(effects);
+            self.broadcast_heartbeat(effects);
             return;
         }
-        self.loyal = self.loyal.saturating_sub(1);
-        self.patience = self.patience.saturating_sub(1);
-        if self.patience == 0 && self.may_lead() {
-            self.sound_out(effects);
+        self.leader_stickiness_ticks = self.leader_stickiness_ticks.saturating_sub(1);
+        self.election_timeout_ticks = self.election_timeout_ticks.saturating_sub(1);
+        if self.election_timeout_ticks == 0 && self.may_campaign() {
+            self.start_pre_vote(effects);
         }
     }
 
     fn change_members(&mut self, change: Change, effects: &mut Effects) {
-        self.wish_for(change, effects);
+        self.request_change(change, effects);
     }
 
     fn remove_member(&mut self, node: u32, effects: &mut Effects) {
-        self.wish_gone(node, effects);
+        self.request_removal(node, effects);
     }
 
     fn membership(&self) -> Option<Membership> {
@@ -318,46 +330,52 @@ impl Raft {
         (0..self.nodes).filter(move |node| *node != me)
     }
 
-    /// Sends a message of the present term.
+    /// Sends an RPC with the current term.
     fn send(&self, to: u32, body: Consensus, effects: &mut Effects) {
-        let (term, disk) = (self.promise.term, self.disks.number());
+        let (term, disk) = (self.hard_state.term, self.disks.number());
         let message = Message::Consensus { term, disk, body };
         effects.push(Effect::Send(to, message));
     }
 
-    /// Makes everything durable that was written, before what follows leaves the node.
+    /// Makes all writes so far durable before any later message leaves the node.
     fn sync(&self, effects: &mut Effects) {
         if self.omitted != Some(Safeguard::SyncBeforeSend) {
             effects.push(Effect::Sync);
         }
     }
 
-    /// Handles a message of the protocol for consensus.
-    fn agree(&mut self, from: Member, term: u64, body: &Consensus, effects: &mut Effects) {
+    /// Applies leader stickiness and the rules for terms (paper §5.1), then dispatches an RPC to its handler.
+    fn handle_consensus(
+        &mut self,
+        from: Member,
+        term: u64,
+        body: &Consensus,
+        effects: &mut Effects,
+    ) {
         if !self.disks.is_known() {
             return;
         }
-        let disturbs = match body {
-            Consensus::RequestVote { resigned, .. } => *resigned != Some(self.promise.term),
-            Consensus::SoundOut { .. } => true,
+        let is_disruptive = match body {
+            RequestVote { resigned, .. } => *resigned != Some(self.hard_state.term),
+            PreVote { .. } => true,
             _ => false,
         };
-        if disturbs && self.is_loyal() {
-            // Even the term is ignored, so a candidate that is cut off from the leader alone does not bring it down.
+        if is_disruptive && self.has_leader_stickiness() {
+            // Even the term is ignored, so a candidate that is cut off from the leader alone cannot depose it.
             return;
         }
-        if term > self.promise.term {
-            self.enter(term, effects);
+        if term > self.hard_state.term {
+            self.advance_term(term, effects);
         }
-        if term < self.promise.term {
-            // The answer has the present term, from which the sender learns that its own is over.
+        if term < self.hard_state.term {
+            // The response carries the current term, which tells the sender that its own is stale.
             match body {
-                Consensus::RequestVote { .. } | Consensus::SoundOut { .. } => {
-                    self.send(from.node, Consensus::Vote { granted: false }, effects);
+                RequestVote { .. } | PreVote { .. } => {
+                    self.send(from.node, RequestVoteResponse { granted: false }, effects);
                 }
-                Consensus::Append { .. } | Consensus::Install { .. } => {
+                AppendEntries { .. } | InstallSnapshot { .. } => {
                     // Nothing of the request is echoed: its sender may lead again, and rounds restart in each term.
-                    let rejection = Consensus::Mismatch { from: 0, round: 0 };
+                    let rejection = AppendRejected { from: 0, round: 0 };
                     self.send(from.node, rejection, effects);
                 }
                 _ => {}
@@ -365,31 +383,39 @@ impl Raft {
             return;
         }
         match body {
-            Consensus::RequestVote { last, .. } => self.vote(from, *last, effects),
-            Consensus::Vote { granted } => self.count_vote(from, *granted, effects),
-            Consensus::SoundOut { last } => self.encourage(from, *last, effects),
-            Consensus::WouldVote => self.count_wanted(from, effects),
-            Consensus::HandOver { term } => self.hand_over(from, *term, effects),
-            Consensus::TakeOver { term } => self.take_over(*term, effects),
-            Consensus::Append {
-                previous,
+            RequestVote { last, .. } => self.handle_request_vote(from, *last, effects),
+            RequestVoteResponse { granted } => {
+                self.handle_request_vote_response(from, *granted, effects)
+            }
+            PreVote { last } => self.handle_pre_vote(from, *last, effects),
+            PreVoteGranted => self.handle_pre_vote_granted(from, effects),
+            TransferLeadership { term } => self.handle_transfer_leadership(from, *term, effects),
+            TimeoutNow { term } => self.handle_timeout_now(*term, effects),
+            AppendEntries {
+                previous: prev_log,
                 entries,
-                committed,
+                committed: leader_commit,
                 round,
             } => {
-                let entries = (*previous, &**entries);
-                self.take_entries(from.node, entries, (*committed, *round), effects);
+                let entries = (*prev_log, &**entries);
+                self.handle_append_entries(from.node, entries, (*leader_commit, *round), effects);
             }
-            Consensus::Install { snapshot, round } => {
-                self.install(from.node, snapshot, *round, effects);
+            InstallSnapshot { snapshot, round } => {
+                self.handle_install_snapshot(from.node, snapshot, *round, effects);
             }
-            Consensus::Appended { matched, round } => {
-                self.hear_of(from, Ok(*matched), *round, effects);
+            AppendAccepted {
+                matched: match_index,
+                round,
+            } => {
+                self.handle_append_entries_response(from, Ok(*match_index), *round, effects);
             }
-            // It rejects a request of an earlier term, so it says nothing about this term's log or rounds.
-            Consensus::Mismatch { from: 0, .. } => {}
-            Consensus::Mismatch { from: index, round } => {
-                self.hear_of(from, Err(*index), *round, effects);
+            // This rejects a request of an earlier term, so it says nothing about this term's log or rounds.
+            AppendRejected { from: 0, .. } => {}
+            AppendRejected {
+                from: next_index,
+                round,
+            } => {
+                self.handle_append_entries_response(from, Err(*next_index), *round, effects);
             }
         }
     }

@@ -1,266 +1,277 @@
-//! How the logs of all nodes become equal, and when an entry is committed.
+//! Log replication by `AppendEntries` (paper §5.3), the commit rule (paper §5.4.2), and log compaction with
+//! `InstallSnapshot` (paper §7). Also the leader's no-op (paper §8), heartbeats and `CheckQuorum` (thesis §6.2).
 
 use std::{collections::VecDeque, ops::RangeInclusive, sync::Arc};
 
 use super::{
-    Effects, LOYALTY, Raft, Role, Safeguard,
+    Effects, LEADER_STICKINESS_TICKS, Raft, Role, Safeguard,
     configuration::{Member, Members},
     freshness::Because,
-    identity::{Asked, Position},
+    identity::{Position, RequestKey},
     log::{Entry, Snapshot},
-    message::{Consensus, Place, Record},
+    message::{
+        AppendAccepted, AppendEntries, AppendRejected, InstallSnapshot, NoOp, Place, Record,
+    },
     requests::PendingRead,
     state::Command,
 };
 use crate::{Effect, RegisterAct, RegisterAnswer};
 
-/// The most entries in a message.
-const MOST_ENTRIES: usize = 64;
+/// The maximum number of entries in one `AppendEntries`.
+const MAX_ENTRIES_PER_MESSAGE: usize = 64;
 
-/// A snapshot is taken after at least this many entries, or as many as there are keys and clients, so that it costs no
-/// more than they do.
-const FEWEST_IN_SNAPSHOT: u64 = 32;
+/// Log compaction waits for this many entries, or for as many as there are keys and clients if that is more, so that a
+/// snapshot costs no more than the entries it replaces.
+const MIN_COMPACTION_ENTRIES: u64 = 32;
 
-/// After how many ticks without an answer from a majority a leader gives up.
-const MOST_SILENT: u32 = 2 * LOYALTY;
+/// `CheckQuorum`: a leader steps down after this many ticks without responses from a majority.
+const CHECK_QUORUM_TICKS: u32 = 2 * LEADER_STICKINESS_TICKS;
 
-/// What a leader knows in its term.
+/// The volatile state of a leader (paper, figure 2).
 #[derive(Debug)]
 pub(super) struct Leader {
-    /// The nodes by position. Its own element is not used.
+    /// The progress of each node, by position. The leader's own element is unused.
     followers: Vec<Progress>,
-    /// The number of its latest question whether it still leads.
+    /// The latest heartbeat round. Responses from a majority confirm the leadership as of that round.
     pub(super) round: u64,
-    /// Everything that may have been committed in earlier terms is committed when this index is.
-    pub(super) began: u64,
-    /// The reads that wait for an answer to such a question, in order.
-    pub(super) reads: VecDeque<PendingRead>,
-    /// For how many ticks no majority has answered.
-    silent: u32,
-    /// Until then nobody else can be elected, by its wall clock.
+    /// The index of this term's no-op. Once it is committed, so is everything that earlier terms may have committed.
+    pub(super) no_op_index: u64,
+    /// The `ReadIndex` reads that wait for their heartbeat round, in order.
+    pub(super) pending_reads: VecDeque<PendingRead>,
+    /// The ticks since a majority last responded, for `CheckQuorum`.
+    ticks_without_quorum: u32,
+    /// The end of the lease by the leader's wall clock. No other leader can be elected before it.
     pub(super) lease_until_ns: u64,
 }
 
-/// What a leader knows of a node's log.
+/// A follower's replication progress, as its leader knows it.
 #[derive(Clone, Debug)]
 struct Progress {
-    /// The number of its disk, of which alone the rest is true.
+    /// The number of the follower's disk. The other fields hold only for this disk.
     disk: u64,
-    /// The first round that began after the leader had heard from this disk.
+    /// The first heartbeat round that started after the leader had heard from this disk.
     first_round: u64,
-    /// The first entry that was not sent yet.
-    next: u64,
-    /// Up to this entry its log is equal to the leader's.
-    matched: u64,
-    /// The latest round that it has answered.
+    /// `nextIndex`: the next entry to send.
+    next_index: u64,
+    /// `matchIndex`: the follower's log is known to match the leader's up to this index.
+    match_index: u64,
+    /// The latest heartbeat round that the follower has acknowledged.
     round: u64,
-    /// For how many ticks it has not answered.
-    unheard: u32,
+    /// The ticks since the follower's last response.
+    ticks_since_response: u32,
 }
 
 impl Leader {
-    /// A leader who knows nothing of the others yet and whose log ends with this index.
-    pub(super) fn new(nodes: u32, last: u64) -> Self {
-        let unknown = Progress {
+    /// The state of a newly elected leader whose log ends at `last_index`.
+    pub(super) fn new(nodes: u32, last_index: u64) -> Self {
+        let initial = Progress {
             disk: Member::FIRST_DISK,
             first_round: 0,
-            next: last + 1,
-            matched: 0,
+            next_index: last_index + 1,
+            match_index: 0,
             round: 0,
-            unheard: u32::MAX,
+            ticks_since_response: u32::MAX,
         };
         Self {
-            followers: vec![unknown; nodes as usize],
+            followers: vec![initial; nodes as usize],
             round: 0,
-            began: 0,
-            reads: VecDeque::new(),
-            silent: 0,
+            no_op_index: 0,
+            pending_reads: VecDeque::new(),
+            ticks_without_quorum: 0,
             lease_until_ns: 0,
         }
     }
 
-    /// What it knows of a member, unless it has heard from another disk of that node since.
+    /// A member's progress, unless the leader has since heard from another disk of that node.
     fn progress(&self, member: Member) -> Option<&Progress> {
         let follower = self.followers.get(member.node as usize)?;
         (follower.disk == member.disk).then_some(follower)
     }
 
-    /// The greatest number that a majority has reached, if the leader itself has reached `own`.
-    fn of_majority(
+    /// The highest value that a quorum has reached, where the leader's value is `own`.
+    fn quorum_value(
         &self,
         members: &Members,
         (myself, own): (Member, u64),
-        number: impl Fn(&Progress) -> u64,
+        value: impl Fn(&Progress) -> u64,
     ) -> u64 {
-        members.reached(|member| {
+        members.quorum_value(|member| {
             if member == myself {
                 own
             } else {
-                self.progress(member).map_or(0, &number)
+                self.progress(member).map_or(0, &value)
             }
         })
     }
 
-    /// The latest round in which a majority has said that the leader still leads.
-    pub(super) fn confirmed(&self, members: &Members, myself: Member) -> u64 {
-        self.of_majority(members, (myself, self.round), |follower| follower.round)
+    /// The latest heartbeat round that a quorum has acknowledged.
+    pub(super) fn confirmed_round(&self, members: &Members, myself: Member) -> u64 {
+        self.quorum_value(members, (myself, self.round), |follower| follower.round)
     }
 
-    /// Whether a majority of these members has answered in the latest so many ticks.
-    pub(super) fn is_heard_by(&self, members: &Members, myself: Member, ticks: u32) -> bool {
-        let answers = |follower: &Progress| (follower.unheard <= ticks).into();
-        self.of_majority(members, (myself, 1), answers) > 0
+    /// Whether a quorum of `members` has responded within the last `ticks` ticks.
+    pub(super) fn is_quorum_active(&self, members: &Members, myself: Member, ticks: u32) -> bool {
+        let is_active = |follower: &Progress| (follower.ticks_since_response <= ticks).into();
+        self.quorum_value(members, (myself, 1), is_active) > 0
     }
 
-    /// Whether a node has the whole log, up to the last entry.
-    pub(super) fn has_all(&self, member: Member, last: u64) -> bool {
+    /// Whether a member's log matches the leader's up to `last_index`.
+    pub(super) fn has_whole_log(&self, member: Member, last_index: u64) -> bool {
         let progress = self.progress(member);
-        progress.is_some_and(|follower| follower.matched == last)
+        progress.is_some_and(|follower| follower.match_index == last_index)
     }
 
-    /// Whether a node lacks no more of these entries than a message takes.
-    pub(super) fn is_close(&self, member: Member, committed: u64) -> bool {
+    /// Whether one `AppendEntries` can carry all committed entries that a member lacks (thesis §4.2.1).
+    pub(super) fn is_caught_up(&self, member: Member, commit_index: u64) -> bool {
         let progress = self.progress(member);
-        progress.is_some_and(|follower| follower.matched + MOST_ENTRIES as u64 > committed)
+        progress.is_some_and(|follower| {
+            follower.match_index + MAX_ENTRIES_PER_MESSAGE as u64 > commit_index
+        })
     }
 
     /// Whether a majority has confirmed this term since the leader first heard from a node's disk.
     ///
-    /// If so, no earlier disk of that node has won a later term. Otherwise the new disk could stand for such a term, and
-    /// count late copies of the votes for the old one: a vote does not name the candidate's disk.
+    /// If so, no earlier disk of that node has won a later term. Otherwise the new disk could campaign in such a term
+    /// and count late copies of the votes for the old one: a vote does not name the candidate's disk.
     pub(super) fn is_confirmed_since(
         &self,
-        disk: Member,
+        member: Member,
         members: &Members,
         myself: Member,
     ) -> bool {
-        let progress = self.progress(disk);
-        progress.is_some_and(|follower| follower.first_round <= self.confirmed(members, myself))
+        let progress = self.progress(member);
+        progress
+            .is_some_and(|follower| follower.first_round <= self.confirmed_round(members, myself))
     }
 }
 
 impl Raft {
-    /// Begins its term as the leader.
-    pub(super) fn begin_term(&mut self, effects: &mut Effects) {
+    /// Starts a leader's term: appends a no-op entry and sends the first heartbeat.
+    pub(super) fn start_leader_term(&mut self, effects: &mut Effects) {
         let last = self.log.last().index;
         if let (Role::Leader(leader), true) = (
             &mut self.role,
             self.omitted != Some(Safeguard::NoOpAtTermStart),
         ) {
-            // Who commits entries of earlier terms by counting needs none of its own.
-            leader.began = last + u64::from(self.omitted != Some(Safeguard::CommitCurrentTermOnly));
+            // The planted bug that commits entries of earlier terms by counting replicas needs no no-op.
+            leader.no_op_index =
+                last + u64::from(self.omitted != Some(Safeguard::CommitCurrentTermOnly));
         }
         if self.omitted != Some(Safeguard::NoOpAtTermStart)
             && self.omitted != Some(Safeguard::CommitCurrentTermOnly)
         {
-            self.propose(Command::Nothing, None, effects);
+            self.propose(NoOp, None, effects);
         }
-        self.give_a_sign_of_life(effects);
+        self.broadcast_heartbeat(effects);
     }
 
-    /// Puts a command into the log, and sends it to all.
+    /// Appends a command to the leader's log and replicates it.
     pub(super) fn propose(
         &mut self,
         command: Command,
-        asked: Option<Asked>,
+        request_key: Option<RequestKey>,
         effects: &mut Effects,
     ) {
-        let is_write = matches!(&command, Command::Act { act, .. } if act.changes_always());
+        let is_write = matches!(&command, Command::Act { act, .. } if act.is_blind_write());
         let entry = Arc::new(Entry {
-            term: self.promise.term,
+            term: self.hard_state.term,
             command,
         });
         let index = self.log.push(Arc::clone(&entry));
         effects.push(Effect::Persist(Place::Entry(index), Record::Entry(entry)));
         self.sync(effects);
-        if let (Some(asked), true, false) = (
-            asked,
+        if let (Some(request_key), true, false) = (
+            request_key,
             is_write,
             self.omitted != Some(Safeguard::CommitBeforeResponse),
         ) {
-            self.tell(asked, RegisterAnswer::Done, Because::Logged, effects);
-        } else if let Some(asked) = asked {
-            self.proposed.insert(index, (self.promise.term, asked));
+            self.respond(request_key, RegisterAnswer::Done, Because::Logged, effects);
+        } else if let Some(request_key) = request_key {
+            self.proposals
+                .insert(index, (self.hard_state.term, request_key));
         }
-        self.send_entries_to_all(effects);
-        self.commit(effects);
+        self.broadcast_append_entries(effects);
+        self.advance_commit_index(effects);
     }
 
-    pub(super) fn send_entries_to_all(&mut self, effects: &mut Effects) {
+    pub(super) fn broadcast_append_entries(&mut self, effects: &mut Effects) {
         for peer in self.peers() {
-            self.send_entries(peer, effects);
+            self.send_append_entries(peer, effects);
         }
     }
 
-    /// Sends a follower what it was not sent yet, or nothing, as a sign of life.
-    fn send_entries(&mut self, peer: u32, effects: &mut Effects) {
+    /// Sends `AppendEntries` from a follower's `next_index` on; without entries it is a heartbeat. Sends
+    /// `InstallSnapshot` instead if those entries were compacted.
+    fn send_append_entries(&mut self, peer: u32, effects: &mut Effects) {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let (round, committed) = (leader.round, self.committed);
+        let (round, commit_index) = (leader.round, self.commit_index);
         let Some(follower) = leader.followers.get_mut(peer as usize) else {
             return;
         };
         let snapshot = self.log.snapshot();
-        let previous = self.log.position(follower.next.saturating_sub(1));
-        let body = if let Some(previous) = previous {
-            let entries = self.log.from(follower.next, MOST_ENTRIES);
-            follower.next += entries.len() as u64;
-            Consensus::Append {
-                previous,
+        let prev_log = self.log.position(follower.next_index.saturating_sub(1));
+        let body = if let Some(prev_log) = prev_log {
+            let entries = self
+                .log
+                .entries_from(follower.next_index, MAX_ENTRIES_PER_MESSAGE);
+            follower.next_index += entries.len() as u64;
+            AppendEntries {
+                previous: prev_log,
                 entries,
-                committed,
+                committed: commit_index,
                 round,
             }
         } else {
-            follower.next = snapshot.last.index + 1;
+            follower.next_index = snapshot.last.index + 1;
             let snapshot = snapshot.clone();
-            Consensus::Install { snapshot, round }
+            InstallSnapshot { snapshot, round }
         };
         self.send(peer, body, effects);
     }
 
-    /// Tells the others that it still leads, and gives up if no majority answers for long.
-    pub(super) fn give_a_sign_of_life(&mut self, effects: &mut Effects) {
+    /// Runs `CheckQuorum`, stepping down if no majority has responded for too long, and otherwise sends a heartbeat.
+    pub(super) fn broadcast_heartbeat(&mut self, effects: &mut Effects) {
         let myself = self.myself();
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
         for follower in &mut leader.followers {
-            follower.unheard = follower.unheard.saturating_add(1);
+            follower.ticks_since_response = follower.ticks_since_response.saturating_add(1);
         }
-        leader.silent += 1;
-        if leader.is_heard_by(self.log.members(), myself, leader.silent) {
-            leader.silent = 0;
+        leader.ticks_without_quorum += 1;
+        if leader.is_quorum_active(self.log.members(), myself, leader.ticks_without_quorum) {
+            leader.ticks_without_quorum = 0;
         }
-        // Who relies on too long a lease does not give up before it ends.
-        let most = MOST_SILENT
+        // With the planted bug, the leader must not step down before its overlong lease ends.
+        let max_ticks = CHECK_QUORUM_TICKS
             * if self.omitted != Some(Safeguard::ShortLease) {
                 1
             } else {
                 3
             };
-        if leader.silent > most {
+        if leader.ticks_without_quorum > max_ticks {
             self.leader = None;
-            self.follow();
+            self.become_follower();
             return;
         }
-        self.ask_who_follows(effects);
+        self.start_heartbeat_round(effects);
     }
 
-    /// Begins another round, in which a majority must answer before a read is answered.
-    pub(super) fn ask_who_follows(&mut self, effects: &mut Effects) {
+    /// Starts a heartbeat round. `ReadIndex` reads wait until a majority has acknowledged it.
+    pub(super) fn start_heartbeat_round(&mut self, effects: &mut Effects) {
         if let Role::Leader(leader) = &mut self.role {
             leader.round += 1;
         }
-        self.send_entries_to_all(effects);
+        self.broadcast_append_entries(effects);
     }
 
-    /// Handles a follower's answer: up to where its log is equal, or from where on it needs entries.
-    pub(super) fn hear_of(
+    /// Handles `AppendAccepted` (`Ok` with the match index) or `AppendRejected` (`Err` with the next index to try).
+    pub(super) fn handle_append_entries_response(
         &mut self,
         from: Member,
-        matched: Result<u64, u64>,
+        result: Result<u64, u64>,
         round: u64,
         effects: &mut Effects,
     ) {
@@ -271,224 +282,243 @@ impl Raft {
             return;
         };
         if follower.disk != from.disk {
-            // What the disk before had is lost.
-            (follower.disk, follower.matched, follower.round) = (from.disk, 0, 0);
+            // The entries on the previous disk are lost.
+            (follower.disk, follower.match_index, follower.round) = (from.disk, 0, 0);
             follower.first_round = leader.round + 1;
         }
-        follower.unheard = 0;
-        let is_late = round < follower.round;
+        follower.ticks_since_response = 0;
+        let is_stale = round < follower.round;
         follower.round = follower.round.max(round);
-        match matched {
-            Ok(matched) => {
-                follower.matched = follower.matched.max(matched);
-                follower.next = follower.next.max(matched + 1);
-                if follower.next <= self.log.last().index {
-                    self.send_entries(from.node, effects);
+        match result {
+            Ok(match_index) => {
+                follower.match_index = follower.match_index.max(match_index);
+                follower.next_index = follower.next_index.max(match_index + 1);
+                if follower.next_index <= self.log.last().index {
+                    self.send_append_entries(from.node, effects);
                 }
             }
-            Err(index) if index < follower.next && !is_late => {
-                follower.next = index.max(1);
-                self.send_entries(from.node, effects);
+            Err(index) if index < follower.next_index && !is_stale => {
+                follower.next_index = index.max(1);
+                self.send_append_entries(from.node, effects);
             }
             Err(_) => {}
         }
-        self.commit(effects);
-        self.answer_reads(effects);
+        self.advance_commit_index(effects);
+        self.serve_confirmed_reads(effects);
     }
 
-    /// Commits what a majority has.
-    fn commit(&mut self, effects: &mut Effects) {
+    /// Advances `commit_index` to the highest `match_index` of a quorum, if that entry is of the current term.
+    fn advance_commit_index(&mut self, effects: &mut Effects) {
         let Role::Leader(leader) = &self.role else {
             return;
         };
         let own = (self.myself(), self.log.last().index);
         let members = self.log.members();
-        let index = leader.of_majority(members, own, |follower| follower.matched);
+        let index = leader.quorum_value(members, own, |follower| follower.match_index);
         let term = self.log.position(index).map(|position| position.term);
-        // An entry of an earlier term can still be replaced, although a majority has it (figure 8 of the paper). It is
-        // committed together with the first one of this term.
-        let is_safe = term == Some(self.promise.term)
+        // An entry of an earlier term can still be overwritten although a majority has it (paper, figure 8). It is
+        // committed together with the first entry of the current term.
+        let is_safe = term == Some(self.hard_state.term)
             || self.omitted == Some(Safeguard::CommitCurrentTermOnly);
-        if index > self.committed && is_safe {
-            self.carry_out(index, effects);
-            self.go_on_with_change(effects);
+        if index > self.commit_index && is_safe {
+            self.commit_and_apply(index, effects);
+            self.advance_membership_change(effects);
         }
     }
 
-    /// Applies the entries up to an index to the state, and answers those who wait for them.
-    fn carry_out(&mut self, index: u64, effects: &mut Effects) {
-        while self.committed < index {
-            let Some(entry) = self.log.entry(self.committed + 1).cloned() else {
+    /// Advances `commit_index` to `index`, applies the entries to the state machine, and responds to their requests.
+    fn commit_and_apply(&mut self, index: u64, effects: &mut Effects) {
+        while self.commit_index < index {
+            let Some(entry) = self.log.entry(self.commit_index + 1).cloned() else {
                 break;
             };
-            self.committed += 1;
+            self.commit_index += 1;
             if let Command::Members(members) = &entry.command {
-                self.note_removed(members, effects);
+                self.clear_completed_removals(members, effects);
             }
             let state = Arc::make_mut(&mut self.state);
             if self.omitted == Some(Safeguard::DeduplicateRequests) {
-                state.forget_requests();
+                state.clear_sessions();
             }
-            let answer = state.apply(&entry.command, self.committed);
-            // Another leader may have committed the entry, or put another one in its place.
-            if let Some((term, asked)) = self.proposed.remove(&self.committed)
-                && let Some(answer) = answer
+            let response = state.apply(&entry.command, self.commit_index);
+            // Another leader may have committed the entry, or overwritten it.
+            if let Some((term, request_key)) = self.proposals.remove(&self.commit_index)
+                && let Some(response) = response
                 && term == entry.term
             {
-                self.tell(asked, answer, Because::Logged, effects);
+                self.respond(request_key, response, Because::Logged, effects);
             }
         }
-        self.answer_those_behind(effects);
-        self.answer_reads(effects);
-        self.shorten(effects);
+        self.serve_reads_awaiting_apply(effects);
+        self.serve_confirmed_reads(effects);
+        self.compact_log(effects);
     }
 
-    /// Puts a snapshot in the place of the entries that were carried out, if they are many.
-    fn shorten(&mut self, effects: &mut Effects) {
-        let many = if self.omitted != Some(Safeguard::SessionsInSnapshots) {
-            FEWEST_IN_SNAPSHOT.max(self.state.size() as u64)
+    /// Log compaction: replaces the applied entries with a snapshot, if there are enough of them.
+    fn compact_log(&mut self, effects: &mut Effects) {
+        let threshold = if self.omitted != Some(Safeguard::SessionsInSnapshots) {
+            MIN_COMPACTION_ENTRIES.max(self.state.size() as u64)
         } else {
-            // Where a snapshot loses something, many of them show it soon.
-            FEWEST_IN_SNAPSHOT / 8
+            // Frequent snapshots expose this planted bug sooner.
+            MIN_COMPACTION_ENTRIES / 8
         };
-        let last = self.log.position(self.committed);
+        let last = self.log.position(self.commit_index);
         let (Some(last), true) = (
             last,
-            self.committed - self.log.snapshot().last.index >= many,
+            self.commit_index - self.log.snapshot().last.index >= threshold,
         ) else {
             return;
         };
-        self.mechanisms.shortened += 1;
+        self.mechanisms.compactions += 1;
         let mut state = Arc::clone(&self.state);
         if self.omitted == Some(Safeguard::SessionsInSnapshots) {
-            Arc::make_mut(&mut state).forget_requests();
+            Arc::make_mut(&mut state).clear_sessions();
         }
         let snapshot = Snapshot {
             last,
             state,
-            members: self.log.members_at(self.committed).clone(),
+            members: self.log.members_at(self.commit_index).clone(),
         };
-        self.begin_log_with(snapshot, effects);
+        self.replace_log_prefix(snapshot, effects);
     }
 
-    pub(super) fn begin_log_with(&mut self, snapshot: Snapshot, effects: &mut Effects) {
+    /// Replaces a prefix of the log with a snapshot, in memory and on storage.
+    pub(super) fn replace_log_prefix(&mut self, snapshot: Snapshot, effects: &mut Effects) {
         let last = snapshot.last.index;
-        let gone = self.log.begin_with(snapshot.clone());
+        let discarded = self.log.compact_to(snapshot.clone());
         let remove = |entries: RangeInclusive<u64>, effects: &mut Effects| {
             let places = entries.rev().map(Place::Entry);
             effects.extend(places.map(Effect::Remove));
         };
-        // A crash may keep only the first of these changes. Entries of another history must not follow the snapshot.
-        remove((last + 1).max(*gone.start())..=*gone.end(), effects);
+        // A crash may keep only a prefix of these changes. Conflicting entries must not follow the snapshot.
+        remove(
+            (last + 1).max(*discarded.start())..=*discarded.end(),
+            effects,
+        );
         effects.push(Effect::Persist(Place::Snapshot, Record::Snapshot(snapshot)));
-        remove(*gone.start()..=last.min(*gone.end()), effects);
+        remove(*discarded.start()..=last.min(*discarded.end()), effects);
     }
 
-    /// Follows a leader from which it has heard in this term.
-    fn hear_leader(&mut self, leader: u32) {
-        self.follow();
+    /// Recognizes the leader of the current term: renews leader stickiness and resets the election timeout.
+    fn follow_leader(&mut self, leader: u32) {
+        self.become_follower();
         self.leader = Some(leader);
-        self.loyal = LOYALTY;
-        self.be_patient();
+        self.leader_stickiness_ticks = LEADER_STICKINESS_TICKS;
+        self.reset_election_timeout();
     }
 
-    /// Takes the entries that a leader sends, if the one before them is there.
-    pub(super) fn take_entries(
+    /// Handles `AppendEntries`: runs the consistency check, truncates conflicting entries, appends the new ones, and
+    /// applies what the leader has committed.
+    pub(super) fn handle_append_entries(
         &mut self,
         from: u32,
-        (mut previous, entries): (Position, &[Arc<Entry>]),
-        (committed, round): (u64, u64),
+        (mut prev_log, entries): (Position, &[Arc<Entry>]),
+        (leader_commit, round): (u64, u64),
         effects: &mut Effects,
     ) {
-        self.hear_leader(from);
-        let matched = previous.index + entries.len() as u64;
+        self.follow_leader(from);
+        let match_index = prev_log.index + entries.len() as u64;
         let snapshot = self.log.snapshot().last;
         // Committed entries are the same everywhere.
-        let known = snapshot.index.saturating_sub(previous.index);
-        let known = usize::try_from(known).unwrap_or(usize::MAX);
-        let entries = entries.get(known..).unwrap_or_default();
-        if known > 0 {
-            previous = snapshot;
+        let compacted = snapshot.index.saturating_sub(prev_log.index);
+        let compacted = usize::try_from(compacted).unwrap_or(usize::MAX);
+        let entries = entries.get(compacted..).unwrap_or_default();
+        if compacted > 0 {
+            prev_log = snapshot;
         }
-        if self.log.position(previous.index) != Some(previous) {
-            let from_there = self.first_in_doubt(previous.index);
-            let body = Consensus::Mismatch {
-                from: from_there,
+        if self.log.position(prev_log.index) != Some(prev_log) {
+            let next_index = self.conflict_index(prev_log.index);
+            let body = AppendRejected {
+                from: next_index,
                 round,
             };
             self.send(from, body, effects);
             return;
         }
-        let mut is_new = false;
-        for (index, entry) in (previous.index + 1..).zip(entries) {
-            let here = self.log.entry(index).map(|entry| entry.term);
-            if here == Some(entry.term) {
+        let mut has_appended = false;
+        for (index, entry) in (prev_log.index + 1..).zip(entries) {
+            let local_term = self.log.entry(index).map(|entry| entry.term);
+            if local_term == Some(entry.term) {
                 continue;
             }
-            self.drop_from(index, effects);
+            self.truncate_log(index, effects);
             self.log.push(Arc::clone(entry));
             let record = Record::Entry(Arc::clone(entry));
             effects.push(Effect::Persist(Place::Entry(index), record));
-            is_new = true;
+            has_appended = true;
         }
-        if is_new {
+        if has_appended {
             self.sync(effects);
         }
-        self.send(from, Consensus::Appended { matched, round }, effects);
-        self.carry_out(committed.min(matched), effects);
+        self.send(
+            from,
+            AppendAccepted {
+                matched: match_index,
+                round,
+            },
+            effects,
+        );
+        self.commit_and_apply(leader_commit.min(match_index), effects);
     }
 
-    /// The index from which on its log may differ from the leader's, who has another entry at `index`: the whole
-    /// term of the entry is in doubt.
-    fn first_in_doubt(&self, index: u64) -> u64 {
+    /// The index from which the leader should retry after the consistency check failed at `index`. It skips the whole
+    /// term of the conflicting entry (paper §5.3).
+    fn conflict_index(&self, index: u64) -> u64 {
         let last = self.log.last().index;
         if index > last {
             return last + 1;
         }
         let term = |index| self.log.position(index).map(|position| position.term);
-        let (mut first, doubtful) = (index, term(index));
-        while first > self.committed + 1 && term(first - 1) == doubtful {
+        let (mut first, conflict_term) = (index, term(index));
+        while first > self.commit_index + 1 && term(first - 1) == conflict_term {
             first -= 1;
         }
         first
     }
 
-    /// Removes the entries from an index on, the last one first: a crash may keep only some of the removals.
-    fn drop_from(&mut self, index: u64, effects: &mut Effects) {
+    /// Removes the entries from `index` on, the last one first: a crash may keep only some of the removals.
+    fn truncate_log(&mut self, index: u64, effects: &mut Effects) {
         while self.log.last().index >= index && self.log.len() > 0 {
             effects.push(Effect::Remove(Place::Entry(self.log.last().index)));
             self.log.pop();
-            self.mechanisms.replaced += 1;
+            self.mechanisms.truncated += 1;
         }
     }
 
-    /// Takes a leader's snapshot, unless it has more already.
-    pub(super) fn install(
+    /// Handles `InstallSnapshot`. A snapshot that does not exceed `commit_index` is only acknowledged.
+    pub(super) fn handle_install_snapshot(
         &mut self,
         from: u32,
         snapshot: &Snapshot,
         round: u64,
         effects: &mut Effects,
     ) {
-        self.hear_leader(from);
-        let matched = snapshot.last.index;
-        if matched > self.committed {
-            self.mechanisms.installed += 1;
-            self.committed = matched;
-            self.proposed = self.proposed.split_off(&(matched + 1));
+        self.follow_leader(from);
+        let match_index = snapshot.last.index;
+        if match_index > self.commit_index {
+            self.mechanisms.snapshots_installed += 1;
+            self.commit_index = match_index;
+            self.proposals = self.proposals.split_off(&(match_index + 1));
             self.state = Arc::clone(&snapshot.state);
-            let snapshot = snapshot.clone().with_members(self.nodes);
-            self.begin_log_with(snapshot, effects);
+            let snapshot = snapshot.clone().or_initial_members(self.nodes);
+            self.replace_log_prefix(snapshot, effects);
             self.sync(effects);
-            self.answer_those_behind(effects);
+            self.serve_reads_awaiting_apply(effects);
         }
-        self.send(from, Consensus::Appended { matched, round }, effects);
+        self.send(
+            from,
+            AppendAccepted {
+                matched: match_index,
+                round,
+            },
+            effects,
+        );
     }
 }
 
 impl RegisterAct {
-    /// Whether it changes the key whatever is there.
-    const fn changes_always(&self) -> bool {
+    /// Whether the operation changes the key regardless of its current value.
+    const fn is_blind_write(&self) -> bool {
         matches!(self, Self::Write(_) | Self::Delete)
     }
 }

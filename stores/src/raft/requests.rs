@@ -1,162 +1,169 @@
-//! Clients' requests: any node takes them, and the leader answers them.
+//! Client interaction (paper §8): any node accepts a request and forwards it to the leader (thesis §6.2). The leader
+//! serves a read through the log, by `ReadIndex` (thesis §6.4) or under a lease (thesis §6.4.1).
 
 use super::{
     Effects, Raft, Reads, Role, Safeguard,
-    freshness::{Answered, Basis, Because, Clock, Freshness, Moment},
-    identity::Asked,
-    message::Message,
+    freshness::{Answered, Basis, Because, Clock, Freshness, Timestamp},
+    identity::RequestKey,
+    message::{Forward, ForwardResponse},
     state::Command,
 };
 use crate::{Effect, Key, RegisterAct, RegisterAnswer, RegisterRequest, RequestId};
 
-/// After how many ticks a node gives up a request.
-const MOST_TICKS: u32 = 25;
+/// A request times out after this many ticks.
+const REQUEST_TIMEOUT_TICKS: u32 = 25;
 
-/// After how many ticks without an answer a node asks the same leader again: a message may be lost.
-const AGAIN: u32 = 4;
+/// The interval between retries to the same leader, since a message may be lost.
+const RETRY_TICKS: u32 = 4;
 
-/// How long a leader answers reads by itself after a majority has followed it, by its own clock. The others are loyal
-/// for four ticks at least, so its clock may be a third too slow. It must not jump back.
+/// The duration of a lease by the leader's clock, from the start of a heartbeat round that a majority acknowledged.
+/// Leader stickiness lasts at least four ticks, so the clock may run a third too slow. It must not jump back.
 const LEASE_NS: u64 = 50_000_000;
 
-/// A request that a node has not answered yet.
+/// A client request without a response yet.
 #[derive(Clone, Debug)]
-pub(super) struct Waiting {
-    what: RegisterRequest,
-    /// When it came, if the answer tells how new this node's state is.
-    began: Option<Moment>,
+pub(super) struct PendingRequest {
+    request: RegisterRequest,
+    /// The arrival time, if the response will bound the staleness of this node's state.
+    received_at: Option<Timestamp>,
     ticks: u32,
-    /// The latest term in which a leader was asked.
-    asked_in: Option<u64>,
+    /// The latest term in which the request was forwarded to a leader.
+    forwarded_in_term: Option<u64>,
 }
 
-/// A read at the leader.
+/// A `ReadIndex` read that waits at the leader.
 #[derive(Debug)]
 pub(super) struct PendingRead {
-    pub(super) asked: Asked,
+    pub(super) request_key: RequestKey,
     key: Key,
-    /// The entries up to this one must have been carried out.
-    index: u64,
-    /// A majority must have answered this round.
+    /// The state machine must have applied the entries up to this index.
+    read_index: u64,
+    /// A majority must have acknowledged this heartbeat round.
     round: u64,
-    /// When it was asked for, by the leader's wall clock, if that begins a lease.
-    began_ns: Option<u64>,
+    /// The arrival time by the leader's wall clock, if the read starts a lease.
+    received_ns: Option<u64>,
 }
 
-/// How long a lease is with a planted bug: another leader may be elected in that time.
+/// The duration of a lease with a planted bug: long enough for another leader to be elected.
 const LONG_LEASE_NS: u64 = 10 * LEASE_NS;
 
 impl Raft {
-    /// Takes a client's request, and sees to it that the leader carries it out.
-    pub(super) fn asked(
+    /// Handles a client request: serves it locally if it accepts this node's state, and otherwise submits it.
+    pub(super) fn handle_client_request(
         &mut self,
         id: RequestId,
-        what: RegisterRequest,
+        request: RegisterRequest,
         wall_ns: Clock<'_>,
         effects: &mut Effects,
     ) {
-        let now = self.moment_of(&what, wall_ns);
-        let is_careless =
-            what.act == RegisterAct::Read && self.omitted == Some(Safeguard::LeaderOnlyReads);
-        let may_answer = is_careless.then_some(Because::Reached);
-        if let Some(because) = may_answer.or_else(|| self.may_answer(&what, now)) {
-            effects.push(Effect::Reply(id, self.answer_here(&what.key, because)));
+        let now = self.arrival_time(&request, wall_ns);
+        let skips_leader =
+            request.act == RegisterAct::Read && self.omitted == Some(Safeguard::LeaderOnlyReads);
+        let bug_reason = skips_leader.then_some(Because::Reached);
+        if let Some(reason) = bug_reason.or_else(|| self.local_read_reason(&request, now)) {
+            effects.push(Effect::Reply(id, self.read_locally(&request.key, reason)));
         } else if self.omitted != Some(Safeguard::AtomicTransactions) {
-            self.pass_on(id, what, now, Some(wall_ns), effects);
+            self.submit_request(id, request, now, Some(wall_ns), effects);
         } else {
-            self.ask_in_parts(id, what, wall_ns, effects);
+            self.submit_split(id, request, wall_ns, effects);
         }
     }
 
-    /// Asks the leader, and goes on asking until there is an answer or too much time has passed. A follower that needs no more
-    /// than an entry of the log waits for that first, until its next tick.
-    pub(super) fn pass_on(
+    /// Forwards a request to the leader; it is retried until it completes or times out. If a read only needs a certain
+    /// entry applied, a follower first waits for that entry until its next tick.
+    pub(super) fn submit_request(
         &mut self,
         id: RequestId,
-        what: RegisterRequest,
-        began: Option<Moment>,
+        request: RegisterRequest,
+        received_at: Option<Timestamp>,
         wall_ns: Option<Clock<'_>>,
         effects: &mut Effects,
     ) {
-        let needs = what.needs_entry();
-        let waiting = Waiting {
-            what,
-            began,
+        let required_index = request.required_index();
+        let pending = PendingRequest {
+            request,
+            received_at,
             ticks: 0,
-            asked_in: None,
+            forwarded_in_term: None,
         };
-        self.waiting.insert(id, waiting);
-        if let Some(index) = needs.filter(|_| self.leader != Some(self.me)) {
-            self.behind.insert((index, id));
+        self.pending_requests.insert(id, pending);
+        if let Some(index) = required_index.filter(|_| self.leader != Some(self.me)) {
+            self.awaiting_apply.insert((index, id));
         } else {
-            self.ask_leader(id, wall_ns, effects);
+            self.forward_to_leader(id, wall_ns, effects);
         }
     }
 
-    /// Takes a request out of those that wait for an answer.
-    fn take_waiting(&mut self, id: RequestId) -> Option<Waiting> {
-        let waiting = self.waiting.remove(&id)?;
-        if let Some(index) = waiting.what.needs_entry() {
-            self.behind.remove(&(index, id));
+    /// Removes and returns a pending request.
+    fn take_pending(&mut self, id: RequestId) -> Option<PendingRequest> {
+        let pending = self.pending_requests.remove(&id)?;
+        if let Some(index) = pending.request.required_index() {
+            self.awaiting_apply.remove(&(index, id));
         }
-        Some(waiting)
+        Some(pending)
     }
 
-    /// Answers the reads that waited for an entry which was carried out now.
-    pub(super) fn answer_those_behind(&mut self, effects: &mut Effects) {
-        while let Some((index, id)) = self.behind.first().copied()
-            && index <= self.committed
+    /// Serves the reads that waited for an entry which is now applied.
+    pub(super) fn serve_reads_awaiting_apply(&mut self, effects: &mut Effects) {
+        while let Some((index, id)) = self.awaiting_apply.first().copied()
+            && index <= self.commit_index
         {
-            let Some(waiting) = self.take_waiting(id) else {
+            let Some(pending) = self.take_pending(id) else {
                 return;
             };
-            let answered = self.answer_here(&waiting.what.key, Because::Reached);
-            self.reply(id, answered, effects);
+            let response = self.read_locally(&pending.request.key, Because::Reached);
+            self.reply(id, response, effects);
         }
     }
 
-    fn reply(&mut self, id: RequestId, answered: Answered, effects: &mut Effects) {
+    fn reply(&mut self, id: RequestId, response: Answered, effects: &mut Effects) {
         if self.omitted != Some(Safeguard::AtomicTransactions) {
-            effects.push(Effect::Reply(id, answered));
+            effects.push(Effect::Reply(id, response));
         } else {
-            self.answer_part(id, answered, effects);
+            self.complete_part(id, response, effects);
         }
     }
 
-    /// Asks the leader, if one is known, or carries the request out as the leader.
-    fn ask_leader(&mut self, id: RequestId, wall_ns: Option<Clock<'_>>, effects: &mut Effects) {
+    /// Forwards a pending request to the leader, if one is known. The leader handles its own requests directly.
+    fn forward_to_leader(
+        &mut self,
+        id: RequestId,
+        wall_ns: Option<Clock<'_>>,
+        effects: &mut Effects,
+    ) {
         let oldest = self
-            .waiting
+            .pending_requests
             .first_key_value()
             .map_or(id, |(first, _)| *first);
-        let (Some(waiting), Some(leader)) = (self.waiting.get_mut(&id), self.leader) else {
+        let (Some(pending), Some(leader)) = (self.pending_requests.get_mut(&id), self.leader)
+        else {
             return;
         };
-        waiting.asked_in = Some(self.promise.term);
-        let what = waiting.what.clone();
-        let request = Asked {
+        pending.forwarded_in_term = Some(self.hard_state.term);
+        let request = pending.request.clone();
+        let request_key = RequestKey {
             node: self.me,
-            life: self.life,
+            life: self.incarnation,
             id,
         };
         if leader == self.me {
-            self.lead(request, oldest, what, wall_ns, effects);
+            self.handle_forward(request_key, oldest, request, wall_ns, effects);
             return;
         }
-        self.mechanisms.passed_on += 1;
-        let ask = Message::Ask {
-            request,
+        self.mechanisms.forwarded += 1;
+        let message = Forward {
+            request: request_key,
             oldest,
-            what,
+            what: request,
         };
-        effects.push(Effect::Send(leader, ask));
+        effects.push(Effect::Send(leader, message));
     }
 
-    /// Carries out a request as the leader. There is no clock for a request from another node. If it does not lead any
-    /// more, the node that was asked will find the next leader.
-    pub(super) fn lead(
+    /// Handles `Forward`, or the leader's own request: serves a read or proposes an entry. Requests from other nodes
+    /// come without a clock. A node that no longer leads drops the request, and the sender retries at the next leader.
+    pub(super) fn handle_forward(
         &mut self,
-        request: Asked,
+        request_key: RequestKey,
         oldest: u64,
         RegisterRequest {
             key,
@@ -174,139 +181,158 @@ impl Raft {
         let reads = reads.unwrap_or(self.reads);
         if act == RegisterAct::Read && reads != Reads::Log {
             let wall_ns = wall_ns.filter(|_| reads == Reads::Lease);
-            self.read(request, key, wall_ns, effects);
+            self.serve_read(request_key, key, wall_ns, effects);
             return;
         }
         let command = Command::Act {
-            request,
+            request: request_key,
             oldest,
             key,
             act,
             numbered: numbered.filter(|_| self.omitted != Some(Safeguard::DeduplicateRetries)),
         };
-        self.propose(command, Some(request), effects);
+        self.propose(command, Some(request_key), effects);
     }
 
-    /// Reads a key as the leader, without an entry in the log. With a clock it may answer by a lease.
-    fn read(&mut self, asked: Asked, key: Key, wall_ns: Option<Clock<'_>>, effects: &mut Effects) {
+    /// Serves a read without a log entry: at once under a valid lease, which needs a clock, and otherwise by
+    /// `ReadIndex`.
+    fn serve_read(
+        &mut self,
+        request_key: RequestKey,
+        key: Key,
+        wall_ns: Option<Clock<'_>>,
+        effects: &mut Effects,
+    ) {
         let now_ns = wall_ns.map(|now| now());
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        let knows_all = self.committed >= leader.began;
-        let by_lease = now_ns.is_some_and(|now| now < leader.lease_until_ns);
-        if knows_all && by_lease || self.omitted == Some(Safeguard::ReadIndex) {
-            self.mechanisms.by_lease += u64::from(by_lease);
-            let answer = self.state.value(&key);
-            self.tell(asked, answer, Because::Leased, effects);
+        let is_no_op_committed = self.commit_index >= leader.no_op_index;
+        let has_lease = now_ns.is_some_and(|now| now < leader.lease_until_ns);
+        if is_no_op_committed && has_lease || self.omitted == Some(Safeguard::ReadIndex) {
+            self.mechanisms.lease_reads += u64::from(has_lease);
+            let response = self.state.value(&key);
+            self.respond(request_key, response, Because::Leased, effects);
             return;
         }
-        leader.reads.push_back(PendingRead {
-            asked,
+        leader.pending_reads.push_back(PendingRead {
+            request_key,
             key,
-            index: self.committed.max(leader.began),
+            read_index: self.commit_index.max(leader.no_op_index),
             round: leader.round + 1,
-            began_ns: now_ns,
+            received_ns: now_ns,
         });
-        self.ask_who_follows(effects);
-        self.answer_reads(effects);
+        self.start_heartbeat_round(effects);
+        self.serve_confirmed_reads(effects);
     }
 
-    /// Answers the reads for which a majority has said that it still leads.
-    pub(super) fn answer_reads(&mut self, effects: &mut Effects) {
+    /// Completes `ReadIndex`: serves the reads whose heartbeat round is confirmed and whose read index is applied. A
+    /// lease read among them renews the lease.
+    pub(super) fn serve_confirmed_reads(&mut self, effects: &mut Effects) {
         let myself = self.myself();
         while let Role::Leader(leader) = &mut self.role {
-            let confirmed = leader.confirmed(self.log.members(), myself);
-            let is_ready =
-                |read: &mut PendingRead| read.round <= confirmed && read.index <= self.committed;
-            let Some(read) = leader.reads.pop_front_if(is_ready) else {
+            let confirmed_round = leader.confirmed_round(self.log.members(), myself);
+            let is_ready = |read: &mut PendingRead| {
+                read.round <= confirmed_round && read.read_index <= self.commit_index
+            };
+            let Some(read) = leader.pending_reads.pop_front_if(is_ready) else {
                 return;
             };
-            if let Some(from_ns) = read.began_ns {
+            if let Some(start_ns) = read.received_ns {
                 let is_short = self.omitted != Some(Safeguard::ShortLease);
-                leader.lease_until_ns = from_ns + if is_short { LEASE_NS } else { LONG_LEASE_NS };
+                leader.lease_until_ns = start_ns + if is_short { LEASE_NS } else { LONG_LEASE_NS };
             }
-            let answer = self.state.value(&read.key);
-            self.tell(read.asked, answer, Because::Confirmed, effects);
+            let response = self.state.value(&read.key);
+            self.respond(read.request_key, response, Because::Confirmed, effects);
         }
     }
 
-    /// Tells the node that a client has asked what the answer is.
-    pub(super) fn tell(
+    /// Sends a response to the node that received the request from the client.
+    pub(super) fn respond(
         &mut self,
-        request: Asked,
-        answer: RegisterAnswer,
-        because: Because,
+        request_key: RequestKey,
+        response: RegisterAnswer,
+        reason: Because,
         effects: &mut Effects,
     ) {
-        let basis = self.basis(because);
-        if request.node == self.me {
-            self.answer(request, answer, basis, effects);
+        let basis = self.basis(reason);
+        if request_key.node == self.me {
+            self.handle_forward_response(request_key, response, basis, effects);
         } else {
-            let tell = Message::Tell {
-                request,
-                answer,
+            let message = ForwardResponse {
+                request: request_key,
+                answer: response,
                 basis,
             };
-            effects.push(Effect::Send(request.node, tell));
+            effects.push(Effect::Send(request_key.node, message));
         }
     }
 
-    /// Answers a client, unless that was done, or was asked in an earlier life.
-    pub(super) fn answer(
+    /// Handles `ForwardResponse`: replies to the client, unless the request has completed or belongs to an earlier
+    /// incarnation.
+    pub(super) fn handle_forward_response(
         &mut self,
-        request: Asked,
-        answer: RegisterAnswer,
+        request_key: RequestKey,
+        response: RegisterAnswer,
         basis: Basis,
         effects: &mut Effects,
     ) {
-        if request.life != self.life {
+        if request_key.life != self.incarnation {
             return;
         }
-        let Some(waiting) = self.take_waiting(request.id) else {
+        let Some(pending) = self.take_pending(request_key.id) else {
             return;
         };
-        if let Some(began) = waiting.began {
-            self.learn(began, basis.index);
+        if let Some(received_at) = pending.received_at {
+            self.update_freshness_bound(received_at, basis.index);
         }
         let basis = Some(basis);
-        self.reply(request.id, Answered { answer, basis }, effects);
+        self.reply(
+            request_key.id,
+            Answered {
+                answer: response,
+                basis,
+            },
+            effects,
+        );
     }
 
-    /// Asks again for what was not answered, since the leader or a message may be gone, and gives up what has waited for
-    /// too long.
-    pub(super) fn ask_again(&mut self, effects: &mut Effects) {
-        let (term, leads) = (self.promise.term, self.leader == Some(self.me));
-        let (mut again, mut given_up) = (Vec::new(), Vec::new());
-        for (id, waiting) in &mut self.waiting {
-            waiting.ticks += 1;
-            if waiting.ticks > MOST_TICKS {
-                given_up.push(*id);
+    /// Retries pending requests, since the leader may have changed or a message been lost, and fails those that have
+    /// timed out.
+    pub(super) fn retry_requests(&mut self, effects: &mut Effects) {
+        let (term, is_leader) = (self.hard_state.term, self.leader == Some(self.me));
+        let (mut to_retry, mut timed_out) = (Vec::new(), Vec::new());
+        for (id, pending) in &mut self.pending_requests {
+            pending.ticks += 1;
+            if pending.ticks > REQUEST_TIMEOUT_TICKS {
+                timed_out.push(*id);
                 continue;
             }
-            let is_asked = waiting.asked_in == Some(term);
-            if !is_asked || !leads && waiting.ticks.is_multiple_of(AGAIN) {
-                again.push(*id);
+            let is_forwarded = pending.forwarded_in_term == Some(term);
+            if !is_forwarded || !is_leader && pending.ticks.is_multiple_of(RETRY_TICKS) {
+                to_retry.push(*id);
             }
         }
-        for id in given_up {
-            let asked_in = self.take_waiting(id).and_then(|waiting| waiting.asked_in);
-            let answer = match asked_in {
-                // Nobody else has heard of it.
+        for id in timed_out {
+            let forwarded_in_term = self
+                .take_pending(id)
+                .and_then(|pending| pending.forwarded_in_term);
+            let response = match forwarded_in_term {
+                // The request never left this node.
                 None => RegisterAnswer::Unavailable,
                 Some(_) => RegisterAnswer::Unknown,
             };
-            self.reply(id, answer.into(), effects);
+            self.reply(id, response.into(), effects);
         }
-        for id in again {
-            self.ask_leader(id, None, effects);
+        for id in to_retry {
+            self.forward_to_leader(id, None, effects);
         }
     }
 }
 
 impl RegisterRequest {
-    /// The entry that a node must have carried out to answer it, if that is all it needs.
-    const fn needs_entry(&self) -> Option<u64> {
+    /// The index that a node must have applied to serve this request, if that is the only condition.
+    const fn required_index(&self) -> Option<u64> {
         match self.fresh {
             Some(Freshness::After(index)) => Some(index),
             _ => None,

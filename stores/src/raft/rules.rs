@@ -1,11 +1,11 @@
-//! What can be configured, and what a planted bug changes.
+//! The read modes (thesis §6.4), and the safeguards that planted bugs omit.
 
 use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
 
-/// How a leader makes sure that a read returns the latest value.
+/// How a leader makes reads linearizable.
 #[derive(
     Clone,
     Copy,
@@ -23,18 +23,18 @@ use strum::{IntoStaticStr, VariantArray};
 #[strum(serialize_all = "kebab-case")]
 #[serde(rename_all = "kebab-case")]
 pub enum Reads {
-    /// It asks the others whether it still leads, and answers when a majority says so: a read index.
+    /// `ReadIndex`: the leader responds once a majority has acknowledged a new heartbeat round.
     #[default]
     Index,
-    /// It puts the read into the log, as a write.
+    /// The leader appends the read to the log, like a write.
     Log,
-    /// For a while after a majority has followed it, it answers at once: the others elect nobody else as long. That
-    /// holds only while its wall clock does not run too slowly or jump back.
+    /// Lease reads: after a majority has acknowledged a heartbeat, the leader responds at once for as long as no other
+    /// leader can be elected. This is safe only if its wall clock neither runs too slowly nor jumps back.
     Lease,
 }
 
 impl Reads {
-    /// Why reads return the latest value, in a few words.
+    /// Why reads are linearizable, in a few words.
     pub(crate) const fn claim_because(self) -> &'static str {
         match self {
             Self::Index => "a leader that a majority follows answers reads",
@@ -52,7 +52,7 @@ impl fmt::Display for Reads {
     }
 }
 
-/// A text names no way to read.
+/// The error for a string that names no read mode.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is no way to read: use raft, raft:log or raft:lease")]
 pub struct UnknownReads(String);
@@ -72,13 +72,13 @@ impl FromStr for Reads {
 pub(crate) enum Safeguard {
     /// The hard state and log entries are durable before any message that depends on them is sent.
     SyncBeforeSend,
-    /// A node votes only for a candidate whose log is at least as up to date as its own (section 5.4.1).
+    /// A node votes only for a candidate whose log is at least as up to date as its own (paper §5.4.1).
     ElectionRestriction,
     /// A write is acknowledged only once it is committed.
     CommitBeforeResponse,
-    /// An entry of an earlier term is committed only together with one of the current term (section 5.4.2).
+    /// An entry of an earlier term is committed only together with one of the current term (paper §5.4.2).
     CommitCurrentTermOnly,
-    /// A new leader commits a no-op entry, since it does not know the commit index before (section 8).
+    /// A new leader commits a no-op entry, since it does not know the commit index before (paper §8).
     NoOpAtTermStart,
     /// A leader confirms its leadership with a round of heartbeats before it serves a read.
     ReadIndex,
@@ -90,7 +90,7 @@ pub(crate) enum Safeguard {
     DeduplicateRequests,
     /// A write that its client retries is recognized by the client's sequence number.
     DeduplicateRetries,
-    /// Snapshots include the sessions that deduplicate requests.
+    /// Snapshots include the client sessions that deduplicate requests.
     SessionsInSnapshots,
     /// A node that has lost its disk joins as a new member instead of voting as the old one.
     NewDiskRejoins,

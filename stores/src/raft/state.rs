@@ -1,4 +1,7 @@
-//! The replicated state: registers, and what was answered to requests that may come again.
+//! The replicated state machine: registers, and the client sessions that deduplicate requests (paper §8, thesis §6.3).
+//!
+//! There are two kinds of session: one for each node that forwards requests, and one for each client that numbers its
+//! writes. Field names appear in snapshots and in message traces, so they must not change.
 
 use std::collections::BTreeMap;
 
@@ -7,66 +10,66 @@ use serde_json::Value as Json;
 
 use super::{
     configuration::Members,
-    identity::{Asked, Life},
+    identity::{Incarnation, RequestKey},
 };
 use crate::{Key, NumberedWrite, RegisterAct, RegisterAnswer};
 
-/// What an entry of the log does to the state.
+/// The state machine command of a log entry.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {
-    /// Nothing.
+    /// `NoOp`: the no-op that a leader appends at the start of its term.
     Nothing,
     /// A client's request.
     Act {
-        /// The request, which is carried out once, however often it is in the log.
-        request: Asked,
-        /// The requests of this node's life before this one have been answered or given up.
+        /// Identifies the request, which is applied once however often it is in the log.
+        request: RequestKey,
+        /// The oldest pending request of that incarnation. Earlier ones have completed or timed out.
         oldest: u64,
         /// The key.
         key: Key,
-        /// What is done with it.
+        /// The operation.
         act: RegisterAct,
-        /// The client's own number for it.
+        /// The client's id and sequence number, if it gave any.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         numbered: Option<NumberedWrite>,
     },
-    /// Other members, or a step towards them. The registers stay as they are.
+    /// A configuration entry, joint or final. The registers are unchanged.
     Members(Members),
 }
 
-/// For how many clients the answer to the last numbered write is remembered.
-const MOST_CLIENTS: usize = 10_000;
+/// The maximum number of client sessions that keep their last response.
+const MAX_CLIENT_SESSIONS: usize = 10_000;
 
-/// The state after some entry of the log. It depends on the entries only.
+/// The state machine after some log entry. It depends only on the entries.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct State {
     #[serde(with = "pairs")]
     registers: BTreeMap<Key, Json>,
-    /// By node: the latest of its lives that has written.
+    /// By node: the session of its latest incarnation that has written.
     sessions: BTreeMap<u32, Session>,
-    /// The same for earlier disks of the nodes. Which disk is newer does not matter: their numbers come from clocks, which
-    /// may be set back.
+    /// The sessions of the nodes' earlier disks. Which disk is newer does not matter: disk numbers come from clocks,
+    /// which may be set back.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "pairs")]
     earlier_disks: BTreeMap<(u32, u64), Session>,
-    /// By client: the last write that it has numbered.
+    /// The client sessions: each client's last numbered write.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     clients: BTreeMap<String, LastWrite>,
-    /// By client: the number of its last write, if it was evicted from `clients`. Clients do not register, so nothing else
+    /// By client: its last sequence number, if it was evicted from `clients`. Clients do not register, so nothing else
     /// tells the retry of an evicted client from the first write of a new one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     evicted: BTreeMap<String, u64>,
-    /// How many numbered writes were carried out. It orders clients by their last one.
+    /// How many numbered writes were applied. It orders client sessions for eviction.
     #[serde(default, skip_serializing_if = "is_zero")]
     numbered: u64,
 }
 
-/// The last numbered write of a client.
+/// A client session: the sequence number and response of the client's last write.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct LastWrite {
     number: u64,
     answer: RegisterAnswer,
-    /// How many numbered writes there were before it.
+    /// How many numbered writes were applied before this one.
     after: u64,
 }
 
@@ -78,11 +81,11 @@ const fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
-/// What was answered to the requests of one life of a node.
+/// The session of one incarnation of a node: the responses to its requests.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Session {
-    life: Life,
-    /// Older requests can only be late copies.
+    life: Incarnation,
+    /// Older requests can only be late duplicates.
     oldest: u64,
     #[serde(with = "pairs")]
     answers: BTreeMap<u64, RegisterAnswer>,
@@ -90,7 +93,7 @@ struct Session {
 
 impl State {
     /// The state with these registers, which no client has written.
-    pub(super) fn with(registers: BTreeMap<Key, Json>) -> Self {
+    pub(super) fn with_registers(registers: BTreeMap<Key, Json>) -> Self {
         Self {
             registers,
             ..Self::default()
@@ -112,16 +115,16 @@ impl State {
         self.registers.len() + self.clients.len() + self.evicted.len()
     }
 
-    /// Forgets which requests were carried out.
-    pub(super) fn forget_requests(&mut self) {
+    /// Drops all sessions, and with them the means to detect duplicates.
+    pub(super) fn clear_sessions(&mut self) {
         self.sessions.clear();
         self.earlier_disks.clear();
         self.clients.clear();
         self.evicted.clear();
     }
 
-    /// Carries out the command of the entry with this index, and returns the answer to it. `None` for a copy of an old
-    /// request, for which nobody waits.
+    /// Applies the command of the entry at `index` and returns its response. Returns `None` if the command is no
+    /// request, or a duplicate of an old request that nobody awaits.
     pub(super) fn apply(&mut self, command: &Command, index: u64) -> Option<RegisterAnswer> {
         let Command::Act {
             request,
@@ -135,7 +138,7 @@ impl State {
         };
         let session = self.sessions.entry(request.node).or_default();
         if session.life.disk != request.life.disk {
-            session.change_disk(request, &mut self.earlier_disks);
+            session.switch_disk(request, &mut self.earlier_disks);
         }
         if request.life > session.life {
             *session = Session {
@@ -146,80 +149,75 @@ impl State {
         if request.life < session.life || request.id < session.oldest {
             return None;
         }
-        if let Some(answer) = session.answers.get(&request.id) {
-            return Some(answer.clone());
+        if let Some(response) = session.answers.get(&request.id) {
+            return Some(response.clone());
         }
-        let carry_out = |registers: &mut _| act.carry_out(key, index, registers);
-        let answer = match numbered {
+        let execute = |registers: &mut _| act.apply(key, index, registers);
+        let response = match numbered {
             Some(write) => {
                 let clients = (&mut self.clients, &mut self.evicted);
-                once(write, clients, &mut self.numbered, || {
-                    carry_out(&mut self.registers)
+                apply_once(write, clients, &mut self.numbered, || {
+                    execute(&mut self.registers)
                 })
             }
-            None => carry_out(&mut self.registers),
+            None => execute(&mut self.registers),
         };
         session.oldest = session.oldest.max(*oldest);
         session.answers = session.answers.split_off(&session.oldest);
-        session.answers.insert(request.id, answer.clone());
-        Some(answer)
+        session.answers.insert(request.id, response.clone());
+        Some(response)
     }
 }
 
 impl Session {
-    /// Takes up what was answered to the node with the disk of this request, and puts aside what belongs to the other one.
-    fn change_disk(&mut self, request: &Asked, others: &mut BTreeMap<(u32, u64), Self>) {
+    /// Switches to the session of the request's disk, and moves the current session to `others`.
+    fn switch_disk(&mut self, request: &RequestKey, others: &mut BTreeMap<(u32, u64), Self>) {
         let found = others.remove(&(request.node, request.life.disk));
         let before = std::mem::replace(self, found.unwrap_or_default());
-        if before.life != Life::default() {
+        if before.life != Incarnation::default() {
             others.insert((request.node, before.life.disk), before);
         }
     }
 }
 
-/// Carries out a numbered write, unless that was done: then it returns the old answer. Depends on the log only, so all nodes
-/// remember the same clients.
-fn once(
+/// Applies a numbered write, or returns the cached response if it is a retry. This depends only on the log, so all
+/// nodes keep the same client sessions.
+fn apply_once(
     write: &NumberedWrite,
     (clients, evicted): (&mut BTreeMap<String, LastWrite>, &mut BTreeMap<String, u64>),
     after: &mut u64,
-    carry_out: impl FnOnce() -> RegisterAnswer,
+    execute: impl FnOnce() -> RegisterAnswer,
 ) -> RegisterAnswer {
     match clients.get(&write.client) {
         Some(last) if last.number == write.number => return last.answer.clone(),
-        // Its client has gone on, and waits for no answer.
+        // The client has moved on and awaits no response.
         Some(last) if last.number > write.number => return RegisterAnswer::Unknown,
         _ => {}
     }
     if evicted.get(&write.client) >= Some(&write.number) {
-        // The answer is gone, and the write must not run twice (Ongaro 2014, section 6.3).
+        // The response was evicted, and the write must not be applied twice (thesis §6.3).
         return RegisterAnswer::Unknown;
     }
     evicted.remove(&write.client);
-    let answer = carry_out();
+    let response = execute();
     let last = LastWrite {
         number: write.number,
-        answer: answer.clone(),
+        answer: response.clone(),
         after: *after,
     };
     *after += 1;
     clients.insert(write.client.clone(), last);
-    if clients.len() > MOST_CLIENTS {
+    if clients.len() > MAX_CLIENT_SESSIONS {
         let oldest = clients.iter().min_by_key(|(_, last)| last.after);
         let oldest = oldest.map(|(client, _)| client.clone());
         let oldest = oldest.and_then(|client| clients.remove_entry(&client));
         evicted.extend(oldest.map(|(client, last)| (client, last.number)));
     }
-    answer
+    response
 }
 
 impl RegisterAct {
-    fn carry_out(
-        &self,
-        key: &Key,
-        index: u64,
-        registers: &mut BTreeMap<Key, Json>,
-    ) -> RegisterAnswer {
+    fn apply(&self, key: &Key, index: u64, registers: &mut BTreeMap<Key, Json>) -> RegisterAnswer {
         let found = registers.get(key);
         match self {
             Self::Read => return RegisterAnswer::Value(found.cloned()),
@@ -237,10 +235,10 @@ impl RegisterAct {
             }
             Self::Transaction(parts) => {
                 let parts = parts.iter();
-                let answers = parts.map(|(key, part)| part.carry_out(key, index, registers));
+                let responses = parts.map(|(key, part)| part.apply(key, index, registers));
                 return RegisterAnswer::Each {
                     index,
-                    answers: answers.collect(),
+                    answers: responses.collect(),
                 };
             }
         }
@@ -248,7 +246,7 @@ impl RegisterAct {
     }
 }
 
-/// Maps as lists of pairs, since the keys of JSON objects are texts.
+/// Serializes maps as lists of pairs, since the keys of JSON objects must be strings.
 mod pairs {
     use std::collections::BTreeMap;
 
@@ -278,9 +276,9 @@ mod tests {
 
     fn write(starts: u64, id: u64, oldest: u64, value: u64) -> Command {
         Command::Act {
-            request: Asked {
+            request: RequestKey {
                 node: 0,
-                life: Life { disk: 0, starts },
+                life: Incarnation { disk: 0, starts },
                 id,
             },
             oldest,
@@ -291,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_numbered_write_is_carried_out_once_through_whatever_node() {
+    fn a_numbered_write_is_applied_once_through_any_node() {
         let mut state = State::default();
         let mut value_after = |node: u32, number: u64, value: u64| {
             let mut command = write(1, number + 10 * value, 1, value);
@@ -303,14 +301,14 @@ mod tests {
                 let client = "c1".to_owned();
                 *numbered = Some(NumberedWrite { client, number });
             }
-            let answer = state.apply(&command, 1);
-            (answer, state.value(&"x".into()))
+            let response = state.apply(&command, 1);
+            (response, state.value(&"x".into()))
         };
         let is = |value: u64| RegisterAnswer::Value(Some(value.into()));
         let done = Some(RegisterAnswer::Done);
         assert_eq!(value_after(0, 1, 10), (done.clone(), is(10)));
         assert_eq!(value_after(1, 2, 20), (done.clone(), is(20)));
-        assert_eq!(value_after(2, 2, 99), (done, is(20)), "sent again");
+        assert_eq!(value_after(2, 2, 99), (done, is(20)), "a retry");
         let late = Some(RegisterAnswer::Unknown);
         assert_eq!(value_after(1, 1, 99), (late, is(20)), "late");
     }
@@ -325,12 +323,12 @@ mod tests {
                 let client = client.to_owned();
                 *numbered = Some(NumberedWrite { client, number });
             }
-            let answer = state.apply(&command, id).unwrap();
-            (answer, state.registers[&Key::from("x")].as_u64().unwrap())
+            let response = state.apply(&command, id).unwrap();
+            (response, state.registers[&Key::from("x")].as_u64().unwrap())
         };
         let mut state = State::default();
         apply(&mut state, "evicted", 5, 1);
-        for client in 0..MOST_CLIENTS {
+        for client in 0..MAX_CLIENT_SESSIONS {
             apply(&mut state, &client.to_string(), 1, 2);
         }
         let snapshot = serde_json::to_string(&state).unwrap();
@@ -344,31 +342,35 @@ mod tests {
     }
 
     #[test]
-    fn a_request_is_carried_out_once_however_often_it_is_in_the_log() {
+    fn a_request_is_applied_once_however_often_it_is_in_the_log() {
         let mut state = State::default();
         let mut value_after = |command: &Command| {
-            let answer = state.apply(command, 1);
-            (answer.is_some(), state.value(&"x".into()))
+            let response = state.apply(command, 1);
+            (response.is_some(), state.value(&"x".into()))
         };
         let is = |value: u64| RegisterAnswer::Value(Some(value.into()));
         assert_eq!(value_after(&write(1, 1, 1, 10)), (true, is(10)));
         assert_eq!(value_after(&write(1, 2, 1, 20)), (true, is(20)));
-        assert_eq!(value_after(&write(1, 1, 1, 10)), (true, is(20)), "a copy");
+        assert_eq!(
+            value_after(&write(1, 1, 1, 10)),
+            (true, is(20)),
+            "a duplicate"
+        );
         assert_eq!(value_after(&write(1, 4, 4, 40)), (true, is(40)));
         assert_eq!(
             value_after(&write(1, 3, 1, 30)),
             (false, is(40)),
-            "given up"
+            "timed out"
         );
         assert_eq!(
             value_after(&write(2, 1, 1, 50)),
             (true, is(50)),
-            "a new life"
+            "a new incarnation"
         );
         assert_eq!(
             value_after(&write(1, 9, 1, 60)),
             (false, is(50)),
-            "an old life"
+            "an old incarnation"
         );
         let mut other_disk = |disk: u64, id: u64, value: u64| {
             let mut command = write(2, id, 1, value);
@@ -386,7 +388,7 @@ mod tests {
         assert_eq!(
             other_disk(7, 1, 70),
             (true, is(30)),
-            "a copy from the one before"
+            "a duplicate from the one before"
         );
         assert_eq!(other_disk(0, 1, 50), (true, is(30)), "and from the first");
         assert_eq!(other_disk(3, 2, 31), (true, is(31)));
