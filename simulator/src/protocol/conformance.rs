@@ -12,7 +12,7 @@
 //!
 //! The expected lines must come in this order for each destination, compared as JSON. Lines to other
 //! destinations are ignored, and so are lines after the last expected one. An expected error without a `text`
-//! matches any text. `STORE none` marks a case in a dialect that no store of this project speaks.
+//! matches any text. `STORE none` marks a case in a dialect that no store of this project supports.
 
 use serde_json::Value as Json;
 use sibcheck_base::outside::Outside;
@@ -29,7 +29,7 @@ pub struct Case {
     pub timeout_ms: u64,
     /// The lines to be written to the program, without their line ends.
     pub input: Vec<String>,
-    /// The lines that must come back.
+    /// The lines that the program must output.
     pub expected: Vec<Json>,
 }
 
@@ -39,16 +39,16 @@ pub struct Case {
 pub struct CaseError {
     /// The number of the line, from 1.
     pub line: usize,
-    /// What is wrong there, and what should stand there.
+    /// What is wrong there, and what is expected.
     pub what: String,
 }
 
 impl Case {
-    /// Reads a case.
+    /// Parses a case.
     ///
     /// # Errors
     ///
-    /// With the line that is wrong.
+    /// Names the invalid line.
     pub fn parse(text: &str) -> Result<Self, CaseError> {
         let mut case = Self {
             store: Some(StoreName::Versioned),
@@ -57,7 +57,7 @@ impl Case {
             expected: Vec::new(),
         };
         for (index, line) in text.lines().enumerate() {
-            let wrong = |what: String| CaseError {
+            let invalid = |what: String| CaseError {
                 line: index + 1,
                 what,
             };
@@ -65,28 +65,28 @@ impl Case {
             if line.is_empty() || line.starts_with('#') {
                 continue;
             }
-            let (word, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
+            let (keyword, rest) = line.split_once(char::is_whitespace).unwrap_or((line, ""));
             let rest = rest.trim();
-            match word {
+            match keyword {
                 "IN" => case.input.push(rest.to_owned()),
                 "OUT" => {
                     let json = serde_json::from_str(rest).map_err(|error| {
-                        wrong(format!("OUT needs a JSON object: {}", Outside(error)))
+                        invalid(format!("OUT needs a JSON object: {}", Outside(error)))
                     })?;
                     case.expected.push(json);
                 }
                 "STORE" if rest == "none" => case.store = None,
                 "STORE" => {
-                    let store = rest.parse().map_err(|error| wrong(format!("{error}")))?;
+                    let store = rest.parse().map_err(|error| invalid(format!("{error}")))?;
                     case.store = Some(store);
                 }
                 "TIMEOUT_MS" => {
                     case.timeout_ms = rest.parse().map_err(|error| {
-                        wrong(format!("TIMEOUT_MS needs a number, not {rest:?}: {error}"))
+                        invalid(format!("TIMEOUT_MS needs a number, not {rest:?}: {error}"))
                     })?;
                 }
                 other => {
-                    return Err(wrong(format!(
+                    return Err(invalid(format!(
                         "{other:?} is not known here; a line begins with IN, OUT, STORE, TIMEOUT_MS or #"
                     )));
                 }
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_in_a_case_are_told_with_their_line() {
+    fn errors_in_a_case_are_reported_with_their_line() {
         let message = |text: &str| Case::parse(text).unwrap_err().to_string();
         assert!(message("IN {}\nOUT {").starts_with("line 2: OUT needs"));
         assert!(message("IN {}").contains("would check nothing"));

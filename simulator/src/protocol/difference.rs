@@ -1,4 +1,4 @@
-//! Compares the expected lines with those that came: for each destination, line by line, as JSON.
+//! Compares expected with actual output: for each destination, line by line, as JSON.
 //!
 //! The lines for one destination are aligned by the longest common subsequence. So one extra or missing line
 //! counts as one difference, and does not make all later lines differ. O(expected × got) for each
@@ -13,48 +13,48 @@ use similar::{
     algorithms::{Capture, Replace, lcs},
 };
 
-/// The result of comparing expected lines with those that came.
+/// The result of comparing expected with actual lines.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Difference {
     /// By destination, in the order of their names.
     pub destinations: Vec<(String, Vec<Compared>)>,
 }
 
-/// A line, or an expected line and the one that came in its place.
+/// A line, or an expected line and the actual one in its place.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Compared {
-    /// The line came as expected.
+    /// The line is as expected.
     Same(Json),
-    /// Another line came in place of the expected one.
+    /// The actual line differs from the expected one.
     Other {
         /// The expected line.
         expected: Json,
-        /// The line that came.
+        /// The actual line.
         got: Json,
         /// Where they differ.
         fields: Vec<Field>,
     },
-    /// The expected line never came.
+    /// The expected line is missing.
     Missing(Json),
-    /// An extra line came before an expected one.
+    /// An extra line precedes an expected one.
     Unexpected(Json),
 }
 
-/// A place at which two lines differ.
+/// A field in which two lines differ.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Field {
     /// A JSON pointer (RFC 6901).
     pub pointer: String,
     /// The expected value; `None` if there should be none.
     pub expected: Option<Json>,
-    /// The value that came; `None` if there is none.
+    /// The actual value; `None` if there is none.
     pub got: Option<Json>,
 }
 
 impl Difference {
     /// Compares the lines. An expected error without a text matches any text.
     pub fn new(expected: &[Json], got: &[Json]) -> Self {
-        let mut lines: BTreeMap<String, (Vec<Expected<'_>>, Vec<Got<'_>>)> = BTreeMap::new();
+        let mut lines: BTreeMap<String, (Vec<Expected<'_>>, Vec<Actual<'_>>)> = BTreeMap::new();
         for line in expected {
             let (expected, _) = lines.entry(destination(line)).or_default();
             expected.push(Expected(line));
@@ -62,7 +62,7 @@ impl Difference {
         for line in got {
             // Lines to other destinations are ignored.
             if let Some((_, got)) = lines.get_mut(&destination(line)) {
-                got.push(Got(line));
+                got.push(Actual(line));
             }
         }
         let destinations = lines
@@ -72,19 +72,19 @@ impl Difference {
         Self { destinations }
     }
 
-    /// Whether all came as expected.
+    /// Whether all lines are as expected.
     pub fn is_none(&self) -> bool {
         self.first().is_none()
     }
 
-    /// How many lines came as expected.
+    /// Returns how many lines are as expected.
     pub fn same(&self) -> usize {
         self.lines()
             .filter(|(_, line)| matches!(line, Compared::Same(_)))
             .count()
     }
 
-    /// How many lines differ, are missing or are extra.
+    /// Returns how many lines differ, are missing or are extra.
     pub fn wrong(&self) -> usize {
         self.lines().count() - self.same()
     }
@@ -130,8 +130,8 @@ fn destination(line: &Json) -> String {
     }
 }
 
-/// True when a line matches the expected one.
-fn agrees(expected: &Json, got: &Json) -> bool {
+/// Whether a line matches the expected one.
+fn line_matches(expected: &Json, got: &Json) -> bool {
     let any_text = expected["body"]["type"] == "error" && expected["body"].get("text").is_none();
     if !any_text {
         return expected == got;
@@ -143,43 +143,47 @@ fn agrees(expected: &Json, got: &Json) -> bool {
     *expected == got
 }
 
-/// An expected line: equal to every line that agrees with it.
+/// An expected line: equal to every line that matches it.
 struct Expected<'a>(&'a Json);
 
-/// A line that came.
-struct Got<'a>(&'a Json);
+/// An actual line.
+struct Actual<'a>(&'a Json);
 
-impl PartialEq<Expected<'_>> for Got<'_> {
+impl PartialEq<Expected<'_>> for Actual<'_> {
     fn eq(&self, expected: &Expected<'_>) -> bool {
-        agrees(expected.0, self.0)
+        line_matches(expected.0, self.0)
     }
 }
 
-fn align(expected: &[Expected<'_>], got: &[Got<'_>]) -> Vec<Compared> {
+fn align(expected: &[Expected<'_>], got: &[Actual<'_>]) -> Vec<Compared> {
     let mut steps = Replace::new(Capture::new());
     let Ok(()) = lcs::diff(&mut steps, expected, 0..expected.len(), got, 0..got.len());
     let mut lines = Vec::new();
     for step in steps.into_inner().into_ops() {
-        let (should, is) = (&expected[step.old_range()], &got[step.new_range()]);
+        let (expected_run, actual_run) = (&expected[step.old_range()], &got[step.new_range()]);
         if step.tag() == DiffTag::Equal {
-            lines.extend(should.iter().map(|line| Compared::Same(line.0.clone())));
+            lines.extend(
+                expected_run
+                    .iter()
+                    .map(|line| Compared::Same(line.0.clone())),
+            );
             continue;
         }
         // Lines at the same place are compared, and the others are missing or extra.
-        let pairs = should.iter().zip(is);
-        lines.extend(pairs.map(|(expected, got)| other(expected.0, got.0)));
-        let missing = should.iter().skip(is.len());
+        let pairs = expected_run.iter().zip(actual_run);
+        lines.extend(pairs.map(|(expected, got)| mismatch(expected.0, got.0)));
+        let missing = expected_run.iter().skip(actual_run.len());
         lines.extend(missing.map(|line| Compared::Missing(line.0.clone())));
-        let extra = is.iter().skip(should.len());
+        let extra = actual_run.iter().skip(expected_run.len());
         lines.extend(extra.map(|line| Compared::Unexpected(line.0.clone())));
     }
-    // A node may go on after all that is expected.
+    // Output after the last expected line is allowed.
     let expected = |line: &Compared| !matches!(line, Compared::Unexpected(_));
     lines.truncate(lines.iter().rposition(expected).map_or(0, |last| last + 1));
     lines
 }
 
-fn other(expected: &Json, got: &Json) -> Compared {
+fn mismatch(expected: &Json, got: &Json) -> Compared {
     let mut fields = Vec::new();
     compare(Some(expected), Some(got), String::new(), &mut fields);
     Compared::Other {
@@ -191,18 +195,18 @@ fn other(expected: &Json, got: &Json) -> Compared {
 
 fn compare(expected: Option<&Json>, got: Option<&Json>, pointer: String, fields: &mut Vec<Field>) {
     match (expected, got) {
-        (Some(Json::Object(should)), Some(Json::Object(is))) => {
-            let also = is.keys().filter(|name| !should.contains_key(*name));
-            for name in should.keys().chain(also) {
+        (Some(Json::Object(wanted)), Some(Json::Object(actual))) => {
+            let extra = actual.keys().filter(|name| !wanted.contains_key(*name));
+            for name in wanted.keys().chain(extra) {
                 let step = name.replace('~', "~0").replace('/', "~1");
                 let pointer = format!("{pointer}/{step}");
-                compare(should.get(name), is.get(name), pointer, fields);
+                compare(wanted.get(name), actual.get(name), pointer, fields);
             }
         }
-        (Some(Json::Array(should)), Some(Json::Array(is))) => {
-            for index in 0..should.len().max(is.len()) {
+        (Some(Json::Array(wanted)), Some(Json::Array(actual))) => {
+            for index in 0..wanted.len().max(actual.len()) {
                 let pointer = format!("{pointer}/{index}");
-                compare(should.get(index), is.get(index), pointer, fields);
+                compare(wanted.get(index), actual.get(index), pointer, fields);
             }
         }
         (expected, got) if expected != got => fields.push(Field {
@@ -243,7 +247,7 @@ mod tests {
         assert_eq!(kinds(&expected, &got), "==");
         let in_order = [to("c1", 1), to("c1", 2), to("c1", 3)];
         let lines = |numbers: &[u32]| numbers.iter().map(|n| to("c1", *n)).collect::<Vec<_>>();
-        for (numbers, shown) in [
+        for (numbers, pattern) in [
             (&[1, 2, 3, 3][..], "==="),
             (&[1, 7, 3], "=~="),
             (&[1, 3], "=-="),
@@ -251,7 +255,7 @@ mod tests {
             (&[], "---"),
             (&[3], "--="),
         ] {
-            assert_eq!(kinds(&in_order, &lines(numbers)), shown, "{numbers:?}");
+            assert_eq!(kinds(&in_order, &lines(numbers)), pattern, "{numbers:?}");
         }
         // Lines in the wrong order still match in part.
         assert!(kinds(&in_order, &lines(&[2, 1, 3])).contains('='));
@@ -259,14 +263,14 @@ mod tests {
     }
 
     #[test]
-    fn differing_fields_are_pointed_at() {
+    fn differing_fields_are_reported_by_pointer() {
         let expected = [json!({"dest": "c1", "body": {"a/b": [1, {"x": 1}], "same": 0}})];
         let got = [json!({"dest": "c1", "body": {"a/b": [2, {}], "same": 0, "new": null}})];
         let difference = Difference::new(&expected, &got);
         let Some((_, Compared::Other { fields, .. })) = difference.first() else {
             panic!("{difference}");
         };
-        let told: Vec<_> = fields
+        let actual: Vec<_> = fields
             .iter()
             .map(|field| (field.pointer.as_str(), &field.expected, &field.got))
             .collect();
@@ -275,16 +279,16 @@ mod tests {
             ("/body/a~1b/1/x", &Some(json!(1)), &None),
             ("/body/new", &None, &Some(json!(null))),
         ];
-        assert_eq!(told, expected);
+        assert_eq!(actual, expected);
         assert_eq!((difference.same(), difference.wrong()), (0, 1));
     }
 
     #[test]
-    fn texts_of_errors_may_be_left_open() {
+    fn an_expected_error_without_text_matches_any_text() {
         let error = [json!({"dest": "c1", "body": {"type": "error", "code": 12}})];
-        let mut told = error.clone();
-        told[0]["body"]["text"] = "why".into();
-        assert!(Difference::new(&error, &told).is_none());
-        assert!(!Difference::new(&told, &error).is_none());
+        let mut actual = error.clone();
+        actual[0]["body"]["text"] = "why".into();
+        assert!(Difference::new(&error, &actual).is_none());
+        assert!(!Difference::new(&actual, &error).is_none());
     }
 }

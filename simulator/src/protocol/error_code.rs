@@ -9,17 +9,17 @@ use sibcheck_checkers_core::numbers::make_numbers_exact;
 pub enum ErrorCode {
     /// The operation did not finish in time.
     Timeout,
-    /// The node that was asked for does not exist.
+    /// The target node does not exist.
     NodeNotFound,
-    /// The node does not know this request.
+    /// The node does not support this request.
     NotSupported,
     /// The node cannot serve the request now.
     TemporarilyUnavailable,
-    /// The request does not have the right form.
+    /// The request is malformed.
     MalformedRequest,
     /// The node crashed while it served the request.
     Crash,
-    /// The operation was given up.
+    /// The operation was aborted.
     Abort,
     /// The key does not exist.
     KeyDoesNotExist,
@@ -34,8 +34,8 @@ pub enum ErrorCode {
 }
 
 impl ErrorCode {
-    /// The error in the body of an answer; `None` without a code, or with one that is not a whole number.
-    /// `20.0` counts as whole, because Lua writes numbers like that.
+    /// Parses the error code of a response body; `None` without a code, or with one that is not an integer. `20.0`
+    /// counts as an integer, because Lua writes numbers like that.
     pub fn of(body: &Map<String, Json>) -> Option<Self> {
         let mut code = body.get("code")?.clone();
         make_numbers_exact(&mut code);
@@ -57,7 +57,7 @@ impl ErrorCode {
         (30, Self::TxnConflict),
     ];
 
-    /// The error with this number.
+    /// Returns the error with this number.
     pub fn from_number(number: i64) -> Self {
         Self::LISTED
             .iter()
@@ -65,7 +65,7 @@ impl ErrorCode {
             .map_or(Self::Other(number), |(_, code)| *code)
     }
 
-    /// Its number on the wire.
+    /// Returns the error's number on the wire.
     pub fn number(self) -> i64 {
         match self {
             Self::Other(number) => number,
@@ -76,8 +76,7 @@ impl ErrorCode {
         }
     }
 
-    /// True when the operation certainly did not happen and will not. After any other error it may
-    /// still take effect.
+    /// Whether the operation certainly did not happen and will not. After any other error it may still take effect.
     pub fn is_definite(self) -> bool {
         !matches!(self, Self::Timeout | Self::Crash | Self::Other(_))
     }

@@ -1,5 +1,4 @@
-//! Recognises Maelstrom's standard workloads, so that a healthy node that cannot be judged yet is
-//! not blamed.
+//! Recognises Maelstrom's standard workloads, so that a healthy node that cannot be checked yet is not blamed.
 
 use std::fmt;
 
@@ -48,20 +47,20 @@ impl fmt::Display for Workload {
 /// The services that Maelstrom offers to nodes under these names.
 pub const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 
-/// Requests to a throw-away node, and what its answers show.
+/// Requests to a probe node, and how its responses identify a workload.
 #[derive(Clone, Debug)]
 pub struct WorkloadProbe {
-    /// The bodies, without their ids, one after the other.
+    /// The request bodies in order, without `msg_id`.
     pub requests: Vec<Json>,
-    /// The type of the answer that identifies the workload.
-    answer: &'static str,
+    /// The type of the response that identifies the workload.
+    response_type: &'static str,
     /// The workloads that these requests may belong to.
     candidates: &'static [Workload],
-    tells: fn(&[&Json]) -> Workload,
+    classify: fn(&[&Json]) -> Workload,
 }
 
 impl WorkloadProbe {
-    /// The bodies for a cluster with these nodes, all of which know each other.
+    /// Returns the request bodies for a fully connected cluster of these nodes.
     pub fn requests_to(&self, names: &[Actor]) -> Vec<Map<String, Json>> {
         let neighbours = |name: &Actor| {
             names
@@ -84,29 +83,31 @@ impl WorkloadProbe {
             .collect()
     }
 
-    /// The workload of a node that gave these answers: bodies, in their order.
-    pub fn recognise(&self, answers: &[&Json]) -> Option<Workload> {
-        let told = answers.iter().any(|body| body["type"] == self.answer);
-        told.then(|| (self.tells)(answers))
+    /// Identifies a node's workload from its response bodies, in order.
+    pub fn recognise(&self, responses: &[&Json]) -> Option<Workload> {
+        let matched = responses
+            .iter()
+            .any(|body| body["type"] == self.response_type);
+        matched.then(|| (self.classify)(responses))
     }
 
-    /// The possible workloads of a node that knew the requests, but did not answer all of them.
+    /// Returns the possible workloads of a node that supported the requests, but did not respond to all of them.
     pub const fn candidates(&self) -> &'static [Workload] {
         self.candidates
     }
 }
 
-/// All probes, each for a process of its own. A node that knows a request answers with its type and
-/// `_ok`. If two workloads have the same request, the content of the answers tells them apart.
+/// Returns all probes, each for a process of its own. A node that supports a request responds with its type and `_ok`.
+/// If two workloads have the same request, the content of the responses tells them apart.
 pub fn workload_probes() -> Vec<WorkloadProbe> {
     use Workload::{
         Broadcast, Counter, Echo, GSet, Kafka, LinKv, TxnListAppend, TxnRwRegister, UniqueIds,
     };
-    let probe = |requests, answer, candidates, tells| WorkloadProbe {
+    let probe = |requests, response_type, candidates, classify| WorkloadProbe {
         requests,
-        answer,
+        response_type,
         candidates,
-        tells,
+        classify,
     };
     vec![
         probe(
@@ -167,8 +168,8 @@ pub fn workload_probes() -> Vec<WorkloadProbe> {
 }
 
 /// Tells the workloads with an `add` apart: a counter reads as a number, and a set as a list.
-fn set_or_counter(answers: &[&Json]) -> Workload {
-    let read = answers.iter().find(|body| body["type"] == "read_ok");
+fn set_or_counter(responses: &[&Json]) -> Workload {
+    let read = responses.iter().find(|body| body["type"] == "read_ok");
     let is_number =
         read.is_some_and(|read| read["value"].is_number() || read["value"].as_str().is_some());
     if is_number {
@@ -179,8 +180,8 @@ fn set_or_counter(answers: &[&Json]) -> Workload {
 }
 
 /// Tells the workloads with a `txn` apart: where values are appended, a read returns a list.
-fn lists_or_registers(answers: &[&Json]) -> Workload {
-    if answers.iter().any(|body| body["txn"][1][2].is_array()) {
+fn lists_or_registers(responses: &[&Json]) -> Workload {
+    if responses.iter().any(|body| body["txn"][1][2].is_array()) {
         Workload::TxnListAppend
     } else {
         Workload::TxnRwRegister
@@ -191,15 +192,17 @@ fn lists_or_registers(answers: &[&Json]) -> Workload {
 mod tests {
     use super::*;
 
-    fn recognised(answers: &[Json]) -> Vec<String> {
-        let answers: Vec<&Json> = answers.iter().collect();
+    fn recognised(responses: &[Json]) -> Vec<String> {
+        let responses: Vec<&Json> = responses.iter().collect();
         let probes = workload_probes();
-        let found = probes.iter().filter_map(|probe| probe.recognise(&answers));
+        let found = probes
+            .iter()
+            .filter_map(|probe| probe.recognise(&responses));
         found.map(|workload| workload.to_string()).collect()
     }
 
     #[test]
-    fn answers_tell_the_workload() {
+    fn responses_identify_the_workload() {
         let add = json!({"type": "add_ok"});
         let read = |value: Json| json!({"type": "read_ok", "value": value});
         assert_eq!(recognised(&[add.clone(), read(json!([1]))]), ["g-set"]);

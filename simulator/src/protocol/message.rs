@@ -1,4 +1,4 @@
-//! Envelopes: one JSON object a line.
+//! Envelopes: one JSON object per line.
 
 use serde_json::{Map, Value as Json, json};
 use sibcheck_base::outside::Outside;
@@ -20,15 +20,14 @@ pub struct Envelope {
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[error("{what}")]
 pub struct Malformed {
-    /// What is wrong with it.
+    /// What is wrong with the line.
     pub what: String,
-    /// The sender and the id of the faulty message, if the line has both, so that the fault can be
-    /// reported.
+    /// The sender and the id of the malformed message, if the line has both, so that the error can be reported.
     pub reply_to: Option<(String, Json)>,
 }
 
 impl Malformed {
-    /// A fault that cannot be reported to any sender.
+    /// Creates an error that cannot be reported to any sender.
     pub fn unanswerable(what: impl Into<String>) -> Self {
         Self {
             what: what.into(),
@@ -43,12 +42,12 @@ impl Envelope {
         self.body.get("type").and_then(Json::as_str).unwrap_or("")
     }
 
-    /// The id under which an answer is expected, if one is.
+    /// The id that a response must refer to, if one is expected.
     pub fn msg_id(&self) -> Option<&Json> {
         self.body.get("msg_id").filter(|id| !id.is_null())
     }
 
-    /// A fault of this message, which is reported to its sender if it expects an answer.
+    /// Creates an error for this message, which is reported to its sender if it expects a response.
     pub fn malformed(&self, what: impl Into<String>) -> Malformed {
         Malformed {
             what: what.into(),
@@ -56,13 +55,13 @@ impl Envelope {
         }
     }
 
-    /// The message as a line, without the line end.
+    /// Encodes the message as a line, without the line end.
     pub fn to_line(&self) -> String {
         json!({"src": self.src, "dest": self.dest, "body": self.body}).to_string()
     }
 }
 
-/// The body of an error answer.
+/// Returns the body of an error response.
 pub fn error_body(code: ErrorCode, text: &str) -> Map<String, Json> {
     let mut body = Map::new();
     body.insert("type".into(), "error".into());
@@ -71,7 +70,7 @@ pub fn error_body(code: ErrorCode, text: &str) -> Map<String, Json> {
     body
 }
 
-/// Reads one line. Spaces around the object and a carriage return at the end are allowed.
+/// Parses one line. Spaces around the object and a carriage return at the end are allowed.
 ///
 /// # Errors
 ///
@@ -105,7 +104,7 @@ pub fn parse_line(line: &[u8]) -> Result<Envelope, Malformed> {
     Ok(Envelope { src, dest, body })
 }
 
-/// The map of a JSON object; empty for anything else.
+/// Returns the map of a JSON object; empty for anything else.
 pub fn object(json: Json) -> Map<String, Json> {
     match json {
         Json::Object(map) => map,
@@ -129,12 +128,12 @@ mod tests {
     }
 
     #[test]
-    fn who_can_be_answered_is_found_in_what_is_there() {
-        let fault = |line: &str| parse_line(line.as_bytes()).unwrap_err();
-        assert_eq!(fault("{").reply_to, None);
-        assert_eq!(fault("[]").reply_to, None);
-        assert_eq!(fault(r#"{"src":"c1","dest":"n1"}"#).reply_to, None);
-        let no_dest = fault(r#"{"src":"c1","body":{"msg_id":7}}"#);
+    fn reply_to_is_recovered_from_a_malformed_line() {
+        let error = |line: &str| parse_line(line.as_bytes()).unwrap_err();
+        assert_eq!(error("{").reply_to, None);
+        assert_eq!(error("[]").reply_to, None);
+        assert_eq!(error(r#"{"src":"c1","dest":"n1"}"#).reply_to, None);
+        let no_dest = error(r#"{"src":"c1","body":{"msg_id":7}}"#);
         assert_eq!(no_dest.reply_to, Some(("c1".to_owned(), 7.into())));
         assert!(no_dest.what.contains("dest"));
     }

@@ -1,4 +1,4 @@
-//! The Maelstrom protocol: messages as JSON lines, and the parts of requests and answers.
+//! The Maelstrom protocol: messages as JSON lines, and the fields of requests and responses.
 
 #[cfg(feature = "programs")]
 mod conformance;
@@ -19,4 +19,4 @@ pub use maelstrom::{SERVICES, Workload, WorkloadProbe, workload_probes};
 pub use message::{Envelope, Malformed, error_body, object, parse_line};
 pub use template::{Pointer, StatusSchema, Template, kind};
 
-pub(crate) use template::{Filling, Numbers, Placeholder, is_one_of, there};
+pub(crate) use template::{Bindings, Numbers, Placeholder, check_response_type, require};

@@ -1,5 +1,4 @@
-//! The building blocks of every dialect: templates of requests, and pointers to the parts of
-//! answers.
+//! The building blocks of every dialect: request templates, and pointers to response fields.
 
 use std::fmt;
 
@@ -61,29 +60,28 @@ impl Pointer {
         }
     }
 
-    /// The names along the pointer, separated by dots.
+    /// Returns the names along the pointer, separated by dots.
     pub(crate) fn path(&self) -> String {
         self.tokens.join(".")
     }
 
-    /// True when the pointer begins with the name of a field, so that its target must be an object.
+    /// Whether the pointer begins with a field name, so that it must be applied to an object.
     pub(crate) fn is_field(&self) -> bool {
         let first = self.tokens.first();
         first.is_some_and(|first| first.parse::<usize>().is_err())
     }
 
-    /// The value at the pointer in an item of a list.
+    /// Returns the value at the pointer in an item of a list.
     pub(crate) fn within<'j>(&self, json: &'j Json) -> Option<&'j Json> {
         descend(&self.tokens, json)
     }
 
-    /// The field of a body in which the pointer begins.
+    /// Returns the body field in which the pointer begins.
     pub(crate) fn first(&self) -> Option<&str> {
         self.tokens.first().map(String::as_str)
     }
 
-    /// The value at the pointer in a body. `None` for the empty pointer, which means the whole
-    /// body.
+    /// Returns the value at the pointer in a body. `None` for the empty pointer, which means the whole body.
     pub(crate) fn of<'j>(&self, body: &'j Map<String, Json>) -> Option<&'j Json> {
         let (first, rest) = self.tokens.split_first()?;
         descend(rest, body.get(first)?)
@@ -113,7 +111,7 @@ pub(crate) enum Placeholder {
     Client,
     Expected,
     Sequence,
-    MostStale,
+    MaxStaleness,
     LastIndex,
     Offset,
     Topology,
@@ -128,65 +126,65 @@ impl Placeholder {
         ("${client}", Self::Client),
         ("${expected}", Self::Expected),
         ("${seq}", Self::Sequence),
-        ("${most_stale_ms}", Self::MostStale),
+        ("${most_stale_ms}", Self::MaxStaleness),
         ("${last_index}", Self::LastIndex),
         ("${offset}", Self::Offset),
         ("${topology}", Self::Topology),
     ];
 
     /// The placeholders that only requests to registers have.
-    pub(crate) const OF_REGISTERS: [Self; 4] = [
+    pub(crate) const REGISTER_ONLY: [Self; 4] = [
         Self::Expected,
         Self::Sequence,
-        Self::MostStale,
+        Self::MaxStaleness,
         Self::LastIndex,
     ];
 
     /// The placeholders that only requests to logs and nodes of a broadcast have.
-    pub(crate) const OF_CALLS: [Self; 2] = [Self::Offset, Self::Topology];
+    pub(crate) const CALLS_ONLY: [Self; 2] = [Self::Offset, Self::Topology];
 
     /// Every placeholder.
-    pub(crate) fn every() -> impl Iterator<Item = Self> {
+    pub(crate) fn all() -> impl Iterator<Item = Self> {
         Self::ALL.into_iter().map(|(_, placeholder)| placeholder)
     }
 
-    /// The text of the placeholder in a template.
-    pub(crate) fn word(self) -> &'static str {
+    /// Returns the text of the placeholder in a template.
+    pub(crate) fn as_str(self) -> &'static str {
         let mut all = Self::ALL.into_iter();
-        all.find_map(|(word, placeholder)| (placeholder == self).then_some(word))
+        all.find_map(|(token, placeholder)| (placeholder == self).then_some(token))
             .unwrap_or_default()
     }
 
-    /// The placeholder that a string of a template is; `None` for ordinary text.
+    /// Parses a string of a template as a placeholder; `None` for ordinary text.
     pub(crate) fn of(text: &str) -> Option<Self> {
         let mut all = Self::ALL.into_iter();
-        all.find_map(|(word, placeholder)| (word == text).then_some(placeholder))
+        all.find_map(|(token, placeholder)| (token == text).then_some(placeholder))
     }
 }
 
 /// The values that replace the placeholders.
-pub(crate) struct Filling<'a> {
+pub(crate) struct Bindings<'a> {
     pub(crate) key: &'a Json,
     pub(crate) client: &'a str,
     pub(crate) value: &'a Json,
-    /// The context, the clock that the client made, or who is beside whom.
+    /// The context, the clock that the client generated, or the topology.
     pub(crate) context: &'a Json,
-    /// What a compare-and-set expects.
+    /// The value that a compare-and-set expects.
     pub(crate) expected: &'a Json,
-    /// What only requests to registers and logs have.
+    /// The numbers that only requests to registers and logs have.
     pub(crate) numbers: Numbers,
 }
 
 /// The numbers in a request to a register or a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Numbers {
-    /// The number of the client's write, which stays the same if the write is sent again.
+    /// The sequence number of the client's write, which a retry keeps.
     pub(crate) sequence: u64,
-    /// For how many milliseconds the value that is read may have been replaced.
-    pub(crate) most_stale_ms: u64,
-    /// The largest number that the store gave to a write of the client; 0 if there is none.
+    /// The staleness bound of a read, in milliseconds.
+    pub(crate) max_staleness_ms: u64,
+    /// The largest index that the store assigned to a write of the client; 0 if there is none.
     pub(crate) last_index: u64,
-    /// From where a log is polled, or how far it was processed.
+    /// The offset from which a log is polled, or up to which it was processed.
     pub(crate) offset: u64,
 }
 
@@ -207,11 +205,11 @@ impl TryFrom<Map<String, Json>> for Template {
             return Err("leave \"msg_id\" out: sibcheck numbers the requests".to_owned());
         }
         let template = Self(body);
-        template.each_text(&mut |text| {
+        template.try_for_each_string(&mut |text| {
             if !text.contains("${") || Placeholder::of(text).is_some() {
                 return Ok(());
             }
-            let known = Placeholder::ALL.map(|(word, _)| word).join(", ");
+            let known = Placeholder::ALL.map(|(token, _)| token).join(", ");
             Err(format!(
                 "{text:?} is no placeholder; a whole string may be one of {known}"
             ))
@@ -231,19 +229,19 @@ impl Template {
         Self(object(body))
     }
 
-    /// The type of the request.
+    /// Returns the message type of the request.
     pub(crate) fn kind(&self) -> &str {
         self.0.get("type").and_then(Json::as_str).unwrap_or("")
     }
 
-    /// The fields of the body but for its type, by name.
+    /// Returns the fields of the body except its type, by name.
     pub(crate) fn fields(&self) -> impl Iterator<Item = (&String, &Json)> {
         self.0.iter().filter(|(name, _)| *name != "type")
     }
 
     /// Whether the template has this placeholder.
     pub(crate) fn has(&self, placeholder: Placeholder) -> bool {
-        let found = self.each_text(&mut |text| {
+        let found = self.try_for_each_string(&mut |text| {
             if Placeholder::of(text) == Some(placeholder) {
                 Err(())
             } else {
@@ -253,7 +251,10 @@ impl Template {
         found.is_err()
     }
 
-    fn each_text<E>(&self, visit: &mut impl FnMut(&str) -> Result<(), E>) -> Result<(), E> {
+    fn try_for_each_string<E>(
+        &self,
+        visit: &mut impl FnMut(&str) -> Result<(), E>,
+    ) -> Result<(), E> {
         fn walk<E>(json: &Json, visit: &mut impl FnMut(&str) -> Result<(), E>) -> Result<(), E> {
             match json {
                 Json::String(text) => visit(text),
@@ -265,54 +266,57 @@ impl Template {
         self.0.values().try_for_each(|field| walk(field, visit))
     }
 
-    /// The body with all placeholders replaced.
-    pub(crate) fn fill(&self, filling: &Filling<'_>) -> Map<String, Json> {
+    /// Returns the body with all placeholders replaced.
+    pub(crate) fn fill(&self, bindings: &Bindings<'_>) -> Map<String, Json> {
         let fields = self.0.iter();
         fields
-            .map(|(name, json)| (name.clone(), filled(json, filling)))
+            .map(|(name, json)| (name.clone(), substitute(json, bindings)))
             .collect()
     }
 }
 
-fn filled(json: &Json, filling: &Filling<'_>) -> Json {
+fn substitute(json: &Json, bindings: &Bindings<'_>) -> Json {
     match json {
         Json::String(text) => match Placeholder::of(text) {
-            Some(Placeholder::Key) => filling.key.clone(),
-            Some(Placeholder::Expected) => filling.expected.clone(),
-            Some(Placeholder::Client) => filling.client.into(),
-            Some(Placeholder::Value) => filling.value.clone(),
-            Some(Placeholder::Sequence) => filling.numbers.sequence.into(),
-            Some(Placeholder::MostStale) => filling.numbers.most_stale_ms.into(),
-            Some(Placeholder::LastIndex) => filling.numbers.last_index.into(),
-            Some(Placeholder::Offset) => filling.numbers.offset.into(),
+            Some(Placeholder::Key) => bindings.key.clone(),
+            Some(Placeholder::Expected) => bindings.expected.clone(),
+            Some(Placeholder::Client) => bindings.client.into(),
+            Some(Placeholder::Value) => bindings.value.clone(),
+            Some(Placeholder::Sequence) => bindings.numbers.sequence.into(),
+            Some(Placeholder::MaxStaleness) => bindings.numbers.max_staleness_ms.into(),
+            Some(Placeholder::LastIndex) => bindings.numbers.last_index.into(),
+            Some(Placeholder::Offset) => bindings.numbers.offset.into(),
             Some(Placeholder::Context | Placeholder::Clock | Placeholder::Topology) => {
-                filling.context.clone()
+                bindings.context.clone()
             }
             None => json.clone(),
         },
-        Json::Array(items) => items.iter().map(|item| filled(item, filling)).collect(),
+        Json::Array(items) => items
+            .iter()
+            .map(|item| substitute(item, bindings))
+            .collect(),
         Json::Object(fields) => fields
             .iter()
-            .map(|(name, field)| (name.clone(), filled(field, filling)))
+            .map(|(name, field)| (name.clone(), substitute(field, bindings)))
             .collect(),
         _ => json.clone(),
     }
 }
 
-/// How the status in an answer tells whether a write was carried out.
+/// The response field that says whether a write was applied.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StatusSchema {
-    /// The place of the status in the answer. If there is no status, the write was carried out.
+    /// The location of the status in the response. If there is no status, the write was applied.
     pub at: Pointer,
-    /// Statuses of writes that were carried out.
+    /// Statuses of writes that were applied.
     pub applied: Vec<Json>,
-    /// Statuses of writes that were not carried out, and certainly will not be.
+    /// Statuses of writes that were not applied, and certainly will not be.
     pub refused: Vec<Json>,
 }
 
 impl StatusSchema {
-    /// Whether an answer says that the write was carried out.
+    /// Whether a response says that the write was applied.
     ///
     /// # Errors
     ///
@@ -334,7 +338,7 @@ impl StatusSchema {
     }
 }
 
-/// The type of a JSON value, in words.
+/// Returns the name of a JSON value's type, with its article.
 pub const fn kind(json: &Json) -> &'static str {
     match json {
         Json::Null => "null",
@@ -346,8 +350,8 @@ pub const fn kind(json: &Json) -> &'static str {
     }
 }
 
-/// Checks that the type of an answer is one of these. An empty list allows any type.
-pub(crate) fn is_one_of(kind: &str, types: &[String]) -> Result<(), String> {
+/// Checks that the type of a response is one of these. An empty list allows any type.
+pub(crate) fn check_response_type(kind: &str, types: &[String]) -> Result<(), String> {
     if types.is_empty() || types.iter().any(|known| known == kind) {
         return Ok(());
     }
@@ -355,8 +359,8 @@ pub(crate) fn is_one_of(kind: &str, types: &[String]) -> Result<(), String> {
     Err(format!("its \"type\" is {kind:?}, not {known}"))
 }
 
-/// A required part of an answer, or an error if it is missing.
-pub(crate) fn there<'j>(pointer: &Pointer, json: Option<&'j Json>) -> Result<&'j Json, String> {
+/// Returns a required response field, or an error if it is missing.
+pub(crate) fn require<'j>(pointer: &Pointer, json: Option<&'j Json>) -> Result<&'j Json, String> {
     json.ok_or_else(|| format!("it has no {pointer}"))
 }
 
@@ -381,19 +385,19 @@ mod tests {
         for nowhere in ["/b", "/a/2", "/a/b", "/a/0/b/c"] {
             assert_eq!(at(nowhere), None);
         }
-        let fault = |text: &str| Pointer::try_from(text.to_owned()).unwrap_err();
-        assert!(fault("values").contains("write \"/values\""));
-        assert!(fault("/a~2").contains("~0"));
+        let error = |text: &str| Pointer::try_from(text.to_owned()).unwrap_err();
+        assert!(error("values").contains("write \"/values\""));
+        assert!(error("/a~2").contains("~0"));
     }
 
     #[test]
-    fn placeholders_become_what_they_stand_for() {
+    fn placeholders_are_substituted() {
         let template = Template::new(json!({
             "type": "put",
             "k": "${key}",
             "op": {"entries": [["${value}", "${context}"]], "by": "${client}", "n": 7},
         }));
-        let filling = Filling {
+        let bindings = Bindings {
             key: &json!("k1"),
             client: "c2",
             value: &json!({"deep": true}),
@@ -406,7 +410,7 @@ mod tests {
             "k": "k1",
             "op": {"entries": [[{"deep": true}, [1, 0]]], "by": "c2", "n": 7},
         });
-        assert_eq!(Json::Object(template.fill(&filling)), expected);
+        assert_eq!(Json::Object(template.fill(&bindings)), expected);
         assert!(template.has(Placeholder::Context) && !template.has(Placeholder::Clock));
     }
 }

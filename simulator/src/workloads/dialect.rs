@@ -1,4 +1,4 @@
-//! The dialects: the forms of requests and answers that stores use.
+//! Dialects: the request and response formats that stores use.
 
 use std::{
     fmt,
@@ -21,7 +21,7 @@ use super::{
 };
 use crate::protocol::{Placeholder, StatusSchema, Template};
 
-/// A vocabulary for requests and answers.
+/// A format of requests and responses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Dialect {
     /// `vc_write`, `vc_read`: a vector clock for each value.
@@ -36,9 +36,9 @@ pub enum Dialect {
     Mv,
     /// `read`, `write`, `cas`: Maelstrom's registers, which must be linearizable.
     LinKv,
-    /// The words of a task of those who build a linearizable store.
+    /// The dialect of one task in building a linearizable store.
     Store(Task),
-    /// The words of another workload of Maelstrom's.
+    /// The dialect of another Maelstrom workload.
     Calls(Model),
     /// A dialect that a file describes.
     Custom(Arc<AnySchema>),
@@ -69,12 +69,12 @@ impl FromStr for Dialect {
     }
 }
 
-/// Plans hold a built-in dialect by its name and any other one with all its words, so that a plan
-/// can be run again without the file.
+/// Plans hold a built-in dialect by name and any other one with its whole schema, so that a plan can be rerun without
+/// the file.
 impl Serialize for Dialect {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
-            Self::Custom(words) => words.serialize(serializer),
+            Self::Custom(schema) => schema.serialize(serializer),
             built_in => serializer.serialize_str(built_in.name()),
         }
     }
@@ -82,9 +82,9 @@ impl Serialize for Dialect {
 
 impl<'de> Deserialize<'de> for Dialect {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct NameOrWords;
+        struct NameOrSchema;
 
-        impl<'de> Visitor<'de> for NameOrWords {
+        impl<'de> Visitor<'de> for NameOrSchema {
             type Value = Dialect;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -95,19 +95,19 @@ impl<'de> Deserialize<'de> for Dialect {
                 name.parse().map_err(E::custom)
             }
 
-            fn visit_map<A: de::MapAccess<'de>>(self, words: A) -> Result<Dialect, A::Error> {
-                let words = Map::<String, Json>::deserialize(MapAccessDeserializer::new(words))?;
-                let words = AnySchema::from_json(words).map_err(de::Error::custom)?;
-                Dialect::custom(words).map_err(de::Error::custom)
+            fn visit_map<A: de::MapAccess<'de>>(self, schema: A) -> Result<Dialect, A::Error> {
+                let schema = Map::<String, Json>::deserialize(MapAccessDeserializer::new(schema))?;
+                let schema = AnySchema::from_json(schema).map_err(de::Error::custom)?;
+                Dialect::custom(schema).map_err(de::Error::custom)
             }
         }
 
-        deserializer.deserialize_any(NameOrWords)
+        deserializer.deserialize_any(NameOrSchema)
     }
 }
 
 impl Dialect {
-    /// The dialects that need no file, in the order in which a program is tested for them.
+    /// The dialects that need no file, in the order in which a program is probed for them.
     pub const BUILT_IN: [Self; 20] = [
         Self::Vc,
         Self::Dvv,
@@ -143,17 +143,17 @@ impl Dialect {
             Self::LinKv => "lin-kv",
             Self::Store(task) => task.name(),
             Self::Calls(model) => model.name(),
-            Self::Custom(words) => words.name(),
+            Self::Custom(schema) => schema.name(),
         }
     }
 
-    /// Its words.
+    /// Returns the dialect's schema.
     pub fn words(&self) -> &AnySchema {
         macro_rules! built_in {
-            ($workload:ident, $words:path) => {{
-                static WORDS: LazyLock<AnySchema> =
-                    LazyLock::new(|| AnySchema::$workload(Box::new($words())));
-                &WORDS
+            ($workload:ident, $schema:path) => {{
+                static SCHEMA: LazyLock<AnySchema> =
+                    LazyLock::new(|| AnySchema::$workload(Box::new($schema())));
+                &SCHEMA
             }};
         }
         match self {
@@ -164,20 +164,20 @@ impl Dialect {
             Self::Mv => built_in!(Siblings, siblings::schema::mv),
             Self::LinKv => built_in!(Registers, registers::schema::lin_kv),
             Self::Store(task) => {
-                static WORDS: LazyLock<[AnySchema; Task::ALL.len()]> = LazyLock::new(|| {
+                static SCHEMAS: LazyLock<[AnySchema; Task::ALL.len()]> = LazyLock::new(|| {
                     Task::ALL.map(|task| {
-                        AnySchema::Registers(Box::new(registers::schema::of_task(task)))
+                        AnySchema::Registers(Box::new(registers::schema::for_task(task)))
                     })
                 });
-                &WORDS[*task as usize]
+                &SCHEMAS[*task as usize]
             }
             Self::Calls(model) => {
-                static WORDS: LazyLock<[AnySchema; Model::ALL.len()]> = LazyLock::new(|| {
+                static SCHEMAS: LazyLock<[AnySchema; Model::ALL.len()]> = LazyLock::new(|| {
                     Model::ALL.map(|model| AnySchema::Calls(Box::new(calls::Schema::of(model))))
                 });
-                &WORDS[*model as usize]
+                &SCHEMAS[*model as usize]
             }
-            Self::Custom(words) => words,
+            Self::Custom(schema) => schema,
         }
     }
 
@@ -186,10 +186,10 @@ impl Dialect {
         self.words().workload()
     }
 
-    /// The object, if clients only ask for it and get an answer.
+    /// Returns the data model, if the dialect belongs to the [`Calls`](super::Calls) workload.
     pub fn model(&self) -> Option<Model> {
         match self.words() {
-            AnySchema::Calls(words) => Some(words.model),
+            AnySchema::Calls(schema) => Some(schema.model),
             _ => None,
         }
     }
@@ -204,39 +204,39 @@ impl Dialect {
         !matches!(self.model(), Some(Model::Echo | Model::UniqueIds))
     }
 
-    /// Whether clients send a write again after a timeout, since it has a sequence number.
+    /// Whether clients retry a write after a timeout, which its sequence number makes safe.
     pub fn retries_writes(&self) -> bool {
-        matches!(self.words(), AnySchema::Registers(words) if words.write.request.has(Placeholder::Sequence))
+        matches!(self.words(), AnySchema::Registers(schema) if schema.write.request.has(Placeholder::Sequence))
     }
 
-    /// The claims by which its programs can be judged, the usual one first.
+    /// Returns the claims that its programs can be checked against, the default first.
     pub fn claims(&self, nodes: u32) -> Vec<Claim> {
-        with_words!(self.words(), W, words => <W as Workload>::claims_of(words, nodes))
+        with_words!(self.words(), W, schema => <W as Workload>::claims_of(schema, nodes))
     }
 
-    /// The name of this act, if the dialect has no words for it.
+    /// Returns the name of `act` if the dialect does not support it.
     pub fn lacks(&self, act: Act) -> Option<&'static str> {
-        with_words!(self.words(), W, words => {
+        with_words!(self.words(), W, schema => {
             let act: Result<<W as Workload>::Act, _> = act.try_into();
-            act.map_or(Some("of another workload"), |act| words.lacks(act))
+            act.map_or(Some("of another workload"), |act| schema.lacks(act))
         })
     }
 
-    /// The type of a write.
+    /// The message type of a write.
     pub fn write_type(&self) -> &str {
-        with_words!(self.words(), W, words => words.write_type())
+        with_words!(self.words(), W, schema => schema.write_type())
     }
 
-    /// The type of a read.
+    /// The message type of a read.
     pub fn read_type(&self) -> &str {
-        with_words!(self.words(), W, words => words.read_type())
+        with_words!(self.words(), W, schema => schema.read_type())
     }
 
-    /// Reads the description of a dialect.
+    /// Parses a dialect file.
     ///
     /// # Errors
     ///
-    /// With the line or the key that is wrong, and what should stand there.
+    /// Names the invalid line or key, and what is expected there.
     #[cfg(feature = "programs")]
     pub fn from_toml(text: &str) -> Result<Self, DialectError> {
         #[derive(Deserialize)]
@@ -250,20 +250,20 @@ impl Dialect {
         };
         let Object { object } = toml::from_str(text).map_err(syntax)?;
         let workload = WorkloadName::of_object(object.as_deref())?;
-        let words =
-            toml::Deserializer::parse(text).and_then(|read| AnySchema::read(workload, read));
-        Self::custom(words.map_err(syntax)?)
+        let schema =
+            toml::Deserializer::parse(text).and_then(|parsed| AnySchema::read(workload, parsed));
+        Self::custom(schema.map_err(syntax)?)
     }
 
-    /// The dialect with these words.
+    /// Validates `schema` and returns it as a custom dialect.
     ///
     /// # Errors
     ///
-    /// When the words are not consistent with each other.
-    pub fn custom(words: AnySchema) -> Result<Self, DialectError> {
-        let name = words.name();
-        let unreadable = |letter: char| letter.is_whitespace() || outside::acts(letter);
-        if name.is_empty() || name.contains(unreadable) {
+    /// When the parts of the schema are inconsistent.
+    pub fn custom(schema: AnySchema) -> Result<Self, DialectError> {
+        let name = schema.name();
+        let is_invalid = |letter: char| letter.is_whitespace() || outside::acts(letter);
+        if name.is_empty() || name.contains(is_invalid) {
             let what = "give it a name without spaces and control characters, for the reports";
             return Err(DialectError::meaning("name", what));
         }
@@ -271,8 +271,8 @@ impl Dialect {
             let what = format!("{name} is a built-in dialect: choose another name");
             return Err(DialectError::meaning("name", what));
         }
-        with_words!(&words, W, words => words.validate())?;
-        Ok(Self::Custom(Arc::new(words)))
+        with_words!(&schema, W, schema => schema.validate())?;
+        Ok(Self::Custom(Arc::new(schema)))
     }
 }
 
@@ -280,17 +280,17 @@ impl WorkloadName {
     /// The workload for the object that a dialect's file names, or siblings if it names none.
     fn of_object(object: Option<&str>) -> Result<Self, DialectError> {
         let object = object.unwrap_or(Self::Siblings.object());
-        let with_keys = [Self::Siblings, Self::Registers];
-        if let Some(found) = with_keys.into_iter().find(|name| name.object() == object) {
+        let keyed = [Self::Siblings, Self::Registers];
+        if let Some(found) = keyed.into_iter().find(|name| name.object() == object) {
             return Ok(found);
         }
-        // The words of transactions are fixed.
+        // The schema of transactions is fixed.
         let mut models = Model::ALL.to_vec();
         models.retain(|model| *model != Model::Transactions);
         if models.iter().any(|model| model.name() == object) {
             return Ok(Self::Calls);
         }
-        let known = with_keys.map(Self::object).into_iter();
+        let known = keyed.map(Self::object).into_iter();
         let known: Vec<&str> = known.chain(models.into_iter().map(Model::name)).collect();
         Err(DialectError::meaning(
             "object",
@@ -303,35 +303,35 @@ impl WorkloadName {
 }
 
 impl AnySchema {
-    /// Reads the words of a dialect from a plan.
-    fn from_json(mut words: Map<String, Json>) -> Result<Self, String> {
-        let object = words.get("object").and_then(Json::as_str);
+    /// Deserializes the schema that is embedded in a plan.
+    fn from_json(mut schema: Map<String, Json>) -> Result<Self, String> {
+        let object = schema.get("object").and_then(Json::as_str);
         let name = WorkloadName::of_object(object).map_err(|error| error.to_string())?;
         if name == WorkloadName::Siblings {
-            words.remove("object");
+            schema.remove("object");
         }
-        Self::read(name, Json::Object(words)).map_err(|error| error.to_string())
+        Self::read(name, Json::Object(schema)).map_err(|error| error.to_string())
     }
 }
 
 /// Why a file does not describe a dialect.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DialectError {
-    /// It is not TOML, or a key is unknown, missing or of the wrong kind; with its line.
+    /// The file is not TOML, or a key is unknown, missing or of the wrong type. The text names the line.
     #[error("{0}")]
     Syntax(String),
-    /// Its keys are not consistent with each other.
+    /// The file's keys are inconsistent with each other.
     #[error("{place}: {what}")]
     Meaning {
         /// The table or key.
         place: String,
-        /// What is wrong there, and what should stand there.
+        /// What is wrong there, and what is expected.
         what: String,
     },
 }
 
 impl DialectError {
-    /// An error at a table or key, with what should stand there.
+    /// Creates an error for a table or key.
     pub(super) fn meaning(place: &str, what: impl Into<String>) -> Self {
         Self::Meaning {
             place: place.to_owned(),
@@ -339,8 +339,8 @@ impl DialectError {
         }
     }
 
-    /// Checks that a status distinguishes writes that were carried out from those that were not.
-    pub(super) fn status(place: &str, status: &StatusSchema) -> Result<(), Self> {
+    /// Checks that a status distinguishes applied writes from refused ones.
+    pub(super) fn check_status(place: &str, status: &StatusSchema) -> Result<(), Self> {
         if status.applied.is_empty() && status.refused.is_empty() {
             let what = "name the statuses of writes that were carried out as applied, and of those that were not as refused";
             return Err(Self::meaning(place, what));
@@ -358,7 +358,7 @@ impl DialectError {
     }
 
     /// Checks that a request has a placeholder.
-    pub(super) fn needs(
+    pub(super) fn require_placeholder(
         place: &str,
         request: &Template,
         placeholder: Placeholder,
@@ -366,10 +366,10 @@ impl DialectError {
         if request.has(placeholder) {
             return Ok(());
         }
-        let word = placeholder.word();
+        let token = placeholder.as_str();
         Err(Self::meaning(
             place,
-            format!("nothing in it is {word}: put it where it belongs"),
+            format!("nothing in it is {token}: put it where it belongs"),
         ))
     }
 }

@@ -1,4 +1,4 @@
-//! How the acts of clients are drawn for a plan.
+//! The interface for generating the acts of a plan at random.
 
 use sibcheck_checkers_core::Claim;
 
@@ -7,31 +7,31 @@ use crate::choices::Choices;
 
 /// How acts are generated for one plan.
 pub trait Drawing<W: Workload> {
-    /// Draws how likely each kind of act is.
+    /// Draws the weight of each kind of act.
     fn draw(choices: &mut impl Choices) -> Self;
 
-    /// Whether a habit has any effect with these words of a program's dialect and this claim.
-    fn suits(habit: ClientProfile, words: Option<&W::Words>, claim: Claim) -> bool;
+    /// Whether `profile` has any effect with a program's `schema` and this claim.
+    fn suits(profile: ClientProfile, schema: Option<&W::Words>, claim: Claim) -> bool;
 
-    /// Applies a habit.
-    fn lay_down(&mut self, habit: ClientProfile);
+    /// Applies a client profile.
+    fn lay_down(&mut self, profile: ClientProfile);
 
-    /// Excludes acts that the dialect of a program has no words for, or that leave its claim undecided.
-    fn leave_out(&mut self, words: &W::Words, claim: Claim);
+    /// Excludes acts that a program's dialect does not support, or that make its claim undecidable.
+    fn leave_out(&mut self, schema: &W::Words, claim: Claim);
 
     /// Replaces the drawn mix by the one under which costs are compared: half of the requests are reads.
     fn balance(&mut self) {}
 
-    /// The next act of a client that may begin `left` more operations.
+    /// Draws the next act of a client that may begin `remaining` more operations.
     fn act(
         &self,
         client: u32,
-        left: u32,
+        remaining: u32,
         values: &mut Values,
         choices: &mut impl Choices,
     ) -> W::Act;
 
-    /// The act that follows up `act` at another node, and may write this value. `None` if the answer to `act`
+    /// Returns the act that follows up `act` at another node, and may write `value`. `None` if the response to `act`
     /// holds nothing to follow up.
     fn passed_on(&self, act: W::Act, value: u32) -> Option<W::Act>;
 }
@@ -39,8 +39,7 @@ pub trait Drawing<W: Workload> {
 /// A behaviour that a plan can impose on all its clients, so that it is not left to chance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClientProfile {
-    /// Clients take an answer from one node and use it at once at another, which may not have the same data
-    /// yet.
+    /// Clients take a response from one node and immediately use it at another, which may not have the same data yet.
     Outrunning,
     /// Many writes have equal values, if they can be told apart in other ways.
     Alike,

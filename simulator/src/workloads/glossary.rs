@@ -1,10 +1,10 @@
-//! The fields of messages, described from the values with which programs are spoken to.
+//! Documents the fields of messages, from the same schemas that encode them.
 
 use serde_json::Value as Json;
 
 use crate::protocol::{Placeholder, Pointer, Template};
 
-pub(super) fn answer_to(kind: &str) -> String {
+pub(super) fn response_type(kind: &str) -> String {
     format!("{kind}_ok")
 }
 
@@ -13,9 +13,9 @@ pub type Field = (String, &'static str, String);
 
 pub(super) const CLOCK: &str = "clock";
 
-/// The fields of a request.
-pub(super) fn request(template: &Template) -> Vec<Field> {
-    let told = |(name, json): (&String, &Json)| {
+/// Describes the fields of a request.
+pub(super) fn request_fields(template: &Template) -> Vec<Field> {
+    let describe = |(name, json): (&String, &Json)| {
         let Some(placeholder) = json.as_str().and_then(Placeholder::of) else {
             return (name.clone(), "constant", format!("always `{json}`"));
         };
@@ -30,7 +30,7 @@ pub(super) fn request(template: &Template) -> Vec<Field> {
                 "integer",
                 "the number of the client's write; the same if it is sent again",
             ),
-            Placeholder::MostStale => (
+            Placeholder::MaxStaleness => (
                 "integer",
                 "for how many milliseconds the value may have been replaced",
             ),
@@ -43,11 +43,15 @@ pub(super) fn request(template: &Template) -> Vec<Field> {
         };
         (name.clone(), form, meaning.to_owned())
     };
-    template.fields().map(told).collect()
+    template.fields().map(describe).collect()
 }
 
-/// The field for a part of an answer, if the dialect has that part.
-pub(super) fn part(pointer: Option<&Pointer>, form: &'static str, meaning: &str) -> Option<Field> {
+/// Describes a response field, if the dialect has it.
+pub(super) fn response_field(
+    pointer: Option<&Pointer>,
+    form: &'static str,
+    meaning: &str,
+) -> Option<Field> {
     let name = pointer?.path();
     Some((name, form, meaning.to_owned()))
 }

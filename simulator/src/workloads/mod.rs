@@ -1,13 +1,13 @@
-//! Workloads: what clients may do, and how their operations are generated, worded, recorded and judged.
+//! Workloads: what clients may do, and how their operations are generated, encoded, recorded and checked.
 //!
-//! A workload is a folder here and a row in the list of `workloads!`. It says
+//! A workload is a folder here and a row in the list of `workloads!`. It defines
 //!
 //! - what a client may do in one step ([`Acts`]), and how such steps are generated ([`Drawing`]) and
 //!   simplified;
 //! - what clients remember and record, and what they request next ([`Clients`]);
-//! - how requests and answers are worded ([`Schema`], [`Codec`]): its dialects;
-//! - the scripts with which every store is tested first ([`Workload::demands`]), and the claims by which it
-//!   can be judged;
+//! - how requests are encoded and responses decoded ([`Schema`], [`Codec`]): its dialects;
+//! - the smoke tests that every store runs first ([`Workload::demands`]), and the claims that it can be
+//!   checked against;
 //! - the object of its histories, which determines the checker.
 //!
 //! Plans, the runner, nodes, campaigns, corpora and reports do not depend on any of this.
@@ -15,10 +15,10 @@
 pub mod calls;
 mod dialect;
 mod drawing;
-mod elsewhere;
 mod glossary;
-mod members;
+mod membership;
 pub mod registers;
+mod retry;
 mod script;
 pub mod siblings;
 mod topology;
@@ -28,10 +28,10 @@ pub use crate::compat::workloads::*;
 pub use calls::Calls;
 pub use dialect::{Dialect, DialectError, UnknownDialect};
 pub use drawing::{ClientProfile, Drawing};
-pub use elsewhere::RetryTarget;
 pub use glossary::Field;
-pub use members::MembershipSchema;
+pub use membership::MembershipSchema;
 pub use registers::Registers;
+pub use retry::RetryTarget;
 pub use script::{Line, Script};
 pub use siblings::Siblings;
 pub use topology::{Topology, UnknownTopology};
@@ -60,133 +60,133 @@ pub trait Workload: Copy + Debug + 'static {
     type Ask: Clone + Debug;
     /// The content of a node's reply.
     type Reply: Debug;
-    /// How clients must behave with certain nodes.
+    /// The client behaviour that the nodes under test require.
     type Behaviour: Copy + Debug + Default;
-    /// The words of a dialect.
+    /// The schema of a dialect.
     type Words: Schema<Self::Act>;
     /// The clients of one run.
     type Clients: Clients<Self>;
     /// How acts are generated for one plan.
     type Drawing: Drawing<Self>;
-    /// Translates one dialect for one run.
+    /// The codec of one dialect for one run.
     type Speaker<'p>: Codec<'p, Self>;
 
     /// Whether stores compare values. If so, values that some languages treat as equal are not written.
     const COMPARES_VALUES: bool = false;
 
-    /// Whether the nodes of a store agree with each other before they answer. If so, a network as slow as
-    /// their time-outs leaves clients without any answer.
+    /// Whether nodes reach consensus before they respond. If so, a network as slow as their timeouts leaves clients
+    /// without any response.
     const AGREES_FIRST: bool = false;
 
-    /// The claims by which a store can be judged, the default for this number of nodes first.
+    /// Returns the claims that a store can be checked against, the default for this number of nodes first.
     fn claims(nodes: u32) -> Vec<Claim>;
 
-    /// The same for programs with these words.
-    fn claims_of(_words: &Self::Words, nodes: u32) -> Vec<Claim> {
+    /// Like [`Self::claims`], for programs with this schema.
+    fn claims_of(_schema: &Self::Words, nodes: u32) -> Vec<Claim> {
         Self::claims(nodes)
     }
 
-    /// The words that say what clients may ask of a store in this process, if there is a choice.
+    /// Returns the schema that selects the requests for in-process stores, if there is a choice.
     fn words_in_process() -> Option<Self::Words> {
         None
     }
 
-    /// The simplest key for a position.
+    /// Returns the simplest key for an index.
     fn plain_key(at: usize) -> Key;
 
-    /// The simplest value for a position, for a program or for a store in this process.
-    fn plain_value(at: usize, of_program: bool) -> Json;
+    /// Returns the simplest value for an index, for a program or for an in-process store.
+    fn plain_value(at: usize, for_program: bool) -> Json;
 
-    /// The situations that must arise for a test to mean much, by name, each with the text that is shown if
-    /// it did not. `schema` are those of a program's dialect; there are none for stores in this process.
-    fn wanted(words: Option<&Self::Words>, nodes: u32) -> Vec<(&'static str, &'static str)>;
+    /// Returns the situations that a meaningful test must cover, by name, each with the message for when it is missing.
+    /// `schema` is that of a program's dialect; in-process stores have none.
+    fn wanted(schema: Option<&Self::Words>, nodes: u32) -> Vec<(&'static str, &'static str)>;
 
-    /// The scripts with which every store of a dialect is tested first, by name, in a cluster of this size.
-    fn demands(words: &Self::Words, nodes: u32) -> Vec<(&'static str, Script<Self::Act>)>;
+    /// Returns the smoke tests, by name, that every store of a dialect runs first on this many nodes.
+    fn demands(schema: &Self::Words, nodes: u32) -> Vec<(&'static str, Script<Self::Act>)>;
 }
 
 /// What a client does in one step.
 pub trait Acts: Copy + Debug + Eq + Serialize + DeserializeOwned {
-    /// How many operations it consists of, one after the other.
+    /// Returns the number of sequential operations in the act.
     fn operations(self) -> u32 {
         1
     }
 
-    /// The positions of the values that it names, beginning with the one that it writes.
+    /// Returns the indices of the values that the act refers to, the written one first.
     fn values(self) -> Vec<u32>;
 
-    /// The same act with the positions of its values mapped by `moved`.
+    /// Returns the act with its value indices passed through `remap`.
     #[must_use]
-    fn with_values(self, moved: &dyn Fn(u32) -> u32) -> Self;
+    fn with_values(self, remap: &dyn Fn(u32) -> u32) -> Self;
 
-    /// Simpler acts that may reproduce the same failure, the simplest first.
+    /// Returns simpler acts that may reproduce the same failure, the simplest first.
     fn plainer(self) -> Vec<Self>;
 
-    /// The same act by a client that has seen nothing; `None` for an act that changes nothing.
+    /// Returns the act as a client that has seen nothing would do it; `None` if it changes nothing.
     fn alone(self) -> Option<Self>;
 
-    /// A write of this value to replace it, if it is a delete.
+    /// Returns a write of `value` to replace the act, if the act is a delete.
     fn written_instead(self, value: u32) -> Option<Self>;
 
-    /// Another act of its kind, chosen by a random number.
+    /// Returns a variant of the act, selected by `random`.
     #[must_use]
-    fn varied(self, drawn: u32) -> Self;
+    fn varied(self, random: u32) -> Self;
 }
 
-/// The words of a dialect.
+/// The schema of a dialect: the format of its requests and responses.
 pub trait Schema<A>: Clone + Debug + Eq + Serialize + DeserializeOwned {
     /// The name of the dialect in reports.
     fn name(&self) -> &str;
 
-    /// The type of a read.
+    /// The message type of a read.
     fn read_type(&self) -> &str;
 
-    /// The type of a write.
+    /// The message type of a write.
     fn write_type(&self) -> &str;
 
     /// Checks that the parts of a dialect are consistent.
     ///
     /// # Errors
     ///
-    /// With the place of a mistake, and what should stand there.
+    /// Names the location of the error, and what is expected there.
     fn validate(&self) -> Result<(), DialectError>;
 
-    /// The claim by which the scripts of [`Workload::demands`] are judged on this many nodes: the default
-    /// claim, if it can be decided.
+    /// Returns the claim that the smoke tests ([`Workload::demands`]) are checked against on this many nodes: the
+    /// default claim, if it is decidable.
     fn demanded(&self, nodes: u32) -> Claim;
 
-    /// The claim of stores that speak this dialect, if it says so itself.
+    /// Returns the default claim of stores with this dialect, if the dialect implies one.
     fn usual_claim(&self) -> Option<Claim> {
         None
     }
 
-    /// The bodies of requests that test whether a fresh node speaks this dialect, without their ids.
+    /// Returns the request bodies, without `msg_id`, that probe whether a fresh node supports this dialect.
     fn probe(&self) -> Vec<Map<String, Json>>;
 
-    /// Whether this answer to such a request shows that the node speaks this dialect.
-    fn is_spoken(&self, answer: &Json) -> bool;
+    /// Whether this response to a probe shows that the node supports this dialect.
+    fn is_spoken(&self, response: &Json) -> bool;
 
-    /// How a node is told to join or to leave, if the dialect has words for that.
+    /// Returns the join and leave requests, if the dialect has them.
     fn members(&self) -> Option<&MembershipSchema>;
 
-    /// Its messages with their fields, for the documentation.
+    /// Returns the messages with their fields, for the documentation.
     fn messages(&self) -> Vec<(String, Vec<Field>)>;
 
-    /// The name of this act, if the dialect has no words for it.
+    /// Returns the name of `act` if the dialect does not support it.
     fn lacks(&self, act: A) -> Option<&'static str>;
 
-    /// The same words without compare-and-set, for a program that does not know it.
+    /// Returns the schema without compare-and-set, for a program that does not support it.
     #[must_use]
     fn without_cas(&self) -> Self {
         self.clone()
     }
 
-    /// Whether clients use several keys. If not, there is one object in all.
+    /// Whether clients use several keys. If not, there is a single object.
     fn has_keys(&self) -> bool {
         true
     }
 
-    /// The simplest key for a position, if it is not that of the workload.
+    /// Returns the simplest key for an index, if it differs from the workload's.
     fn plain_key(&self, _at: usize) -> Option<Key> {
         None
     }
@@ -196,8 +196,7 @@ pub trait Schema<A>: Clone + Debug + Eq + Serialize + DeserializeOwned {
         true
     }
 
-    /// What each node is told when it has started, given the names of all and who is beside whom: a body without
-    /// its id.
+    /// Returns the body, without `msg_id`, of the topology request that each node gets after it has started.
     fn greeting(&self, _names: &[Actor], _topology: Topology) -> Option<Map<String, Json>> {
         None
     }
@@ -207,15 +206,15 @@ pub trait Schema<A>: Clone + Debug + Eq + Serialize + DeserializeOwned {
         false
     }
 
-    /// What cannot be tested in this dialect on this many nodes, or shows nothing, each with the reason.
-    /// `opaque_seen` says that contexts turned out to be opaque.
+    /// Lists what cannot be tested in this dialect on this many nodes, or proves nothing, each with the reason.
+    /// `opaque_seen` means that contexts turned out to be opaque.
     fn not_exercised(&self, nodes: u32, opaque_seen: bool) -> Vec<String>;
 }
 
-/// What clients need to know of a run.
+/// The parameters of a run that clients need.
 #[derive(Clone, Copy, Debug)]
 pub struct RunSetup<'p> {
-    /// How many nodes there are.
+    /// The number of nodes.
     pub nodes: u32,
     /// The keys of the plan.
     pub keys: &'p [Key],
@@ -223,18 +222,18 @@ pub struct RunSetup<'p> {
     pub values: &'p [Json],
     /// Whether written values are named after their operations instead of taken from `values`.
     pub numbered_values: bool,
-    /// The least number of operations in the run.
+    /// A lower bound on the number of operations in the run.
     pub operations: usize,
-    /// Whether the nodes' clocks go as the time of the run does.
+    /// Whether the nodes' clocks follow the time of the run.
     pub clocks_agree: bool,
 }
 
 /// The client, the key and the number of an operation.
 #[derive(Clone, Copy, Debug)]
 pub struct Call {
-    /// The client, by its position in the run.
+    /// The client's index in the run.
     pub client: usize,
-    /// The key, by its position.
+    /// The key's index.
     pub key: u32,
     /// The number that the operation will have.
     pub op: OpId,
@@ -243,30 +242,30 @@ pub struct Call {
 /// An operation that a client begins: what is recorded, and what is requested.
 #[derive(Debug)]
 pub struct Invocation<W: Workload> {
-    /// The action as it is recorded until the answer arrives.
+    /// The action as it is recorded until the response arrives.
     pub action: W::Object,
     /// The content of the request.
     pub ask: W::Ask,
 }
 
-/// What nodes can have heard of each other by messages.
+/// What each node can know of the others through the messages delivered so far.
 pub trait Heard {
-    /// The latest moment at node `other` of which `node` may have heard.
+    /// Returns the latest time at node `other` that can have causally affected `node`.
     fn heard_of(&self, node: u32, other: u32) -> Option<Nanos>;
 
-    /// The present moment.
+    /// Returns the current time.
     fn now(&self) -> Nanos;
 }
 
 /// The clients of one run: what they request, what they remember, and what is recorded.
 pub trait Clients<W: Workload> {
-    /// Clients that have seen nothing.
-    fn new(cast: RunSetup<'_>, behaviour: W::Behaviour) -> Self;
+    /// Creates clients that have seen nothing.
+    fn new(setup: RunSetup<'_>, behaviour: W::Behaviour) -> Self;
 
     /// Completes the header of the history.
     fn describe(&self, header: &mut Header);
 
-    /// The tables to which the recorded actions refer by number. Called when the run is over.
+    /// Returns the tables that the recorded actions refer to by number. Called when the run is over.
     fn tables(&mut self) -> <W::Object as Actions>::Tables;
 
     /// Begins a client's step.
@@ -278,7 +277,7 @@ pub trait Clients<W: Workload> {
     /// Marks these reads as ordinary ones: they were not the final reads after all.
     fn take_back(&mut self, final_reads: &mut [Operation<W::Object>]);
 
-    /// The result of an answered final read, as text that is the same for equal results.
+    /// Returns the result of a completed final read, as text that is the same for equal results.
     fn shown(&self, action: &W::Object) -> String;
 
     /// Whether the final reads of this history miss a write. Nodes may agree and still be behind.
@@ -291,25 +290,23 @@ pub trait Clients<W: Workload> {
         false
     }
 
-    /// Notes that the request of an operation has reached its node.
-    fn arrived(&mut self, _op: OpId, _log: &[Operation<W::Object>], _heard: &impl Heard) {}
+    /// Records that the request of an operation has reached its node.
+    fn arrived(&mut self, _op: OpId, _log: &[Operation<W::Object>], _knowledge: &impl Heard) {}
 
-    /// Handles the reply to a client's operation: records what it returned, and tells how the operation
-    /// ended. `None` if the reply leaves the outcome open.
+    /// Records the reply to a client's operation and returns its status; `None` if the outcome is indeterminate.
     fn answered(&mut self, call: Call, reply: W::Reply, action: &mut W::Object) -> Option<Status>;
 
-    /// Where the client sends its request again because of this reply, as the node has not carried it out. `None` for
-    /// any other reply.
+    /// Returns where the client retries, if this reply is a redirect of a request that was not executed.
     fn sent_on(&mut self, _reply: &W::Reply) -> Option<RetryTarget> {
         None
     }
 
-    /// Whether clients send a request again that got no answer, since nodes recognize it.
+    /// Whether clients retry a request that timed out, because nodes deduplicate it.
     fn repeats(&self) -> bool {
         false
     }
 
-    /// The operation with which a client continues its step after one has ended, if the step has more.
+    /// Returns the next operation of a client's step after one has ended, if the step has more.
     fn go_on(
         &mut self,
         call: Call,
@@ -317,11 +314,11 @@ pub trait Clients<W: Workload> {
         log: &[Operation<W::Object>],
     ) -> Option<Invocation<W>>;
 
-    /// Handles an operation whose outcome its client will never know. True if the client continues under
-    /// another name, with nothing remembered.
+    /// Handles an operation whose outcome stays indeterminate. Returns true if the client continues under a new name,
+    /// with its state cleared.
     fn left_open(&mut self, call: Call, action: &W::Object) -> bool;
 
-    /// How often situations arose that a history does not show, by name.
+    /// Returns how often each situation arose that a history does not show, by name.
     fn situations(&self) -> Vec<(&'static str, u64)> {
         Vec::new()
     }
@@ -330,13 +327,13 @@ pub trait Clients<W: Workload> {
 /// A client's request to a node.
 #[derive(Clone, Debug)]
 pub struct Request<W: Workload = Siblings> {
-    /// The id of the request: unique in the run, and repeated in the answer.
+    /// The request id: unique in the run, and repeated in the response.
     pub id: u32,
     /// The client's name.
     pub client: Name,
     /// The number by which messages are addressed to the client.
     pub identity: u32,
-    /// The position of the node that is asked.
+    /// The index of the target node.
     pub node: u32,
     /// The key.
     pub key: Key,
@@ -344,55 +341,55 @@ pub struct Request<W: Workload = Siblings> {
     pub ask: W::Ask,
 }
 
-/// Translates one dialect for one run: requests to message bodies, and answers to replies.
+/// Encodes the requests and decodes the responses of one dialect for one run.
 pub trait Codec<'p, W: Workload>: Sized {
-    /// What has to be known of a request to understand its answer.
+    /// The state of an in-flight request that is needed to decode its response.
     type Question;
 
-    /// A speaker for these nodes and this many clients. Without `values`, each value is named after its
+    /// Creates a codec for these nodes and this many clients. Without `values`, each value is named after its
     /// operation.
     fn new(
-        words: &'p W::Words,
+        schema: &'p W::Words,
         nodes: &[Actor],
         clients: usize,
         values: Option<&'p [Json]>,
     ) -> Self;
 
-    /// How clients must behave in this dialect.
+    /// Returns the client behaviour that this dialect requires.
     fn behaviour(&self) -> W::Behaviour;
 
-    /// The type of a request, for messages.
-    fn kind(&self, question: &Self::Question) -> &str;
+    /// Returns the message type of a request, for diagnostics.
+    fn kind(&self, sent: &Self::Question) -> &str;
 
-    /// The body of a request, without its id, and what has to be remembered for its answer.
+    /// Encodes a request. Returns its body, without `msg_id`, and the state needed to decode its response.
     fn ask(&mut self, request: &Request<W>) -> (Map<String, Json>, Self::Question);
 
-    /// Reads the answer to a question.
+    /// Decodes the response to a request.
     ///
     /// # Errors
     ///
-    /// With what cannot be understood, and where it stands.
+    /// Names the field that cannot be decoded, and why.
     fn understand(
         &mut self,
-        question: &Self::Question,
+        sent: &Self::Question,
         body: &Map<String, Json>,
     ) -> Result<W::Reply, String>;
 
-    /// True when an answer had a clock or a context that cannot be read.
+    /// Whether any response had an opaque clock or context.
     fn heard_opaque(&self) -> bool {
         false
     }
 
-    /// The field of an answer that holds a value, or null for none. `None` if there is no such field.
+    /// Returns the response field that holds a value, or null for none. `None` if there is no such field.
     fn value_field(&self) -> Option<&str> {
         None
     }
 
-    /// The requests that test, one after the other, whether a program accepts the value at a position, each
-    /// with its name: a plain write, a `read`, and others that may fail.
+    /// Returns the sequence of requests that probe whether a program accepts the value at `position`, each with its
+    /// name: a plain write, a `read`, and others that may fail.
     fn trial(&self, position: u32, tag: u64) -> Vec<(&'static str, W::Ask)>;
 
-    /// The result of such a request: no values for a write, the returned values for a read. `None` if it was
+    /// Extracts the result of such a probe: no values for a write, the returned values for a read. `None` if it was
     /// refused.
     fn came(reply: W::Reply) -> Option<Vec<Json>>;
 }
@@ -413,7 +410,7 @@ macro_rules! workloads {
             $(#[doc = $object] $variant(<$variant as Workload>::Act),)*
         }
 
-        /// The words of a dialect, of any workload.
+        /// The schema of a dialect, of any workload.
         #[derive(Clone, Debug, PartialEq, Eq)]
         pub enum AnySchema {
             $(#[doc = $object] $variant(Box<<$variant as Workload>::Words>),)*
@@ -461,12 +458,12 @@ macro_rules! workloads {
             };
         }
 
-        /// Evaluates `$body` with these words as `$of`, and their workload as the type `$workload`.
+        /// Evaluates `$body` with the concrete schema as `$inner`, and its workload as the type `$workload`.
         #[macro_export]
         macro_rules! with_words {
-            ($d words:expr, $d workload:ident, $d of:ident => $d body:expr) => {
-                match $d words {
-                    $($d crate::workloads::AnySchema::$variant($d of) => {
+            ($d schema:expr, $d workload:ident, $d inner:ident => $d body:expr) => {
+                match $d schema {
+                    $($d crate::workloads::AnySchema::$variant($d inner) => {
                         #[allow(dead_code, reason = "not every use needs the name")]
                         type $d workload = $d crate::workloads::$variant;
                         $d body
@@ -475,11 +472,11 @@ macro_rules! workloads {
             };
         }
 
-        /// Evaluates `$body` with this act of any workload as `$of`.
+        /// Evaluates `$body` with the concrete act as `$inner`.
         macro_rules! with_act {
-            ($d act:expr, $d of:ident => $d body:expr) => {
+            ($d act:expr, $d inner:ident => $d body:expr) => {
                 match $d act {
-                    $($d crate::workloads::Act::$variant($d of) => $d body,)*
+                    $($d crate::workloads::Act::$variant($d inner) => $d body,)*
                 }
             };
         }
@@ -496,17 +493,17 @@ macro_rules! workloads {
             }
         }
 
-        /// Serialized in the form of their workload, which follows from the object that they name.
+        /// Serialized in the form of its workload, which follows from the object that it names.
         impl Serialize for AnySchema {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                 match self {
-                    $(Self::$variant(words) => words.serialize(serializer),)*
+                    $(Self::$variant(schema) => schema.serialize(serializer),)*
                 }
             }
         }
 
         impl AnySchema {
-            /// Reads the words of a dialect of this workload.
+            /// Deserializes a schema of this workload.
             fn read<'de, D: Deserializer<'de>>(
                 name: WorkloadName,
                 deserializer: D,
@@ -536,53 +533,53 @@ workloads! { $
 
 pub(crate) use {with_words, with_workload};
 
-/// An act does not belong to the workload that was asked for.
+/// An act does not belong to the expected workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the act is of another workload")]
 pub struct OfAnotherWorkload;
 
 impl Act {
-    /// How many operations it consists of, one after the other.
+    /// Returns the number of sequential operations in the act.
     pub fn operations(self) -> u32 {
         with_act!(self, act => act.operations())
     }
 
-    /// The positions of the values that it names.
+    /// Returns the indices of the values that the act refers to.
     pub fn values(self) -> Vec<u32> {
         with_act!(self, act => act.values())
     }
 
-    /// The same act with the positions of its values mapped by `moved`.
+    /// Returns the act with its value indices passed through `remap`.
     #[must_use]
-    pub fn with_values(self, moved: &dyn Fn(u32) -> u32) -> Self {
-        with_act!(self, act => act.with_values(moved).into())
+    pub fn with_values(self, remap: &dyn Fn(u32) -> u32) -> Self {
+        with_act!(self, act => act.with_values(remap).into())
     }
 
-    /// Simpler acts that may reproduce the same failure, the simplest first.
+    /// Returns simpler acts that may reproduce the same failure, the simplest first.
     pub fn plainer(self) -> Vec<Self> {
         with_act!(self, act => act.plainer().into_iter().map(Into::into).collect())
     }
 
-    /// The same act by a client that has seen nothing; `None` for an act that changes nothing.
+    /// Returns the act as a client that has seen nothing would do it; `None` if it changes nothing.
     pub fn alone(self) -> Option<Self> {
         with_act!(self, act => act.alone().map(Into::into))
     }
 
-    /// A write of this value to replace it, if it is a delete.
+    /// Returns a write of `value` to replace the act, if the act is a delete.
     pub fn written_instead(self, value: u32) -> Option<Self> {
         with_act!(self, act => act.written_instead(value).map(Into::into))
     }
 
-    /// Another act of its kind, chosen by a random number.
+    /// Returns a variant of the act, selected by `random`.
     #[must_use]
-    pub fn varied(self, drawn: u32) -> Self {
-        with_act!(self, act => act.varied(drawn).into())
+    pub fn varied(self, random: u32) -> Self {
+        with_act!(self, act => act.varied(random).into())
     }
 }
 
 impl AnySchema {
     /// The name of the dialect in reports.
     pub fn name(&self) -> &str {
-        with_words!(self, W, words => words.name())
+        with_words!(self, W, schema => schema.name())
     }
 }

@@ -1,14 +1,14 @@
-//! Short scripts of what clients do, one step after the other.
+//! Short, fixed sequences of client steps.
 
-/// What clients do, in order.
+/// A sequence of client steps.
 #[derive(Clone, Debug)]
 pub struct Script<A> {
     /// The steps.
     pub lines: Vec<Line<A>>,
-    /// How many values they name.
+    /// The number of values that the steps refer to.
     pub values: u32,
-    /// The next step begins together with the last.
-    next_at_once: bool,
+    /// Whether the next step begins concurrently with the last one.
+    next_concurrent: bool,
 }
 
 /// One step of a script.
@@ -16,11 +16,11 @@ pub struct Script<A> {
 pub struct Line<A> {
     /// The client that takes the step.
     pub client: u32,
-    /// The key, by position.
+    /// The key's index.
     pub key: u32,
     /// What the client does.
     pub act: A,
-    /// It begins together with the step before, not after it.
+    /// Whether the step begins concurrently with the previous one, not after it.
     pub at_once: bool,
 }
 
@@ -29,7 +29,7 @@ impl<A> Default for Script<A> {
         Self {
             lines: Vec::new(),
             values: 0,
-            next_at_once: false,
+            next_concurrent: false,
         }
     }
 }
@@ -42,20 +42,20 @@ impl<A> Script<A> {
             client,
             key,
             act,
-            at_once: self.next_at_once,
+            at_once: self.next_concurrent,
         });
-        self.next_at_once = false;
+        self.next_concurrent = false;
         self
     }
 
-    /// Makes the next step begin together with the last one, not after it.
+    /// Makes the next step begin concurrently with the last one, not after it.
     #[must_use]
     pub const fn at_once(mut self) -> Self {
-        self.next_at_once = true;
+        self.next_concurrent = true;
         self
     }
 
-    /// The position of a new value, which no other step names.
+    /// Allocates the index of a new value, which no other step uses.
     pub fn value(&mut self) -> u32 {
         self.values += 1;
         self.values - 1

@@ -1,4 +1,4 @@
-//! Who is beside whom: the neighbours that nodes are told of, as in Maelstrom.
+//! Network topologies: the neighbours that are announced to nodes, as in Maelstrom.
 
 use std::{fmt, str::FromStr};
 
@@ -13,18 +13,18 @@ use strum::{IntoStaticStr, VariantArray};
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Topology {
-    /// Those beside, above and below each other in a square.
+    /// A square grid: each node with its horizontal and vertical neighbours.
     #[default]
     Grid,
-    /// Each with the next one.
+    /// A line: each node with the next one.
     Line,
-    /// All.
+    /// A full mesh.
     Total,
-    /// A node with the one above it and with up to two below it.
+    /// A tree with up to two children per node.
     Tree2,
-    /// The same with up to three below it.
+    /// A tree with up to three children per node.
     Tree3,
-    /// The same with up to four below it.
+    /// A tree with up to four children per node.
     Tree4,
 }
 
@@ -47,23 +47,23 @@ impl Topology {
         *self == Self::default()
     }
 
-    /// Whether two of so many nodes are neighbours, by their positions.
+    /// Whether the nodes at two indices are neighbours in a cluster of `nodes`.
     pub fn joins(self, one: usize, other: usize, nodes: usize) -> bool {
         let (low, high) = (one.min(other), one.max(other));
-        let is_below = |width: usize| high > 0 && (high - 1) / width == low;
+        let is_child = |width: usize| high > 0 && (high - 1) / width == low;
         low != high
             && match self {
                 Self::Grid => {
                     let width = nodes.isqrt();
                     let width = width + usize::from(width * width < nodes);
-                    let beside = high - low == 1 && high / width == low / width;
-                    beside || high - low == width
+                    let same_row = high - low == 1 && high / width == low / width;
+                    same_row || high - low == width
                 }
                 Self::Line => high - low == 1,
                 Self::Total => true,
-                Self::Tree2 => is_below(2),
-                Self::Tree3 => is_below(3),
-                Self::Tree4 => is_below(4),
+                Self::Tree2 => is_child(2),
+                Self::Tree3 => is_child(3),
+                Self::Tree4 => is_child(4),
             }
     }
 }
@@ -90,26 +90,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neighbours_are_as_their_names_say() {
-        let of = |topology: Topology, nodes: usize| -> Vec<(usize, usize)> {
+    fn each_topology_has_the_expected_edges() {
+        let edges = |topology: Topology, nodes: usize| -> Vec<(usize, usize)> {
             let pairs = (0..nodes).flat_map(|one| (one..nodes).map(move |other| (one, other)));
             pairs
                 .filter(|(one, other)| topology.joins(*one, *other, nodes))
                 .collect()
         };
         assert_eq!(
-            of(Topology::Grid, 5),
+            edges(Topology::Grid, 5),
             [(0, 1), (0, 3), (1, 2), (1, 4), (3, 4)]
         );
-        assert_eq!(of(Topology::Line, 4), [(0, 1), (1, 2), (2, 3)]);
-        assert_eq!(of(Topology::Total, 3), [(0, 1), (0, 2), (1, 2)]);
+        assert_eq!(edges(Topology::Line, 4), [(0, 1), (1, 2), (2, 3)]);
+        assert_eq!(edges(Topology::Total, 3), [(0, 1), (0, 2), (1, 2)]);
         assert_eq!(
-            of(Topology::Tree2, 6),
+            edges(Topology::Tree2, 6),
             [(0, 1), (0, 2), (1, 3), (1, 4), (2, 5)]
         );
         for topology in Topology::ALL {
-            assert_eq!(of(topology, 1), []);
-            assert!(of(topology, 25).len() >= 24, "{topology}");
+            assert_eq!(edges(topology, 1), []);
+            assert!(edges(topology, 25).len() >= 24, "{topology}");
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-/// The position of each number; looked up only.
+/// The index of each number; used for lookups only.
 #[expect(
     clippy::disallowed_types,
     reason = "nothing iterates it, so its order decides nothing"
@@ -12,32 +12,32 @@ type Positions = std::collections::HashMap<u64, u32>;
 /// The values of a plan while it is generated.
 #[derive(Debug)]
 pub struct Values {
-    /// The position of each number in the table. `None` if every write has a value of its own.
+    /// The index of each number in the table. `None` if every write has a value of its own.
     positions: Option<Positions>,
-    plain: fn(usize) -> Json,
+    generate: fn(usize) -> Json,
     table: Vec<Json>,
 }
 
 impl Values {
-    /// Values that are numbers. Drawing the same number again gives the same value.
+    /// Creates a table of numbers, in which drawing the same number again gives the same value.
     pub fn shared() -> Self {
         Self {
             positions: Some(Positions::default()),
-            plain: Json::from,
+            generate: Json::from,
             table: Vec::new(),
         }
     }
 
-    /// A separate value for each write, which `plain` makes from its position.
-    pub const fn unique(plain: fn(usize) -> Json) -> Self {
+    /// Creates a table with a separate value for each write, which `generate` makes from its index.
+    pub const fn unique(generate: fn(usize) -> Json) -> Self {
         Self {
             positions: None,
-            plain,
+            generate,
             table: Vec::new(),
         }
     }
 
-    /// The position of the value for a drawn number. Adds the value if it is not there yet.
+    /// Returns the index of the value for a drawn number. Adds the value if it is new.
     pub fn position(&mut self, number: u64) -> u32 {
         let next = u32::try_from(self.table.len()).unwrap_or(u32::MAX);
         if let Some(positions) = &mut self.positions {
@@ -47,21 +47,21 @@ impl Values {
             }
             return position;
         }
-        self.table.push((self.plain)(next as usize));
+        self.table.push((self.generate)(next as usize));
         next
     }
 
-    /// How many there are.
+    /// Returns the number of values.
     pub fn len(&self) -> usize {
         self.table.len()
     }
 
-    /// True when there are none.
+    /// Whether there are no values.
     pub fn is_empty(&self) -> bool {
         self.table.is_empty()
     }
 
-    /// The values, by position.
+    /// Returns the values, by index.
     pub fn into_table(self) -> Vec<Json> {
         self.table
     }

@@ -1,4 +1,4 @@
-//! What a client does in one step, and how likely each request is.
+//! What a client does in one step, and the weight of each request.
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use sibcheck_checkers_core::{Claim, calls::Call};
@@ -15,23 +15,23 @@ use crate::{
 #[serde(deny_unknown_fields)]
 pub struct Act {
     /// The request.
-    #[serde(deserialize_with = "by_name")]
+    #[serde(deserialize_with = "deserialize_by_name")]
     pub(super) call: Call,
-    /// What it sends, by position from 0, if it sends anything.
+    /// The index of the value that the request sends, if it sends one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) value: Option<u32>,
-    /// How many of the keys after its own it names, too. Only requests about offsets name several.
+    /// How many of the following keys the request names besides its own. Only offset requests name several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) more_keys: Option<u8>,
 }
 
-fn by_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Call, D::Error> {
+fn deserialize_by_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Call, D::Error> {
     let name = String::deserialize(deserializer)?;
     name.parse().map_err(D::Error::custom)
 }
 
-/// Whether the request sends something that the plan has to give.
-const fn sends(call: Call) -> bool {
+/// Whether the request sends a value from the plan.
+const fn sends_value(call: Call) -> bool {
     matches!(
         call,
         Call::Echo | Call::Broadcast | Call::Add | Call::Send | Call::Enqueue | Call::TxnExecute
@@ -39,11 +39,11 @@ const fn sends(call: Call) -> bool {
 }
 
 impl Act {
-    /// A request. The value is used only if it sends one.
+    /// Creates the act for a request. `value` is used only if the request sends one.
     pub fn of(call: Call, value: u32) -> Self {
         Self {
             call,
-            value: sends(call).then_some(value),
+            value: sends_value(call).then_some(value),
             more_keys: None,
         }
     }
@@ -54,9 +54,9 @@ impl Acts for Act {
         self.value.into_iter().collect()
     }
 
-    fn with_values(self, moved: &dyn Fn(u32) -> u32) -> Self {
+    fn with_values(self, remap: &dyn Fn(u32) -> u32) -> Self {
         Self {
-            value: self.value.map(moved),
+            value: self.value.map(remap),
             ..self
         }
     }
@@ -77,20 +77,20 @@ impl Acts for Act {
         None
     }
 
-    fn varied(self, _drawn: u32) -> Self {
+    fn varied(self, _random: u32) -> Self {
         self
     }
 }
 
-/// How likely each request is in one plan.
+/// The operation mix of one plan: the weight of each request.
 #[derive(Clone, Debug)]
 pub struct Mix {
-    /// By the position of the request in its workload.
+    /// Weight multipliers, by the index of the request in its workload.
     factors: [u64; 4],
     /// The percentage of values that were sent before.
-    again_percent: u64,
+    repeat_percent: u64,
     requests: Vec<(Call, u64)>,
-    last: Option<Call>,
+    final_read: Option<Call>,
     /// Whether requests about offsets may name several logs.
     several_keys: bool,
     /// Whether writes and reads alternate.
@@ -102,49 +102,55 @@ impl Drawing<Calls> for Mix {
         let mut weight = |low, high| choices.between(Purpose::Shape, low, high);
         Self {
             factors: [weight(1, 4), weight(1, 4), weight(1, 3), weight(1, 3)],
-            again_percent: [0, 0, 0, 10][usize::try_from(weight(0, 3)).unwrap_or(0)],
+            repeat_percent: [0, 0, 0, 10][usize::try_from(weight(0, 3)).unwrap_or(0)],
             requests: Vec::new(),
-            last: None,
+            final_read: None,
             several_keys: false,
             balanced: false,
         }
     }
 
-    /// An answer can be followed up at another node if clients can see there what was done.
-    fn suits(habit: ClientProfile, words: Option<&Schema>, _claim: Claim) -> bool {
-        let spec: Option<&Spec> = words.map(|words| spec(words.model));
-        match habit {
-            ClientProfile::Outrunning => spec.is_some_and(Spec::shows),
-            ClientProfile::Alike => spec.is_some_and(|spec| spec.sends_anything),
+    /// A response can be followed up at another node if clients can read there what was written.
+    fn suits(profile: ClientProfile, schema: Option<&Schema>, _claim: Claim) -> bool {
+        let spec: Option<&Spec> = schema.map(|schema| spec(schema.model));
+        match profile {
+            ClientProfile::Outrunning => spec.is_some_and(Spec::has_reads),
+            ClientProfile::Alike => spec.is_some_and(|spec| spec.sends_unusual_values),
             ClientProfile::Deleting | ClientProfile::Emptying => false,
         }
     }
 
-    fn lay_down(&mut self, _habit: ClientProfile) {}
+    fn lay_down(&mut self, _profile: ClientProfile) {}
 
-    fn leave_out(&mut self, words: &Schema, _claim: Claim) {
-        let spec = spec(words.model);
+    fn leave_out(&mut self, schema: &Schema, _claim: Claim) {
+        let spec = spec(schema.model);
         let factors = self.factors.iter().copied().cycle();
-        let requests = words.requests().zip(factors);
-        let weight = requests.map(|(words, factor)| (words.call, words.weight * factor));
+        let requests = schema.requests().zip(factors);
+        let weight = requests.map(|(request, factor)| (request.call, request.weight * factor));
         self.requests = weight.collect();
-        self.last = Some(spec.last);
-        self.several_keys = words.is_kafka();
+        self.final_read = Some(spec.final_read);
+        self.several_keys = schema.is_kafka();
     }
 
     fn balance(&mut self) {
-        (self.factors, self.again_percent, self.balanced) = ([1; 4], 0, true);
+        (self.factors, self.repeat_percent, self.balanced) = ([1; 4], 0, true);
     }
 
-    fn act(&self, client: u32, left: u32, values: &mut Values, choices: &mut impl Choices) -> Act {
+    fn act(
+        &self,
+        client: u32,
+        remaining: u32,
+        values: &mut Values,
+        choices: &mut impl Choices,
+    ) -> Act {
         let weights: Vec<u64> = self.requests.iter().map(|(_, weight)| *weight).collect();
         let at = match weights.len() {
             0 | 1 => 0,
-            2 if self.balanced => (client ^ left) as usize % 2,
+            2 if self.balanced => (client ^ remaining) as usize % 2,
             _ => choices.weighted(Purpose::Operations, &weights),
         };
         let call = self.requests.get(at).map_or(Call::Echo, |(call, _)| *call);
-        if !sends(call) {
+        if !sends_value(call) {
             let widths = [None, Some(1), Some(2)];
             let more_keys = self
                 .several_keys
@@ -155,17 +161,17 @@ impl Drawing<Calls> for Mix {
             };
         }
         let known = values.len() as u64;
-        if known > 0 && choices.percent(Purpose::Operations, self.again_percent) {
-            let again = choices.below(Purpose::Operations, known);
-            return Act::of(call, u32::try_from(again).unwrap_or(0));
+        if known > 0 && choices.percent(Purpose::Operations, self.repeat_percent) {
+            let repeated = choices.below(Purpose::Operations, known);
+            return Act::of(call, u32::try_from(repeated).unwrap_or(0));
         }
         Act::of(call, values.position(known))
     }
 
-    /// What was sent to one node is looked for at another.
+    /// A write at one node is followed by a read at another.
     fn passed_on(&self, act: Act, _value: u32) -> Option<Act> {
-        let last = self.last.filter(|last| !last.is_write());
-        last.filter(|_| act.call.is_write())
-            .map(|last| Act::of(last, 0))
+        let read = self.final_read.filter(|read| !read.is_write());
+        read.filter(|_| act.call.is_write())
+            .map(|read| Act::of(read, 0))
     }
 }

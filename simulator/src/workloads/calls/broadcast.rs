@@ -1,4 +1,4 @@
-//! `broadcast`: messages spread to all nodes. Each node is told first who its neighbours are.
+//! `broadcast`: messages spread to all nodes. Each node first gets a request that lists its neighbours.
 
 use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
@@ -11,26 +11,26 @@ pub(super) const SPEC: Spec = Spec {
         RequestSchema {
             call: Call::Broadcast,
             weight: 1,
-            asks: &[("message", "any JSON", "the message")],
-            answers: None,
+            request_fields: &[("message", "any JSON", "the message")],
+            response_field: None,
         },
         RequestSchema {
             call: Call::Read,
             weight: 1,
-            asks: &[],
-            answers: Some(("messages", "list", "all messages that the node has seen")),
+            request_fields: &[],
+            response_field: Some(("messages", "list", "all messages that the node has seen")),
         },
     ],
-    last: Call::Read,
+    final_read: Call::Read,
     has_keys: false,
-    sends_anything: false,
+    sends_unusual_values: false,
     argument: value,
-    greeting: Some(topology),
+    topology_request: Some(topology),
     probe: || vec![json!({"type": "broadcast", "message": 1})],
-    is_spoken: |answer| answer["type"] == "broadcast_ok",
+    accepts_probe_response: |response| response["type"] == "broadcast_ok",
 };
 
-/// Tells the neighbours of each node.
+/// Returns the body of the `topology` request.
 fn topology(names: &[&str], topology: Topology) -> Map<String, Json> {
     Map::from_iter([
         ("type".to_owned(), "topology".into()),
@@ -38,12 +38,12 @@ fn topology(names: &[&str], topology: Topology) -> Map<String, Json> {
     ])
 }
 
-/// The neighbours of each node.
+/// Maps each node to its neighbours.
 pub(super) fn neighbours(names: &[&str], topology: Topology) -> Json {
     let neighbours = |one: usize| -> Json {
         let others = names.iter().enumerate();
-        let beside = others.filter(|(other, _)| topology.joins(one, *other, names.len()));
-        beside.map(|(_, name)| *name).collect()
+        let adjacent = others.filter(|(other, _)| topology.joins(one, *other, names.len()));
+        adjacent.map(|(_, name)| *name).collect()
     };
     let all = names.iter().enumerate();
     let all = all.map(|(node, name)| ((*name).to_owned(), neighbours(node)));
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_node_is_told_its_neighbours() {
+    fn the_topology_request_lists_the_neighbours_of_every_node() {
         let body = topology(&["a", "b", "c"], Topology::Line);
         let expected = json!({"a": ["b"], "b": ["a", "c"], "c": ["b"]});
         assert_eq!(body["topology"], expected);

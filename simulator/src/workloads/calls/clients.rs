@@ -1,4 +1,4 @@
-//! The clients of a run: what they ask, and what is recorded of the answers.
+//! The clients of a run: what they request, and how responses are recorded.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use sibcheck_checkers_core::{
 };
 use sibcheck_stores::Key;
 
-use super::{Act, Ask, Calls, Moment, spec};
+use super::{Act, Ask, Calls, RequestState, spec};
 use crate::workloads::{self, Invocation, RunSetup};
 
 /// One operation, as it is recorded.
@@ -23,11 +23,11 @@ const MAX_STALLED_POLLS: u32 = 40;
 /// A node's reply.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reply {
-    /// The request was carried out. Null if there is no more to say.
+    /// The request was executed, with this result; null if it has none.
     Answered(Json),
-    /// The request was refused, and certainly did nothing.
+    /// A definite failure: the request had no effect.
     Refused,
-    /// The node reported an error after which the request may still take effect.
+    /// An indefinite error: the request may still take effect.
     Uncertain,
 }
 
@@ -38,28 +38,28 @@ pub struct Clients {
     values: Vec<Json>,
     keys: Vec<Key>,
     /// For each client and log, the offset after the last one that it has polled.
-    next: BTreeMap<usize, BTreeMap<String, u64>>,
+    next_offsets: BTreeMap<usize, BTreeMap<String, u64>>,
     /// For each log, the greatest offset that any client has committed.
     committed: BTreeMap<String, u64>,
     /// For each log, the greatest offset that any client has seen.
-    greatest: BTreeMap<String, u64>,
-    /// The most further keys that a poll has named. Final polls name as many.
-    widest_poll: u8,
+    max_offsets: BTreeMap<String, u64>,
+    /// The maximum number of additional keys that a poll has named. Final polls name as many.
+    max_poll_extra_keys: u8,
     /// For each client of the final reads, how many of its polls brought nothing new.
-    stalled: BTreeMap<usize, u32>,
+    stalled_polls: BTreeMap<usize, u32>,
 }
 
 impl workloads::Clients<Calls> for Clients {
-    fn new(cast: RunSetup<'_>, model: Model) -> Self {
+    fn new(setup: RunSetup<'_>, model: Model) -> Self {
         Self {
             model,
-            values: cast.values.to_vec(),
-            keys: cast.keys.to_vec(),
-            next: BTreeMap::new(),
+            values: setup.values.to_vec(),
+            keys: setup.keys.to_vec(),
+            next_offsets: BTreeMap::new(),
             committed: BTreeMap::new(),
-            greatest: BTreeMap::new(),
-            widest_poll: 0,
-            stalled: BTreeMap::new(),
+            max_offsets: BTreeMap::new(),
+            max_poll_extra_keys: 0,
+            stalled_polls: BTreeMap::new(),
         }
     }
 
@@ -77,18 +77,18 @@ impl workloads::Clients<Calls> for Clients {
         let value = value.cloned().unwrap_or_default();
         let more_keys = act.more_keys.unwrap_or(0);
         if act.call == Call::Poll {
-            self.widest_poll = self.widest_poll.max(more_keys);
+            self.max_poll_extra_keys = self.max_poll_extra_keys.max(more_keys);
         }
         self.request(call, (act.call, more_keys), &value, false)
     }
 
     fn final_read(&mut self, call: workloads::Call) -> Invocation<Calls> {
         if call.key == 0 {
-            // Its client begins anew.
-            self.next.remove(&call.client);
-            self.stalled.remove(&call.client);
+            // The client starts over.
+            self.next_offsets.remove(&call.client);
+            self.stalled_polls.remove(&call.client);
         }
-        let last = (spec(self.model).last, self.widest_poll);
+        let last = (spec(self.model).final_read, self.max_poll_extra_keys);
         self.request(call, last, &call.op.0.into(), true)
     }
 
@@ -118,7 +118,7 @@ impl workloads::Clients<Calls> for Clients {
         }
     }
 
-    /// Sets are equal in whatever order their elements come. Echoes and ids need not agree.
+    /// Sets are equal regardless of the order of their elements. Echoes and ids need not agree.
     fn shown(&self, action: &Action) -> String {
         if action.call.is_write() {
             return String::new();
@@ -140,15 +140,15 @@ impl workloads::Clients<Calls> for Clients {
         reply: Reply,
         action: &mut Action,
     ) -> Option<Status> {
-        let answer = match reply {
-            Reply::Answered(answer) => answer,
+        let result = match reply {
+            Reply::Answered(result) => result,
             Reply::Refused => return Some(Status::Fail),
             Reply::Uncertain => return None,
         };
         if self.model == Model::Kafka {
-            self.learn(call, action, &answer);
+            self.track_offsets(call, action, &result);
         }
-        action.answered = Data::from(answer);
+        action.answered = Data::from(result);
         Some(Status::Ok)
     }
 
@@ -164,36 +164,46 @@ impl workloads::Clients<Calls> for Clients {
             return None;
         }
         if polled.call == Call::Dequeue && !polled.answered.is_null() {
-            // A queue is emptied.
+            // Final reads drain a queue.
             return Some(self.request(call, (Call::Dequeue, 0), &Json::Null, true));
         }
         if polled.call != Call::Poll {
             return None;
         }
-        let asked = polled.asked.to_json();
-        let asked = || asked.as_object().into_iter().flatten();
+        let argument = polled.asked.to_json();
+        let argument = || argument.as_object().into_iter().flatten();
         let next = |key: &str| {
-            let next = self.next.get(&call.client).and_then(|next| next.get(key));
+            let next = self
+                .next_offsets
+                .get(&call.client)
+                .and_then(|next| next.get(key));
             next.copied().unwrap_or(0)
         };
-        let advanced = asked().any(|(key, from)| from.as_u64() < Some(next(key)));
+        let advanced = argument().any(|(key, from)| from.as_u64() < Some(next(key)));
         let is_behind = |key: &str| {
-            self.greatest
+            self.max_offsets
                 .get(key)
                 .is_some_and(|last| *last >= next(key))
         };
-        let behind = asked().any(|(key, _)| is_behind(key));
-        let stalled = self.stalled.entry(call.client).or_default();
-        *stalled += u32::from(behind && !advanced);
-        let again = behind && (advanced || *stalled < MAX_STALLED_POLLS);
-        again.then(|| self.request(call, (Call::Poll, self.widest_poll), &Json::Null, true))
+        let behind = argument().any(|(key, _)| is_behind(key));
+        let stalled_polls = self.stalled_polls.entry(call.client).or_default();
+        *stalled_polls += u32::from(behind && !advanced);
+        let again = behind && (advanced || *stalled_polls < MAX_STALLED_POLLS);
+        again.then(|| {
+            self.request(
+                call,
+                (Call::Poll, self.max_poll_extra_keys),
+                &Json::Null,
+                true,
+            )
+        })
     }
 
     /// Works as in Jepsen: when the outcome of a write is unknown, its client is replaced by a new one.
     fn left_open(&mut self, call: workloads::Call, action: &Action) -> bool {
         let renamed = action.call.is_write();
         if renamed {
-            self.next.remove(&call.client);
+            self.next_offsets.remove(&call.client);
         }
         renamed
     }
@@ -202,71 +212,74 @@ impl workloads::Clients<Calls> for Clients {
 impl Clients {
     fn request(
         &self,
-        who: workloads::Call,
+        caller: workloads::Call,
         (call, more_keys): (Call, u8),
         value: &Json,
         last: bool,
     ) -> Invocation<Calls> {
         let spec = spec(self.model);
-        let nothing = BTreeMap::new();
-        let key = self.keys.get(who.key as usize).map_or("", Key::as_str);
-        let (before, from_own) = self.keys.split_at(self.keys.len().min(who.key as usize));
-        let named = from_own
+        let no_offsets = BTreeMap::new();
+        let key = self.keys.get(caller.key as usize).map_or("", Key::as_str);
+        let (before, from_own) = self.keys.split_at(self.keys.len().min(caller.key as usize));
+        let named_keys = from_own
             .iter()
             .chain(before)
             .take(1 + usize::from(more_keys));
-        let named: Vec<&str> = named.map(Key::as_str).collect();
-        let moment = |call| Moment {
+        let named_keys: Vec<&str> = named_keys.map(Key::as_str).collect();
+        let state = |call| RequestState {
             call,
             key,
-            named: &named,
+            named_keys: &named_keys,
             keys: &self.keys,
             value,
-            next: self.next.get(&who.client).unwrap_or(&nothing),
+            next_offsets: self.next_offsets.get(&caller.client).unwrap_or(&no_offsets),
             committed: &self.committed,
         };
-        let asked = (spec.argument)(&moment(call));
-        // A client that has nothing to ask for looks around instead.
-        let (call, asked) = asked.map_or_else(
+        let argument = (spec.argument)(&state(call));
+        // A client that has no argument for the request reads instead.
+        let (call, argument) = argument.map_or_else(
             || {
-                let asked = (spec.argument)(&moment(spec.last));
-                (spec.last, asked.unwrap_or_default())
+                let argument = (spec.argument)(&state(spec.final_read));
+                (spec.final_read, argument.unwrap_or_default())
             },
-            |asked| (call, asked),
+            |argument| (call, argument),
         );
         Invocation {
             action: Action {
                 call,
-                asked: Data::from(asked.clone()),
+                asked: Data::from(argument.clone()),
                 answered: Data::NULL,
                 last,
             },
-            ask: Ask { call, asked },
+            ask: Ask {
+                call,
+                asked: argument,
+            },
         }
     }
 
-    /// Remembers how far a client has come in which log.
-    fn learn(&mut self, who: workloads::Call, action: &Action, answer: &Json) {
+    /// Updates the tracked offsets from the result of a log request.
+    fn track_offsets(&mut self, caller: workloads::Call, action: &Action, result: &Json) {
         let raise = |all: &mut BTreeMap<String, u64>, key: &str, offset: u64| {
             let known = all.entry(key.to_owned()).or_insert(offset);
             *known = (*known).max(offset);
         };
         match action.call {
             Call::Send => {
-                let asked = action.asked.to_json();
-                if let (Some(key), Some(offset)) = (asked["key"].as_str(), answer.as_u64()) {
-                    raise(&mut self.greatest, key, offset);
+                let argument = action.asked.to_json();
+                if let (Some(key), Some(offset)) = (argument["key"].as_str(), result.as_u64()) {
+                    raise(&mut self.max_offsets, key, offset);
                 }
             }
             Call::Poll => {
-                for (key, list) in answer.as_object().into_iter().flatten() {
+                for (key, list) in result.as_object().into_iter().flatten() {
                     let last = list
                         .as_array()
                         .and_then(|list| list.last()?.get(0)?.as_u64());
                     if let Some(last) = last {
-                        raise(&mut self.greatest, key, last);
+                        raise(&mut self.max_offsets, key, last);
                         raise(
-                            self.next.entry(who.client).or_default(),
+                            self.next_offsets.entry(caller.client).or_default(),
                             key,
                             last.saturating_add(1),
                         );

@@ -1,4 +1,4 @@
-//! Turns requests into messages, and answers into what is recorded.
+//! The codec for the dialects of [`Calls`].
 
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::{
@@ -13,13 +13,13 @@ use crate::{
     workloads::{self, Request},
 };
 
-/// Speaks the words of one workload.
+/// Encodes the requests and decodes the responses of one workload.
 #[derive(Clone, Debug)]
 pub struct Codec {
     model: Model,
-    /// Words of its own, if a file describes them.
-    described: Option<Description>,
-    /// The values with which a program is tried.
+    /// The custom schema, if a file describes one.
+    description: Option<Description>,
+    /// The values with which a program is probed.
     values: Vec<Json>,
 }
 
@@ -27,14 +27,14 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
     type Question = Ask;
 
     fn new(
-        words: &'p Schema,
+        schema: &'p Schema,
         _nodes: &[Actor],
         _clients: usize,
         values: Option<&'p [Json]>,
     ) -> Self {
         Self {
-            model: words.model,
-            described: words.described.clone(),
+            model: schema.model,
+            description: schema.description.clone(),
             values: values.unwrap_or_default().to_vec(),
         }
     }
@@ -43,26 +43,29 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         self.model
     }
 
-    fn kind(&self, question: &Ask) -> &str {
-        match &self.described {
-            Some(described) => described.kind(question.call),
-            None => question.call.message(),
+    fn kind(&self, sent: &Ask) -> &str {
+        match &self.description {
+            Some(description) => description.kind(sent.call),
+            None => sent.call.message(),
         }
     }
 
     fn ask(&mut self, request: &Request<Calls>) -> (Map<String, Json>, Ask) {
-        let Ask { call, asked } = &request.ask;
-        if let Some(described) = &self.described {
-            let body = described.body(*call, asked, request.client.as_str());
+        let Ask {
+            call,
+            asked: argument,
+        } = &request.ask;
+        if let Some(description) = &self.description {
+            let body = description.encode(*call, argument, request.client.as_str());
             return (body, request.ask.clone());
         }
         let fields = spec(self.model)
-            .words(*call)
-            .map_or(&[][..], |words| words.asks);
+            .request(*call)
+            .map_or(&[][..], |schema| schema.request_fields);
         let mut body = Map::from_iter([("type".to_owned(), call.message().into())]);
-        match (fields, asked) {
-            ([(name, ..)], asked) => {
-                body.insert((*name).to_owned(), asked.clone());
+        match (fields, argument) {
+            ([(name, ..)], argument) => {
+                body.insert((*name).to_owned(), argument.clone());
             }
             ([], _) => {}
             (_, Json::Object(fields)) => body.extend(fields.clone()),
@@ -71,27 +74,27 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         (body, request.ask.clone())
     }
 
-    fn understand(&mut self, question: &Ask, body: &Map<String, Json>) -> Result<Reply, String> {
+    fn understand(&mut self, sent: &Ask, body: &Map<String, Json>) -> Result<Reply, String> {
         if body.get("type").is_some_and(|kind| kind == "error") {
             return Ok(match ErrorCode::of(body) {
                 // Nothing is left in the queue.
-                Some(ErrorCode::KeyDoesNotExist) if question.call == Call::Dequeue => {
+                Some(ErrorCode::KeyDoesNotExist) if sent.call == Call::Dequeue => {
                     Reply::Answered(Json::Null)
                 }
                 Some(code) if code.is_definite() => Reply::Refused,
                 _ => Reply::Uncertain,
             });
         }
-        let words = spec(self.model).words(question.call);
-        let answers = words.and_then(|words| words.answers);
-        if let Some(described) = &self.described {
-            let answer = described.answer(question.call, &question.asked, body)?;
-            return match (answer, answers) {
+        let schema = spec(self.model).request(sent.call);
+        let response_field = schema.and_then(|schema| schema.response_field);
+        if let Some(description) = &self.description {
+            let result = description.decode(sent.call, &sent.asked, body)?;
+            return match (result, response_field) {
                 (None, _) => Ok(Reply::Refused),
-                (Some(answer), Some((_, form, _))) => {
-                    in_form(question.call, answer, "what it answers", form)
+                (Some(result), Some((_, form, _))) => {
+                    typed_reply(sent.call, result, "what it answers", form)
                 }
-                (Some(answer), None) => Ok(Reply::Answered(answer)),
+                (Some(result), None) => Ok(Reply::Answered(result)),
             };
         }
         match body.get("committed") {
@@ -99,33 +102,33 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
             None | Some(Json::Bool(true)) => {}
             Some(other) => return Err(format!("its \"committed\" is {other}, not true or false")),
         }
-        let Some((name, form, _)) = answers else {
+        let Some((name, form, _)) = response_field else {
             return Ok(Reply::Answered(Json::Null));
         };
-        let answer = match body.get(name) {
-            None if question.call == Call::Dequeue => &Json::Null,
-            answer => answer.ok_or_else(|| format!("it has no {name:?}"))?,
+        let result = match body.get(name) {
+            None if sent.call == Call::Dequeue => &Json::Null,
+            result => result.ok_or_else(|| format!("it has no {name:?}"))?,
         };
-        let answer = answer.clone();
-        if self.model == Model::Transactions && !has_results(&question.asked, &answer) {
+        let result = result.clone();
+        if self.model == Model::Transactions && !has_results(&sent.asked, &result) {
             return Err(format!(
                 "its {name:?} should be a list with a result for each operation, or for each get: a value, or an \
                  object with a \"value\""
             ));
         }
-        in_form(question.call, answer, &format!("its {name:?}"), form)
+        typed_reply(sent.call, result, &format!("its {name:?}"), form)
     }
 
     fn value_field(&self) -> Option<&str> {
         let spec = spec(self.model);
-        if let Some(described) = &self.described {
-            return described.value_field(spec.last);
+        if let Some(description) = &self.description {
+            return description.value_field(spec.final_read);
         }
-        let answers = spec.words(spec.last)?.answers;
-        answers.map(|(name, ..)| name)
+        let response_field = spec.request(spec.final_read)?.response_field;
+        response_field.map(|(name, ..)| name)
     }
 
-    /// What comes back from an echo is compared with what was sent. Other reads may lag, and are not compared.
+    /// The result of an echo is compared with what was sent. Other reads may lag, and are not compared.
     fn trial(&self, position: u32, _tag: u64) -> Vec<(&'static str, Ask)> {
         let spec = spec(self.model);
         let value = self
@@ -133,58 +136,66 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
             .get(position as usize)
             .cloned()
             .unwrap_or_default();
-        let call = spec.first();
-        let log = if self.described.is_some() { "k1" } else { "0" };
+        let call = spec.write_call();
+        let log = if self.description.is_some() {
+            "k1"
+        } else {
+            "0"
+        };
         let asked = match call {
             Call::Send => serde_json::json!({"key": log, "msg": value}),
             Call::Generate => Json::Null,
             Call::TxnExecute => serde_json::json!([{"op": "put", "key": "k1", "value": value}]),
             _ => value,
         };
-        let what = if spec.sends_anything { "read" } else { "write" };
-        let mut trial = vec![(what, Ask { call, asked })];
-        if spec.shows() {
-            let call = spec.last;
+        let name = if spec.sends_unusual_values {
+            "read"
+        } else {
+            "write"
+        };
+        let mut probes = vec![(name, Ask { call, asked })];
+        if spec.has_reads() {
+            let call = spec.final_read;
             let asked = match call {
                 Call::Poll => serde_json::json!({log: 0}),
                 Call::TxnRead => serde_json::json!([{"op": "get", "key": "k1"}]),
                 _ => Json::Null,
             };
-            trial.push(("query", Ask { call, asked }));
+            probes.push(("query", Ask { call, asked }));
         }
-        trial
+        probes
     }
 
     fn came(reply: Reply) -> Option<Vec<Json>> {
         match reply {
-            Reply::Answered(answer) => Some(vec![answer]),
+            Reply::Answered(result) => Some(vec![result]),
             Reply::Refused | Reply::Uncertain => None,
         }
     }
 }
 
-/// An answer of the type that a workload asks for.
-fn in_form(call: Call, mut answer: Json, name: &str, form: &str) -> Result<Reply, String> {
+/// Checks that a result has the type that the workload expects, and normalizes it.
+fn typed_reply(call: Call, mut result: Json, name: &str, form: &str) -> Result<Reply, String> {
     if form != "any JSON" {
-        make_numbers_exact(&mut answer);
+        make_numbers_exact(&mut result);
     }
-    let text_of_number = answer.as_str().and_then(|text| text.parse::<i64>().ok());
+    let text_of_number = result.as_str().and_then(|text| text.parse::<i64>().ok());
     let fits = match form {
         "integer" => {
             if let Some(number) = text_of_number {
-                answer = number.into();
+                result = number.into();
             }
-            answer.as_i64().is_some()
+            result.as_i64().is_some()
         }
         // Some languages write an empty list or object as null.
-        "list" => answer.is_array() || answer.is_null(),
-        "object" => answer.is_object() || answer.is_null(),
+        "list" => result.is_array() || result.is_null(),
+        "object" => result.is_object() || result.is_null(),
         _ => true,
     };
     if fits {
-        kafka::read_offsets(call, &mut answer)
+        kafka::validate_offsets(call, &mut result)
             .map_err(|form| format!("{name} should be {form}"))?;
-        return Ok(Reply::Answered(answer));
+        return Ok(Reply::Answered(result));
     }
     let article = if form.starts_with(['i', 'o']) {
         "an"

@@ -5,36 +5,38 @@ use sibcheck_checkers_core::calls::Call;
 
 use super::{RequestSchema, Spec, g_set, value};
 
-pub(super) const GROWING: Spec = Spec {
+pub(super) const G_COUNTER: Spec = Spec {
     requests: &[
         RequestSchema {
             call: Call::Add,
             weight: 1,
-            asks: &[("delta", "integer", "the number to add")],
-            answers: None,
+            request_fields: &[("delta", "integer", "the number to add")],
+            response_field: None,
         },
         RequestSchema {
             call: Call::Read,
             weight: 1,
-            asks: &[],
-            answers: Some(("value", "integer", "the sum")),
+            request_fields: &[],
+            response_field: Some(("value", "integer", "the sum")),
         },
     ],
-    last: Call::Read,
+    final_read: Call::Read,
     has_keys: false,
-    sends_anything: false,
+    sends_unusual_values: false,
     argument: value,
-    greeting: None,
+    topology_request: None,
     probe: || vec![json!({"type": "add", "delta": 1}), json!({"type": "read"})],
-    is_spoken: |answer| g_set::is_read(answer) && answer["value"].as_f64().is_some(),
+    accepts_probe_response: |response| {
+        g_set::is_read(response) && response["value"].as_f64().is_some()
+    },
 };
 
-pub(super) const ANY: Spec = Spec {
-    argument: |moment| Some(signed(&value(moment)?)),
-    ..GROWING
+pub(super) const PN_COUNTER: Spec = Spec {
+    argument: |state| Some(signed(&value(state)?)),
+    ..G_COUNTER
 };
 
-/// Every other number is negative.
+/// Negates even numbers.
 fn signed(value: &Json) -> Json {
     match value.as_i64() {
         Some(number) if number % 2 == 0 => (-number).into(),

@@ -1,31 +1,31 @@
-//! `echo`: a node sends back what it gets.
+//! `echo`: a node returns what it receives.
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 
-use super::{Moment, RequestSchema, Spec};
+use super::{RequestSchema, RequestState, Spec};
 
 pub(super) const SPEC: Spec = Spec {
     requests: &[RequestSchema {
         call: Call::Echo,
         weight: 1,
-        asks: &[("echo", "any JSON", "anything")],
-        answers: Some(("echo", "any JSON", "the same")),
+        request_fields: &[("echo", "any JSON", "anything")],
+        response_field: Some(("echo", "any JSON", "the same")),
     }],
-    last: Call::Echo,
+    final_read: Call::Echo,
     has_keys: false,
-    sends_anything: true,
+    sends_unusual_values: true,
     argument,
-    greeting: None,
+    topology_request: None,
     probe: || vec![json!({"type": "echo", "echo": "Please echo 1"})],
-    is_spoken: |answer| answer["type"] == "echo_ok",
+    accepts_probe_response: |response| response["type"] == "echo_ok",
 };
 
-/// Maelstrom sends texts like this one, and some programs can hold nothing else.
+/// Maelstrom sends strings like this one, and some programs accept nothing else.
 #[expect(clippy::unnecessary_wraps, reason = "it is a workload's `argument`")]
-fn argument(moment: &Moment<'_>) -> Option<Json> {
-    Some(match moment.value.as_u64() {
+fn argument(state: &RequestState<'_>) -> Option<Json> {
+    Some(match state.value.as_u64() {
         Some(number) => format!("Please echo {number}").into(),
-        None => moment.value.clone(),
+        None => state.value.clone(),
     })
 }

@@ -10,33 +10,33 @@ pub(super) const SPEC: Spec = Spec {
         RequestSchema {
             call: Call::Add,
             weight: 1,
-            asks: &[("element", "any JSON", "the element")],
-            answers: None,
+            request_fields: &[("element", "any JSON", "the element")],
+            response_field: None,
         },
         RequestSchema {
             call: Call::Read,
             weight: 1,
-            asks: &[],
-            answers: Some(("value", "list", "all elements")),
+            request_fields: &[],
+            response_field: Some(("value", "list", "all elements")),
         },
     ],
-    last: Call::Read,
+    final_read: Call::Read,
     has_keys: false,
-    sends_anything: false,
+    sends_unusual_values: false,
     argument: value,
-    greeting: None,
-    // A counter knows the same requests, so only the second response tells them apart.
+    topology_request: None,
+    // A counter has the same requests, so only the second response tells them apart.
     probe: || {
         vec![
             json!({"type": "add", "element": 1}),
             json!({"type": "read"}),
         ]
     },
-    is_spoken: |answer| {
-        is_read(answer) && (answer["value"].is_array() || answer["value"].is_null())
+    accepts_probe_response: |response| {
+        is_read(response) && (response["value"].is_array() || response["value"].is_null())
     },
 };
 
-pub(super) fn is_read(answer: &Json) -> bool {
-    answer["type"] == "read_ok" && answer.get("value").is_some()
+pub(super) fn is_read(response: &Json) -> bool {
+    response["type"] == "read_ok" && response.get("value").is_some()
 }

@@ -1,26 +1,26 @@
-//! `kafka`: logs of messages. Clients append to them, poll them from where they were, and commit how far they came.
+//! `kafka`: logs of messages. Clients append to them, poll them from their last offset, and commit offsets.
 
 use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 
-use super::{Moment, RequestSchema, Spec};
+use super::{RequestSchema, RequestState, Spec};
 
 pub(super) const SPEC: Spec = Spec {
     requests: &[
         RequestSchema {
             call: Call::Send,
             weight: 4,
-            asks: &[
+            request_fields: &[
                 ("key", "string", "the log"),
                 ("msg", "any JSON", "the message"),
             ],
-            answers: Some(("offset", "integer", "its place in the log")),
+            response_field: Some(("offset", "integer", "its place in the log")),
         },
         RequestSchema {
             call: Call::Poll,
             weight: 4,
-            asks: &[("offsets", "object", "for each log the offset to begin with")],
-            answers: Some((
+            request_fields: &[("offsets", "object", "for each log the offset to begin with")],
+            response_field: Some((
                 "msgs",
                 "object",
                 "for each log a list of offsets with their messages",
@@ -29,46 +29,46 @@ pub(super) const SPEC: Spec = Spec {
         RequestSchema {
             call: Call::CommitOffsets,
             weight: 1,
-            asks: &[(
+            request_fields: &[(
                 "offsets",
                 "object",
                 "for each log the last offset that was processed",
             )],
-            answers: None,
+            response_field: None,
         },
         RequestSchema {
             call: Call::ListCommittedOffsets,
             weight: 1,
-            asks: &[("keys", "list", "the logs")],
-            answers: Some(("offsets", "object", "for each log the committed offset")),
+            request_fields: &[("keys", "list", "the logs")],
+            response_field: Some(("offsets", "object", "for each log the committed offset")),
         },
     ],
-    last: Call::Poll,
+    final_read: Call::Poll,
     has_keys: true,
-    sends_anything: false,
+    sends_unusual_values: false,
     argument,
-    greeting: None,
+    topology_request: None,
     probe: || vec![json!({"type": "send", "key": "0", "msg": 1})],
-    is_spoken: |answer| answer["type"] == "send_ok",
+    accepts_probe_response: |result| result["type"] == "send_ok",
 };
 
-fn argument(moment: &Moment<'_>) -> Option<Json> {
-    let next = |key: &str| moment.next.get(key).copied().unwrap_or(0);
+fn argument(state: &RequestState<'_>) -> Option<Json> {
+    let next = |key: &str| state.next_offsets.get(key).copied().unwrap_or(0);
     let offsets = |offset: &dyn Fn(&str) -> Option<u64>| {
-        let named = moment.named.iter();
-        let offsets = named.filter_map(|key| Some(((*key).to_owned(), offset(key)?.into())));
+        let named_keys = state.named_keys.iter();
+        let offsets = named_keys.filter_map(|key| Some(((*key).to_owned(), offset(key)?.into())));
         let offsets: Map<String, Json> = offsets.collect();
         (!offsets.is_empty()).then_some(offsets.into())
     };
-    match moment.call {
-        Call::Send => Some(json!({"key": moment.key, "msg": moment.value})),
+    match state.call {
+        Call::Send => Some(json!({"key": state.key, "msg": state.value})),
         Call::Poll => offsets(&|key| Some(next(key))),
-        // Offsets are committed in their order, whoever has processed them.
+        // Committed offsets never decrease, whichever client has processed them.
         Call::CommitOffsets => offsets(&|key| {
-            let committed = moment.committed.get(key).copied().unwrap_or(0);
+            let committed = state.committed.get(key).copied().unwrap_or(0);
             Some(next(key).checked_sub(1)?.max(committed))
         }),
-        _ => Some(json!(moment.named)),
+        _ => Some(json!(state.named_keys)),
     }
 }
 
@@ -77,12 +77,12 @@ fn argument(moment: &Moment<'_>) -> Option<Json> {
 ///
 /// # Errors
 ///
-/// With the form that the response should have.
-pub(super) fn read_offsets(call: Call, answer: &mut Json) -> Result<(), &'static str> {
+/// Returns the format that the response should have.
+pub(super) fn validate_offsets(call: Call, result: &mut Json) -> Result<(), &'static str> {
     let is_message = |message: &Json| matches!(message.as_array().map(Vec::as_slice), Some([offset, _]) if offset.is_u64());
     let is_log =
         |log: &Json| log.is_null() || log.as_array().is_some_and(|log| log.iter().all(is_message));
-    let (fits, form) = match (call, answer) {
+    let (fits, form) = match (call, result) {
         (Call::Send, offset) => (offset.is_u64(), "an integer from 0"),
         (Call::Poll, Json::Object(logs)) => (
             logs.values().all(is_log),

@@ -1,15 +1,15 @@
-//! Workloads whose clients only ask and get an answer: Maelstrom's, except `lin-kv` and those of
-//! transactions, and the transactions that are a task of those who build a store.
+//! Workloads of plain requests and responses: Maelstrom's, except `lin-kv` and those of transactions, and the
+//! transactions that are a task in building a store.
 //!
-//! Each has one file here (a `Spec`): its requests with their fields, how often clients make them, and what they ask.
-//! What must hold is in a file of `sibcheck_checkers_core::calls`. Everything else is in this folder, once for all of them.
+//! Each has one file here (a `Spec`): its requests with their fields, weights and arguments. Its invariants are in a
+//! file of `sibcheck_checkers_core::calls`. Everything else is in this folder, once for all of them.
 
 mod act;
 mod broadcast;
 mod clients;
 mod codec;
 mod counters;
-mod described;
+mod description;
 mod echo;
 mod g_set;
 mod kafka;
@@ -22,7 +22,7 @@ pub use crate::compat::calls::*;
 pub use act::{Act, Mix};
 pub use clients::{Clients, Reply};
 pub use codec::Codec;
-pub use described::Description;
+pub use description::Description;
 pub use schema::Schema;
 
 use std::collections::BTreeMap;
@@ -37,7 +37,7 @@ use sibcheck_stores::Key;
 
 use super::{Script, Topology, Workload};
 
-/// The workloads whose clients only ask and get an answer.
+/// The workloads of plain requests and responses: echoes, ids, collections, counters, logs and transactions.
 #[derive(Clone, Copy, Debug)]
 pub struct Calls;
 
@@ -46,67 +46,67 @@ pub struct Calls;
 pub struct Ask {
     /// The request.
     pub call: Call,
-    /// Its argument; null if it has none.
+    /// The request's argument; null if it has none.
     pub asked: Json,
 }
 
 /// A field of a message: its name, its type and its meaning.
-type FieldWords = (&'static str, &'static str, &'static str);
+type FieldSpec = (&'static str, &'static str, &'static str);
 
 /// A request of a workload.
 struct RequestSchema {
     call: Call,
-    /// How often clients make it, in proportion to the others.
+    /// How often clients send the request, in proportion to the others.
     weight: u64,
-    /// Its fields. What is asked is the content of the only one, or else an object with all of them.
-    asks: &'static [FieldWords],
-    /// The field of its answer, if it has one.
-    answers: Option<FieldWords>,
+    /// The request's fields. The argument is the content of the only one, or else an object with all of them.
+    request_fields: &'static [FieldSpec],
+    /// The response field that holds the result, if there is one.
+    response_field: Option<FieldSpec>,
 }
 
-/// Makes the body of a message from the names of all nodes, and who is beside whom.
-type Greeting = fn(&[&str], Topology) -> Map<String, Json>;
+/// Builds the body of a topology request from the names of all nodes and the topology.
+type TopologyRequest = fn(&[&str], Topology) -> Map<String, Json>;
 
 /// A workload.
 struct Spec {
     requests: &'static [RequestSchema],
-    /// The request that shows everything: it is made at every node in the end.
-    last: Call,
+    /// The request that observes the whole state: it is sent to every node at the end.
+    final_read: Call,
     /// Whether clients use several keys.
     has_keys: bool,
     /// Whether unusual values are sent, too.
-    sends_anything: bool,
-    /// The argument of a request; `None` if the client has nothing to ask for.
-    argument: fn(&Moment<'_>) -> Option<Json>,
-    /// What every node is told when it has started, given the names of all.
-    greeting: Option<Greeting>,
-    /// Requests that a fresh node of this workload answers.
+    sends_unusual_values: bool,
+    /// Computes the argument of a request; `None` if the client has nothing to request.
+    argument: fn(&RequestState<'_>) -> Option<Json>,
+    /// The topology request that every node gets after it has started.
+    topology_request: Option<TopologyRequest>,
+    /// Requests that a fresh node of this workload responds to.
     probe: fn() -> Vec<Json>,
-    /// Whether an answer to one of them can only come from such a node.
-    is_spoken: fn(&Json) -> bool,
+    /// Whether a response to a probe can only come from such a node.
+    accepts_probe_response: fn(&Json) -> bool,
 }
 
-/// What a client knows when it makes a request.
-struct Moment<'m> {
+/// The state that a client computes a request's argument from.
+struct RequestState<'m> {
     call: Call,
     key: &'m str,
     /// All keys of the run.
     keys: &'m [Key],
     /// The keys that the request names, beginning with `key`.
-    named: &'m [&'m str],
-    /// The value that the plan gives it.
+    named_keys: &'m [&'m str],
+    /// The request's value in the plan.
     value: &'m Json,
     /// For each log, the offset after the last one that the client has polled.
-    next: &'m BTreeMap<String, u64>,
+    next_offsets: &'m BTreeMap<String, u64>,
     /// For each log, the greatest offset that any client has committed.
     committed: &'m BTreeMap<String, u64>,
 }
 
-/// The value itself, for requests that have an argument.
+/// Returns the plan's value as the argument of a write, and null for other requests.
 #[expect(clippy::unnecessary_wraps, reason = "it is a workload's `argument`")]
-fn value(moment: &Moment<'_>) -> Option<Json> {
-    Some(if moment.call.is_write() {
-        moment.value.clone()
+fn value(state: &RequestState<'_>) -> Option<Json> {
+    Some(if state.call.is_write() {
+        state.value.clone()
     } else {
         Json::Null
     })
@@ -118,8 +118,8 @@ fn spec(model: Model) -> &'static Spec {
         Model::UniqueIds => &unique_ids::SPEC,
         Model::Broadcast => &broadcast::SPEC,
         Model::GSet => &g_set::SPEC,
-        Model::GCounter => &counters::GROWING,
-        Model::PnCounter => &counters::ANY,
+        Model::GCounter => &counters::G_COUNTER,
+        Model::PnCounter => &counters::PN_COUNTER,
         Model::Kafka => &kafka::SPEC,
         Model::Transactions => &transactions::SPEC,
         Model::Queue => &queue::SPEC,
@@ -127,22 +127,24 @@ fn spec(model: Model) -> &'static Spec {
 }
 
 impl Spec {
-    fn words(&self, call: Call) -> Option<&RequestSchema> {
-        self.requests.iter().find(|words| words.call == call)
+    fn request(&self, call: Call) -> Option<&RequestSchema> {
+        self.requests.iter().find(|request| request.call == call)
     }
 
-    /// The request with which clients change something.
-    fn first(&self) -> Call {
-        self.requests.first().map_or(self.last, |words| words.call)
+    /// Returns the request with which clients write.
+    fn write_call(&self) -> Call {
+        self.requests
+            .first()
+            .map_or(self.final_read, |request| request.call)
     }
 
-    /// Whether clients can see what others have done.
-    fn shows(&self) -> bool {
-        !self.last.is_write()
+    /// Whether clients can read what others have written.
+    fn has_reads(&self) -> bool {
+        !self.final_read.is_write()
     }
 }
 
-/// What stores in this process can be asked for.
+/// The schema of in-process stores.
 const IN_PROCESS: Schema = Schema::of(Model::Transactions);
 
 impl Workload for Calls {
@@ -164,8 +166,8 @@ impl Workload for Calls {
         Some(IN_PROCESS)
     }
 
-    fn claims_of(words: &Schema, _nodes: u32) -> Vec<Claim> {
-        words.model.claims().to_vec()
+    fn claims_of(schema: &Schema, _nodes: u32) -> Vec<Claim> {
+        schema.model.claims().to_vec()
     }
 
     fn plain_key(at: usize) -> Key {
@@ -173,13 +175,13 @@ impl Workload for Calls {
     }
 
     /// Maelstrom's values are whole numbers.
-    fn plain_value(at: usize, _of_program: bool) -> Json {
+    fn plain_value(at: usize, _for_program: bool) -> Json {
         (at + 1).into()
     }
 
-    fn wanted(words: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
+    fn wanted(schema: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
         let mut wanted = vec![(ANSWERED, "no request was answered")];
-        if spec(words.unwrap_or(&IN_PROCESS).model).shows() {
+        if spec(schema.unwrap_or(&IN_PROCESS).model).has_reads() {
             wanted.push((RETURNED, "no read returned anything"));
             if nodes > 1 {
                 let what = "nothing was read at another node than it was sent to";
@@ -190,31 +192,31 @@ impl Workload for Calls {
     }
 
     /// Every request once, in the order in which they are listed.
-    fn demands(words: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
-        let spec = spec(words.model);
+    fn demands(schema: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+        let spec = spec(schema.model);
         let every = |mut script: Script<Act>, node| {
-            for request in words.requests() {
+            for request in schema.requests() {
                 let value = script.value();
                 script = script.act(node, 0, Act::of(request.call, value));
             }
             script
         };
-        let mut demands = vec![(
+        let mut scripts = vec![(
             "every request is answered rightly",
             every(Script::default(), 0),
         )];
-        if words.model == Model::Transactions {
+        if schema.model == Model::Transactions {
             // Their operations follow from their values.
             let all = (0..7).fold(Script::default(), |script, _| every(script, 0));
-            demands.push((
+            scripts.push((
                 "transactions see what was done before, and what they do",
                 all,
             ));
         }
-        if nodes > 1 && spec.shows() {
+        if nodes > 1 && spec.has_reads() {
             let what = "what was sent to any node is shown by all in the end";
-            demands.push((what, (0..nodes).fold(Script::default(), every)));
+            scripts.push((what, (0..nodes).fold(Script::default(), every)));
         }
-        demands
+        scripts
     }
 }

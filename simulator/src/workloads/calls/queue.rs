@@ -1,4 +1,5 @@
-//! `queue`: what clients put in, they take out again. Maelstrom has no such workload, so only a file can name its words.
+//! `queue`: clients enqueue and dequeue elements. Maelstrom has no such workload, so only a file can define its
+//! dialect.
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
@@ -10,30 +11,30 @@ pub(super) const SPEC: Spec = Spec {
         RequestSchema {
             call: Call::Enqueue,
             weight: 1,
-            asks: &[("value", "any JSON", "the element")],
-            answers: None,
+            request_fields: &[("value", "any JSON", "the element")],
+            response_field: None,
         },
         RequestSchema {
             call: Call::Dequeue,
             weight: 1,
-            asks: &[],
-            answers: Some((
+            request_fields: &[],
+            response_field: Some((
                 "value",
                 "any JSON",
                 "the element that was taken; null if there was none",
             )),
         },
     ],
-    last: Call::Dequeue,
+    final_read: Call::Dequeue,
     has_keys: false,
-    sends_anything: false,
-    argument: |moment| {
-        Some(match moment.call {
-            Call::Enqueue => moment.value.clone(),
+    sends_unusual_values: false,
+    argument: |state| {
+        Some(match state.call {
+            Call::Enqueue => state.value.clone(),
             _ => Json::Null,
         })
     },
-    greeting: None,
+    topology_request: None,
     probe: || vec![json!({"type": "enqueue", "value": 0})],
-    is_spoken: |answer| answer["type"] == "enqueue_ok",
+    accepts_probe_response: |response| response["type"] == "enqueue_ok",
 };

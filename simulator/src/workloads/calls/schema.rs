@@ -1,4 +1,4 @@
-//! The words of the workloads: Maelstrom's, or those that a file describes.
+//! The schemas of the workloads: Maelstrom's, or those that a file describes.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value as Json, json};
@@ -11,46 +11,46 @@ use sibcheck_stores::Key;
 
 use super::{Act, Calls, Description, RequestSchema, broadcast::neighbours, spec};
 use crate::workloads::{
-    DialectError, Field, MembershipSchema, Topology, Workload, glossary::answer_to,
+    DialectError, Field, MembershipSchema, Topology, Workload, glossary::response_type,
 };
 
-/// The words of a workload.
+/// The schema of a workload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schema {
-    /// The object that it is about.
+    /// The data model.
     pub model: Model,
-    /// What a file says. If there is none, the words are Maelstrom's.
-    pub(super) described: Option<Description>,
+    /// The description from a file. Without one, the schema is Maelstrom's.
+    pub(super) description: Option<Description>,
 }
 
 impl Schema {
-    /// Maelstrom's words for an object.
+    /// Returns Maelstrom's schema for a data model.
     pub const fn of(model: Model) -> Self {
         Self {
             model,
-            described: None,
+            description: None,
         }
     }
 
-    /// The requests that there are words for.
+    /// Returns the requests that the dialect supports.
     pub(super) fn requests(&self) -> impl Iterator<Item = &'static RequestSchema> {
         let requests = spec(self.model).requests.iter();
-        requests.filter(|request| self.knows(request.call))
+        requests.filter(|request| self.supports(request.call))
     }
 
-    /// Whether these are Maelstrom's words for logs.
+    /// Whether this is Maelstrom's schema for logs.
     pub(super) fn is_kafka(&self) -> bool {
-        self.model == Model::Kafka && self.described.is_none()
+        self.model == Model::Kafka && self.description.is_none()
     }
 
-    fn knows(&self, call: Call) -> bool {
-        let described = self.described.as_ref();
-        described.is_none_or(|described| described.knows(call))
+    fn supports(&self, call: Call) -> bool {
+        let description = self.description.as_ref();
+        description.is_none_or(|description| description.supports(call))
     }
 
     fn kind(&self, call: Call) -> &str {
-        match &self.described {
-            Some(described) => described.kind(call),
+        match &self.description {
+            Some(description) => description.kind(call),
             None => call.message(),
         }
     }
@@ -58,43 +58,43 @@ impl Schema {
 
 impl Serialize for Schema {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match &self.described {
-            Some(described) => described.serialize(serializer),
+        match &self.description {
+            Some(description) => description.serialize(serializer),
             None => self.model.serialize(serializer),
         }
     }
 }
 
-/// Only words that a file describes are read: a plan names the others.
+/// Only schemas that a file describes are deserialized: a plan refers to the others by name.
 impl<'de> Deserialize<'de> for Schema {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let described = Description::deserialize(deserializer)?;
+        let description = Description::deserialize(deserializer)?;
         Ok(Self {
-            model: described.object,
-            described: Some(described),
+            model: description.object,
+            description: Some(description),
         })
     }
 }
 
 impl crate::workloads::Schema<Act> for Schema {
     fn name(&self) -> &str {
-        match &self.described {
-            Some(described) => &described.name,
+        match &self.description {
+            Some(description) => &description.name,
             None => self.model.name(),
         }
     }
 
     fn read_type(&self) -> &str {
-        self.kind(spec(self.model).last)
+        self.kind(spec(self.model).final_read)
     }
 
     fn write_type(&self) -> &str {
-        self.kind(spec(self.model).first())
+        self.kind(spec(self.model).write_call())
     }
 
     fn validate(&self) -> Result<(), DialectError> {
-        let described = self.described.as_ref();
-        described.map_or(Ok(()), Description::validate)
+        let description = self.description.as_ref();
+        description.map_or(Ok(()), Description::validate)
     }
 
     fn demanded(&self, nodes: u32) -> Claim {
@@ -107,13 +107,13 @@ impl crate::workloads::Schema<Act> for Schema {
     }
 
     fn probe(&self) -> Vec<Map<String, Json>> {
-        if let Some(described) = &self.described {
-            let first = spec(self.model).first();
-            let asked = match first {
+        if let Some(description) = &self.description {
+            let first = spec(self.model).write_call();
+            let argument = match first {
                 Call::Send => json!({"key": "k0", "msg": 0}),
                 _ => 0.into(),
             };
-            return vec![described.body(first, &asked, "c1")];
+            return vec![description.encode(first, &argument, "c1")];
         }
         let bodies = (spec(self.model).probe)().into_iter();
         let bodies = bodies.filter_map(|body| match body {
@@ -123,38 +123,41 @@ impl crate::workloads::Schema<Act> for Schema {
         bodies.collect()
     }
 
-    fn is_spoken(&self, answer: &Json) -> bool {
-        match &self.described {
-            Some(_) => answer["type"] != "error",
-            None => (spec(self.model).is_spoken)(answer),
+    fn is_spoken(&self, response: &Json) -> bool {
+        match &self.description {
+            Some(_) => response["type"] != "error",
+            None => (spec(self.model).accepts_probe_response)(response),
         }
     }
 
     fn members(&self) -> Option<&MembershipSchema> {
-        self.described.as_ref()?.members.as_ref()
+        self.description.as_ref()?.members.as_ref()
     }
 
     fn messages(&self) -> Vec<(String, Vec<Field>)> {
-        if let Some(described) = &self.described {
-            return described.messages();
+        if let Some(description) = &self.description {
+            return description.messages();
         }
         let field = |(name, form, meaning): &(&str, &'static str, &str)| {
             ((*name).to_owned(), *form, (*meaning).to_owned())
         };
         // Some requests are sent as messages of another one's type.
         let requests = spec(self.model).requests.iter();
-        let requests = requests.filter(|words| words.call.name() == words.call.message());
-        let messages = requests.flat_map(|words| {
-            let kind = words.call.message();
-            let asked = words.asks.iter().map(field).collect();
-            let answered = words.answers.iter().map(field).collect();
-            [(kind.to_owned(), asked), (answer_to(kind), answered)]
+        let requests = requests.filter(|request| request.call.name() == request.call.message());
+        let messages = requests.flat_map(|request| {
+            let kind = request.call.message();
+            let request_fields = request.request_fields.iter().map(field).collect();
+            let response_fields = request.response_field.iter().map(field).collect();
+            [
+                (kind.to_owned(), request_fields),
+                (response_type(kind), response_fields),
+            ]
         });
         messages.collect()
     }
 
     fn lacks(&self, act: Act) -> Option<&'static str> {
-        let known = spec(self.model).words(act.call).is_some() && self.knows(act.call);
+        let known = spec(self.model).request(act.call).is_some() && self.supports(act.call);
         (!known).then_some("such a request")
     }
 
@@ -172,16 +175,16 @@ impl crate::workloads::Schema<Act> for Schema {
     }
 
     fn sends_anything(&self) -> bool {
-        spec(self.model).sends_anything
+        spec(self.model).sends_unusual_values
     }
 
     fn greeting(&self, names: &[Actor], topology: Topology) -> Option<Map<String, Json>> {
         let names: Vec<&str> = names.iter().map(Actor::as_str).collect();
-        if let Some(described) = &self.described {
-            return described.greeting(&neighbours(&names, topology));
+        if let Some(description) = &self.description {
+            return description.greeting(&neighbours(&names, topology));
         }
         spec(self.model)
-            .greeting
-            .map(|greeting| greeting(&names, topology))
+            .topology_request
+            .map(|build| build(&names, topology))
     }
 }

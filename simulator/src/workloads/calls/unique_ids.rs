@@ -1,4 +1,4 @@
-//! `unique-ids`: nodes give out ids, each once.
+//! `unique-ids`: nodes generate ids that must be unique.
 
 use serde_json::json;
 use sibcheck_checkers_core::calls::Call;
@@ -9,14 +9,14 @@ pub(super) const SPEC: Spec = Spec {
     requests: &[RequestSchema {
         call: Call::Generate,
         weight: 1,
-        asks: &[],
-        answers: Some(("id", "any JSON", "an id that was never given out before")),
+        request_fields: &[],
+        response_field: Some(("id", "any JSON", "an id that was never given out before")),
     }],
-    last: Call::Generate,
+    final_read: Call::Generate,
     has_keys: false,
-    sends_anything: false,
+    sends_unusual_values: false,
     argument: |_| Some(json!(null)),
-    greeting: None,
+    topology_request: None,
     probe: || vec![json!({"type": "generate"})],
-    is_spoken: |answer| answer["type"] == "generate_ok",
+    accepts_probe_response: |response| response["type"] == "generate_ok",
 };

@@ -12,7 +12,7 @@ pub enum Act {
     Read,
     /// Write a value.
     Write {
-        /// The value, by position from 0.
+        /// The value's index in the plan.
         value: u32,
     },
     /// Write a value if the key holds the expected one. A client that has seen no value to expect reads
@@ -20,13 +20,12 @@ pub enum Act {
     Cas {
         /// The value that the key must hold.
         from: Expectation,
-        /// The value, by position from 0.
+        /// The value's index in the plan.
         value: u32,
     },
-    /// Read the key, and at once compare-and-set it from the value that was read. If the key is absent, write
-    /// it.
+    /// Read the key, and immediately compare-and-set it from the value that was read. If the key is absent, write it.
     Update {
-        /// The value, by position from 0.
+        /// The value's index in the plan.
         value: u32,
     },
     /// Delete the key.
@@ -37,11 +36,11 @@ pub enum Act {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Expectation {
-    /// The value that its client last read or wrote there.
+    /// The value that the client last read from or wrote to the key.
     LastSeen,
-    /// The value that its client read or wrote there this many changes of the value earlier.
+    /// The value that the client read or wrote this many changes of the value earlier.
     Stale(u32),
-    /// A value of the plan, by position, whichever client writes it.
+    /// A value of the plan, by index, whichever client writes it.
     Value(u32),
 }
 
@@ -65,15 +64,15 @@ impl Acts for Act {
         }
     }
 
-    fn with_values(mut self, moved: &dyn Fn(u32) -> u32) -> Self {
+    fn with_values(mut self, remap: &dyn Fn(u32) -> u32) -> Self {
         match &mut self {
             Self::Cas { from, value } => {
-                *value = moved(*value);
+                *value = remap(*value);
                 if let Expectation::Value(from) = from {
-                    *from = moved(*from);
+                    *from = remap(*from);
                 }
             }
-            Self::Write { value } | Self::Update { value } => *value = moved(*value),
+            Self::Write { value } | Self::Update { value } => *value = remap(*value),
             Self::Read | Self::Delete => {}
         }
         self
@@ -123,11 +122,11 @@ impl Acts for Act {
         (self == Self::Delete).then_some(Self::Write { value })
     }
 
-    fn varied(self, drawn: u32) -> Self {
+    fn varied(self, random: u32) -> Self {
         match self {
             Self::Read | Self::Delete => self,
             Self::Write { value } | Self::Cas { value, .. } | Self::Update { value } => {
-                match drawn % 3 {
+                match random % 3 {
                     0 => Self::Write { value },
                     1 => Self::Update { value },
                     _ => Self::Cas {

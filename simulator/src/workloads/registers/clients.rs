@@ -1,4 +1,4 @@
-//! The clients of a run on registers: what they expect, and what is recorded of answers.
+//! The clients of a run on registers: what they expect, and how responses are recorded.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use sibcheck_checkers_core::{
     registers::history::{Action, Clock, Interner, Tables, Time, ValueId},
 };
 
-use super::{Act, Ask, Behaviour, Expectation, Registers, codec::most_stale_ms};
+use super::{Act, Ask, Behaviour, Expectation, Registers, codec::max_staleness_ms};
 use crate::{
     simulation::Nanos,
     workloads::{self, Call, Invocation, RetryTarget, RunSetup},
@@ -23,15 +23,15 @@ type Operation = history::Operation<Action>;
 pub enum Reply {
     /// The value of the key; null if it is absent.
     Value(Json),
-    /// The request was carried out.
+    /// The request was applied.
     Done,
     /// A compare-and-set did not find the expected value.
     Mismatch,
-    /// The request failed, and certainly did nothing.
+    /// A definite failure: the request had no effect.
     Failed,
-    /// The node reported an error after which the request may still take effect.
+    /// An indefinite error: the request may still take effect.
     Uncertain,
-    /// The node has done nothing, since another one leads.
+    /// A redirect: the node is not the leader and has done nothing.
     NotLeading(RetryTarget),
 }
 
@@ -39,7 +39,7 @@ pub enum Reply {
 #[derive(Debug)]
 pub struct Clients {
     values: Vec<Json>,
-    names: Interner,
+    interner: Interner,
     initial: ValueId,
     /// The values that each client read or wrote, oldest first, by key.
     seen: Vec<BTreeMap<u32, Vec<ValueId>>>,
@@ -47,30 +47,30 @@ pub struct Clients {
     updating: BTreeMap<usize, u32>,
     final_reads: Vec<OpId>,
     behaviour: Behaviour,
-    bounds: bool,
-    most_stale: BTreeMap<OpId, Time>,
+    bounded_reads: bool,
+    staleness_bounds: BTreeMap<OpId, Time>,
     /// How many replies named another node as the leader.
-    sent_on: u64,
-    /// How many replies said that there is no leader, or not who it is.
-    put_off: u64,
+    redirects: u64,
+    /// How many replies said that there is no leader, or did not name it.
+    leaderless_replies: u64,
 }
 
 impl workloads::Clients<Registers> for Clients {
-    fn new(cast: RunSetup<'_>, behaviour: Behaviour) -> Self {
-        let mut names = Interner::default();
+    fn new(setup: RunSetup<'_>, behaviour: Behaviour) -> Self {
+        let mut interner = Interner::default();
         Self {
-            values: cast.values.to_vec(),
-            initial: names.value(&Json::Null),
-            names,
+            values: setup.values.to_vec(),
+            initial: interner.value(&Json::Null),
+            interner,
             seen: Vec::new(),
             updating: BTreeMap::new(),
             final_reads: Vec::new(),
             behaviour,
             // Clocks that do not follow the simulation cannot keep a bound in its time.
-            bounds: behaviour.bounds && cast.clocks_agree,
-            most_stale: BTreeMap::new(),
-            sent_on: 0,
-            put_off: 0,
+            bounded_reads: behaviour.bounds && setup.clocks_agree,
+            staleness_bounds: BTreeMap::new(),
+            redirects: 0,
+            leaderless_replies: 0,
         }
     }
 
@@ -78,11 +78,11 @@ impl workloads::Clients<Registers> for Clients {
 
     fn tables(&mut self) -> Tables {
         Tables {
-            values: std::mem::take(&mut self.names).into_values(),
+            values: std::mem::take(&mut self.interner).into_values(),
             initial: self.initial,
             clock: Clock::Nanoseconds,
             final_reads: std::mem::take(&mut self.final_reads),
-            most_stale: std::mem::take(&mut self.most_stale),
+            most_stale: std::mem::take(&mut self.staleness_bounds),
         }
     }
 
@@ -122,10 +122,10 @@ impl workloads::Clients<Registers> for Clients {
     }
 
     fn answered(&mut self, call: Call, reply: Reply, action: &mut Action) -> Option<Status> {
-        let now_there = match (reply, action) {
+        let current = match (reply, action) {
             (Reply::Uncertain, _) => return None,
             (Reply::Value(value), Action::Read(returned)) => {
-                let value = self.value(value);
+                let value = self.intern(value);
                 *returned = Some(value);
                 value
             }
@@ -136,8 +136,7 @@ impl workloads::Clients<Registers> for Clients {
             (Reply::Done, Action::Write(value) | Action::CompareAndSet { new: value, .. }) => {
                 *value
             }
-            // The request did nothing, or the answer is of the wrong kind and holds nothing that could be
-            // recorded.
+            // The request had no effect, or the response is of the wrong kind and holds nothing that could be recorded.
             (
                 Reply::Failed
                 | Reply::Value(_)
@@ -152,19 +151,19 @@ impl workloads::Clients<Registers> for Clients {
         self.seen_by(call.client)
             .entry(call.key)
             .or_default()
-            .push(now_there);
+            .push(current);
         Some(Status::Ok)
     }
 
     fn sent_on(&mut self, reply: &Reply) -> Option<RetryTarget> {
-        let Reply::NotLeading(elsewhere) = *reply else {
+        let Reply::NotLeading(target) = *reply else {
             return None;
         };
-        match elsewhere {
-            RetryTarget::Node(_) => self.sent_on += 1,
-            RetryTarget::Later => self.put_off += 1,
+        match target {
+            RetryTarget::Node(_) => self.redirects += 1,
+            RetryTarget::Later => self.leaderless_replies += 1,
         }
-        Some(elsewhere)
+        Some(target)
     }
 
     fn repeats(&self) -> bool {
@@ -173,10 +172,13 @@ impl workloads::Clients<Registers> for Clients {
 
     fn situations(&self) -> Vec<(&'static str, u64)> {
         let all = [
-            ("requests that were sent on to the leader", self.sent_on),
-            ("requests to a node that knew no leader", self.put_off),
+            ("requests that were sent on to the leader", self.redirects),
+            (
+                "requests to a node that knew no leader",
+                self.leaderless_replies,
+            ),
         ];
-        // Most programs answer at every node, and lack nothing.
+        // Most programs serve requests at every node, so a count of zero is no gap in coverage.
         all.into_iter().filter(|(_, times)| *times > 0).collect()
     }
 
@@ -209,9 +211,9 @@ impl workloads::Clients<Registers> for Clients {
 
 impl Clients {
     fn read(&mut self, call: Call) -> Invocation<Registers> {
-        if self.bounds {
-            let most = Nanos::from_millis(most_stale_ms(call.op.0));
-            self.most_stale.insert(call.op, most.0);
+        if self.bounded_reads {
+            let bound = Nanos::from_millis(max_staleness_ms(call.op.0));
+            self.staleness_bounds.insert(call.op, bound.0);
         }
         Invocation {
             action: Action::Read(None),
@@ -227,16 +229,16 @@ impl Clients {
     }
 
     fn is_absent(&self, value: ValueId) -> bool {
-        self.names.named(value).is_null()
+        self.interner.named(value).is_null()
     }
 
-    /// The id of a value. Equal numbers are one value, because some languages write 1 as 1.0.
-    fn value(&mut self, mut value: Json) -> ValueId {
+    /// Interns a value. Equal numbers are one value, because some languages write 1 as 1.0.
+    fn intern(&mut self, mut value: Json) -> ValueId {
         make_numbers_exact(&mut value);
-        self.names.value(&value)
+        self.interner.value(&value)
     }
 
-    fn planned(&self, position: u32) -> Json {
+    fn plan_value(&self, position: u32) -> Json {
         self.values
             .get(position as usize)
             .cloned()
@@ -244,33 +246,36 @@ impl Clients {
     }
 
     fn write(&mut self, position: u32) -> Invocation<Registers> {
-        let value = self.planned(position);
+        let value = self.plan_value(position);
         Invocation {
-            action: Action::Write(self.value(value.clone())),
+            action: Action::Write(self.intern(value.clone())),
             ask: Ask::Write(value),
         }
     }
 
     fn compare_and_set(&mut self, expected: ValueId, position: u32) -> Invocation<Registers> {
-        let (from, to) = (self.names.named(expected).clone(), self.planned(position));
+        let (from, to) = (
+            self.interner.named(expected).clone(),
+            self.plan_value(position),
+        );
         Invocation {
             action: Action::CompareAndSet {
                 expected,
-                new: self.value(to.clone()),
+                new: self.intern(to.clone()),
                 swapped: true,
             },
             ask: Ask::CompareAndSet { from, to },
         }
     }
 
-    /// The value that a client expects; `None` if it has seen none.
+    /// Returns the value that a client expects; `None` if it has seen none.
     fn expected(&mut self, call: Call, from: Expectation) -> Option<ValueId> {
         let back = match from {
             Expectation::LastSeen => 0,
             Expectation::Stale(back) => back as usize,
             Expectation::Value(position) => {
-                let value = self.planned(position);
-                return (!value.is_null()).then(|| self.value(value));
+                let value = self.plan_value(position);
+                return (!value.is_null()).then(|| self.intern(value));
             }
         };
         let seen = self.seen.get(call.client)?.get(&call.key)?;

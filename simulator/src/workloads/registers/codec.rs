@@ -1,4 +1,4 @@
-//! Translates a dialect of registers for one run.
+//! The codec for dialects of registers.
 
 use std::collections::BTreeMap;
 
@@ -7,34 +7,34 @@ use sibcheck_clocks::Actor;
 
 use super::{Ask, Behaviour, Registers, Reply, Schema, WriteSchema, redirect};
 use crate::{
-    protocol::{ErrorCode, Numbers, is_one_of, there},
+    protocol::{ErrorCode, Numbers, check_response_type, require},
     workloads::{self, Request},
 };
 
-/// Translates one dialect for the nodes of one run.
+/// Encodes the requests and decodes the responses of one dialect for the nodes of one run.
 #[derive(Debug)]
 pub struct Codec<'p> {
-    words: &'p Schema,
+    schema: &'p Schema,
     nodes: Vec<Actor>,
     values: Option<&'p [Json]>,
     /// By client.
     sessions: BTreeMap<u32, Session>,
 }
 
-/// What a client tells the store of its earlier writes.
+/// The state of its earlier writes that a client sends to the store.
 #[derive(Clone, Copy, Debug, Default)]
 struct Session {
-    /// The last write, and its number. A write that is sent again keeps it.
-    last: Option<u32>,
+    /// The request id of the last write, whose number is `sequence`. A retry keeps that number.
+    last_write_id: Option<u32>,
     sequence: u64,
-    /// The largest number that the store gave to one of its writes.
+    /// The largest index that the store assigned to one of the client's writes.
     index: u64,
 }
 
-/// A request that was sent.
+/// An in-flight request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SentRequest {
-    /// Its kind.
+    /// The kind of the request.
     pub question: RequestKind,
     /// The number of the client.
     pub client: u32,
@@ -54,14 +54,14 @@ pub enum RequestKind {
 }
 
 impl RequestKind {
-    /// The words of any request but a read.
-    fn words(self, words: &Schema) -> &WriteSchema {
+    /// Returns the schema of any request but a read.
+    fn write_schema(self, schema: &Schema) -> &WriteSchema {
         let own = match self {
             Self::Read | Self::Write => None,
-            Self::CompareAndSet => words.cas.as_ref(),
-            Self::Delete => words.delete.as_ref(),
+            Self::CompareAndSet => schema.cas.as_ref(),
+            Self::Delete => schema.delete.as_ref(),
         };
-        own.unwrap_or(&words.write)
+        own.unwrap_or(&schema.write)
     }
 }
 
@@ -69,13 +69,13 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
     type Question = SentRequest;
 
     fn new(
-        words: &'p Schema,
+        schema: &'p Schema,
         nodes: &[Actor],
         _clients: usize,
         values: Option<&'p [Json]>,
     ) -> Self {
         Self {
-            words,
+            schema,
             nodes: nodes.to_vec(),
             values,
             sessions: BTreeMap::new(),
@@ -83,84 +83,97 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
     }
 
     fn behaviour(&self) -> Behaviour {
-        self.words.behaviour()
+        self.schema.behaviour()
     }
 
-    fn kind(&self, asked: &SentRequest) -> &str {
-        match asked.question {
-            RequestKind::Read => self.words.read.request.kind(),
-            other => other.words(self.words).request.kind(),
+    fn kind(&self, sent: &SentRequest) -> &str {
+        match sent.question {
+            RequestKind::Read => self.schema.read.request.kind(),
+            other => other.write_schema(self.schema).request.kind(),
         }
     }
 
     fn ask(&mut self, request: &Request<Registers>) -> (Map<String, Json>, SentRequest) {
-        let nothing = Json::Null;
-        let (question, expected, value) = match &request.ask {
-            // Clients of registers ask for one key at a time.
-            Ask::Read | Ask::Transaction(_) => (RequestKind::Read, &nothing, &nothing),
-            Ask::Write(value) => (RequestKind::Write, &nothing, value),
+        let null = Json::Null;
+        let (request_kind, expected, value) = match &request.ask {
+            // Clients of registers access one key at a time.
+            Ask::Read | Ask::Transaction(_) => (RequestKind::Read, &null, &null),
+            Ask::Write(value) => (RequestKind::Write, &null, value),
             Ask::CompareAndSet { from, to } => (RequestKind::CompareAndSet, from, to),
-            Ask::Delete => (RequestKind::Delete, &nothing, &nothing),
+            Ask::Delete => (RequestKind::Delete, &null, &null),
         };
-        let template = match question {
-            RequestKind::Read => &self.words.read.request,
-            other => &other.words(self.words).request,
+        let template = match request_kind {
+            RequestKind::Read => &self.schema.read.request,
+            other => &other.write_schema(self.schema).request,
         };
-        let who = (request.client.as_str(), request.key.as_str());
+        let client_and_key = (request.client.as_str(), request.key.as_str());
         let client = request.identity;
         let session = self.sessions.entry(client).or_default();
-        if question != RequestKind::Read && session.last.replace(request.id) != Some(request.id) {
+        if request_kind != RequestKind::Read
+            && session.last_write_id.replace(request.id) != Some(request.id)
+        {
             session.sequence += 1;
         }
         let numbers = Numbers {
             sequence: session.sequence,
-            most_stale_ms: most_stale_ms(request.id),
+            max_staleness_ms: max_staleness_ms(request.id),
             last_index: session.index,
             ..Numbers::default()
         };
-        let body = self.words.body(template, who, [expected, value], numbers);
-        (body, SentRequest { question, client })
+        let body = self
+            .schema
+            .encode_body(template, client_and_key, [expected, value], numbers);
+        (
+            body,
+            SentRequest {
+                question: request_kind,
+                client,
+            },
+        )
     }
 
     fn understand(
         &mut self,
-        SentRequest { question, client }: &SentRequest,
+        SentRequest {
+            question: request_kind,
+            client,
+        }: &SentRequest,
         body: &Map<String, Json>,
     ) -> Result<Reply, String> {
         let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
-        if let Some(elsewhere) = redirect::leader(body, &self.nodes) {
-            return Ok(Reply::NotLeading(elsewhere));
+        if let Some(target) = redirect::target(body, &self.nodes) {
+            return Ok(Reply::NotLeading(target));
         }
         if kind == "error" {
-            // An error without a code, or with one that is no number, may mean anything.
-            return Ok(error(*question, ErrorCode::of(body)));
+            // An error without a numeric code is indefinite.
+            return Ok(decode_error(*request_kind, ErrorCode::of(body)));
         }
-        let types = match question {
-            RequestKind::Read => &self.words.read.answers,
-            other => &other.words(self.words).answers,
+        let types = match request_kind {
+            RequestKind::Read => &self.schema.read.answers,
+            other => &other.write_schema(self.schema).answers,
         };
-        is_one_of(kind, types)?;
-        if *question == RequestKind::Read {
-            let pointer = &self.words.read.value;
-            return Ok(Reply::Value(there(pointer, pointer.of(body))?.clone()));
+        check_response_type(kind, types)?;
+        if *request_kind == RequestKind::Read {
+            let pointer = &self.schema.read.value;
+            return Ok(Reply::Value(require(pointer, pointer.of(body))?.clone()));
         }
-        let applied = match &question.words(self.words).status {
+        let applied = match &request_kind.write_schema(self.schema).status {
             Some(status) => {
                 // Some languages leave out fields that are false, so a missing status does not mean
                 // success.
-                there(&status.at, status.at.of(body))?;
+                require(&status.at, status.at.of(body))?;
                 status.is_applied(body)?
             }
             None => true,
         };
-        let index = question.words(self.words).index.as_ref();
+        let index = request_kind.write_schema(self.schema).index.as_ref();
         if let Some(index) = index.filter(|_| applied) {
-            // Without it, the client has nothing to show to the other nodes, and may miss its write there.
+            // Without an index, the client has none to send to the other nodes, and may miss its write there.
             let index = index.of(body).and_then(Json::as_u64).unwrap_or(0);
             let session = self.sessions.entry(*client).or_default();
             session.index = session.index.max(index);
         }
-        Ok(match (applied, question) {
+        Ok(match (applied, request_kind) {
             (true, _) => Reply::Done,
             (false, RequestKind::CompareAndSet) => Reply::Mismatch,
             (false, _) => Reply::Failed,
@@ -168,19 +181,19 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
     }
 
     fn value_field(&self) -> Option<&str> {
-        self.words.read.value.first()
+        self.schema.read.value.first()
     }
 
     fn trial(&self, position: u32, _tag: u64) -> Vec<(&'static str, Ask)> {
         let value = self.values.and_then(|values| values.get(position as usize));
         let value = value.cloned().unwrap_or_default();
-        let mut trial = vec![("write", Ask::Write(value.clone())), ("read", Ask::Read)];
-        if self.words.cas.is_some() {
+        let mut probes = vec![("write", Ask::Write(value.clone())), ("read", Ask::Read)];
+        if self.schema.cas.is_some() {
             // Some languages compare arrays by identity, and some not at all.
             let (from, to) = (value.clone(), value);
-            trial.push(("compare-and-set", Ask::CompareAndSet { from, to }));
+            probes.push(("compare-and-set", Ask::CompareAndSet { from, to }));
         }
-        trial
+        probes
     }
 
     fn came(reply: Reply) -> Option<Vec<Json>> {
@@ -192,19 +205,18 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
     }
 }
 
-/// For how many milliseconds the value that a request reads may have been replaced: nothing, less than nodes need to hear
-/// of each other, and more.
-pub(super) const fn most_stale_ms(request: u32) -> u64 {
-    const ALL: [u64; 4] = [0, 50, 500, 5_000];
-    ALL[request as usize % ALL.len()]
+/// Returns the staleness bound of a read in milliseconds: zero, less than nodes need to exchange messages, or more.
+pub(super) const fn max_staleness_ms(request: u32) -> u64 {
+    const BOUNDS_MS: [u64; 4] = [0, 50, 500, 5_000];
+    BOUNDS_MS[request as usize % BOUNDS_MS.len()]
 }
 
-/// The reply that an error amounts to.
-fn error(question: RequestKind, code: Option<ErrorCode>) -> Reply {
+/// Maps an error code to a reply.
+fn decode_error(request_kind: RequestKind, code: Option<ErrorCode>) -> Reply {
     let Some(code) = code else {
         return Reply::Uncertain;
     };
-    match (question, code) {
+    match (request_kind, code) {
         (RequestKind::Read, ErrorCode::KeyDoesNotExist) => Reply::Value(Json::Null),
         // The key was absent already.
         (RequestKind::Delete, ErrorCode::KeyDoesNotExist) => Reply::Done,
@@ -224,24 +236,29 @@ mod tests {
     use super::*;
     use crate::workloads::{AnySchema, Codec as _, Dialect, registers::schema};
 
-    fn heard(words: &Schema, question: RequestKind, body: Json) -> Result<Reply, String> {
+    fn decode(schema: &Schema, request_kind: RequestKind, body: Json) -> Result<Reply, String> {
         let Json::Object(body) = body else {
             panic!("a body is an object");
         };
-        let asked = SentRequest {
-            question,
+        let sent = SentRequest {
+            question: request_kind,
             client: 0,
         };
-        Codec::new(words, &[], 1, None).understand(&asked, &body)
+        Codec::new(schema, &[], 1, None).understand(&sent, &body)
     }
 
     #[test]
-    fn answers_are_understood() {
+    fn responses_are_decoded() {
         let lin_kv = schema::lin_kv();
-        let error = |question, code: Json| {
-            heard(&lin_kv, question, json!({"type": "error", "code": code})).unwrap()
+        let error = |request_kind, code: Json| {
+            decode(
+                &lin_kv,
+                request_kind,
+                json!({"type": "error", "code": code}),
+            )
+            .unwrap()
         };
-        let value = heard(
+        let value = decode(
             &lin_kv,
             RequestKind::Read,
             json!({"type": "read_ok", "value": [1]}),
@@ -265,22 +282,22 @@ mod tests {
         for code in [json!(0), json!(13), json!("22"), json!(null)] {
             assert_eq!(error(RequestKind::CompareAndSet, code), Reply::Uncertain);
         }
-        let odd = heard(&lin_kv, RequestKind::Read, json!({"type": "read_ok"}));
+        let odd = decode(&lin_kv, RequestKind::Read, json!({"type": "read_ok"}));
         assert_eq!(odd, Err("it has no \"value\"".to_owned()));
     }
 
     #[test]
-    fn a_status_tells_what_became_of_a_compare_and_set() {
+    fn the_status_determines_the_outcome_of_a_compare_and_set() {
         let text = "name = \"x\"\nobject = \"register\"\n\
             [read]\nrequest = { type = \"r\", key = \"${key}\" }\nvalue = \"/v\"\n\
             [write]\nrequest = { type = \"w\", key = \"${key}\", v = \"${value}\" }\n\
             [cas]\nrequest = { type = \"c\", key = \"${key}\", f = \"${expected}\", v = \"${value}\" }\n\
             answers = [\"c_ok\"]\nstatus = { at = \"/ok\", applied = [1], refused = [0] }\n";
         let dialect = Dialect::from_toml(text).unwrap();
-        let AnySchema::Registers(words) = dialect.words() else {
+        let AnySchema::Registers(schema) = dialect.words() else {
             panic!("it is of registers");
         };
-        let cas = |body| heard(words, RequestKind::CompareAndSet, body);
+        let cas = |body| decode(schema, RequestKind::CompareAndSet, body);
         assert_eq!(cas(json!({"type": "c_ok", "ok": 1})), Ok(Reply::Done));
         assert_eq!(cas(json!({"type": "c_ok", "ok": 0})), Ok(Reply::Mismatch));
         assert!(cas(json!({"type": "c_ok", "ok": 2})).is_err());

@@ -1,4 +1,4 @@
-//! How likely each act on registers is in one plan.
+//! Generates random acts on registers.
 
 use sibcheck_checkers_core::Claim;
 
@@ -9,7 +9,7 @@ use crate::{
     workloads::{ClientProfile, Drawing, Values},
 };
 
-/// How likely each kind of operation is in one plan.
+/// The operation mix of one plan: the weight of each kind of operation.
 #[derive(Clone, Debug)]
 pub struct Mix {
     read: u64,
@@ -22,14 +22,14 @@ pub struct Mix {
     expectations: [u64; 3],
     /// The percentage of writes that repeat an earlier value, so that the key looks as if it had not changed
     /// (the ABA problem).
-    again_percent: u64,
+    repeat_percent: u64,
 }
 
-/// How far back an expectation may be.
-const MOST_STALE: u64 = 3;
+/// The maximum number of changes by which an expected value is out of date.
+const MAX_STALENESS: u64 = 3;
 
 /// How many of the latest values may be expected or written again.
-const RECENT: u64 = 6;
+const RECENT_VALUES: u64 = 6;
 
 impl Drawing<Registers> for Mix {
     fn draw(choices: &mut impl Choices) -> Self {
@@ -41,41 +41,47 @@ impl Drawing<Registers> for Mix {
             update: weight(0, 4),
             delete: weight(0, 2),
             expectations: [weight(2, 6), weight(0, 3), weight(0, 4)],
-            again_percent: [0, 0, 0, 30][usize::try_from(weight(0, 3)).unwrap_or(0)],
+            repeat_percent: [0, 0, 0, 30][usize::try_from(weight(0, 3)).unwrap_or(0)],
         }
     }
 
-    /// False for habits of deleting if the dialect has no words for deletes.
-    fn suits(habit: ClientProfile, words: Option<&Schema>, _claim: Claim) -> bool {
-        match habit {
+    /// False for the deleting profiles if the dialect has no deletes.
+    fn suits(profile: ClientProfile, schema: Option<&Schema>, _claim: Claim) -> bool {
+        match profile {
             ClientProfile::Outrunning | ClientProfile::Alike => true,
             ClientProfile::Deleting | ClientProfile::Emptying => {
-                words.is_some_and(|words| words.delete.is_some())
+                schema.is_some_and(|schema| schema.delete.is_some())
             }
         }
     }
 
-    fn lay_down(&mut self, habit: ClientProfile) {
-        match habit {
+    fn lay_down(&mut self, profile: ClientProfile) {
+        match profile {
             ClientProfile::Outrunning => {}
-            ClientProfile::Alike => self.again_percent = 40,
+            ClientProfile::Alike => self.repeat_percent = 40,
             ClientProfile::Deleting | ClientProfile::Emptying => {
                 self.delete = self.write.div_ceil(2)
             }
         }
     }
 
-    fn leave_out(&mut self, words: &Schema, _claim: Claim) {
-        if words.delete.is_none() {
+    fn leave_out(&mut self, schema: &Schema, _claim: Claim) {
+        if schema.delete.is_none() {
             self.delete = 0;
         }
-        if words.cas.is_none() {
+        if schema.cas.is_none() {
             (self.cas, self.update) = (0, 0);
         }
     }
 
-    fn act(&self, client: u32, left: u32, values: &mut Values, choices: &mut impl Choices) -> Act {
-        let update = if left >= 2 { self.update } else { 0 };
+    fn act(
+        &self,
+        client: u32,
+        remaining: u32,
+        values: &mut Values,
+        choices: &mut impl Choices,
+    ) -> Act {
+        let update = if remaining >= 2 { self.update } else { 0 };
         let weights = [self.read, self.write, self.cas, update, self.delete];
         match choices.weighted(Purpose::Operations, &weights) {
             0 => Act::Read,
@@ -110,7 +116,7 @@ impl Drawing<Registers> for Mix {
 
 impl Mix {
     fn value(&self, client: u32, values: &mut Values, choices: &mut impl Choices) -> u32 {
-        if choices.percent(Purpose::Operations, self.again_percent)
+        if choices.percent(Purpose::Operations, self.repeat_percent)
             && let Some(recent) = recent(values, choices)
         {
             return recent;
@@ -123,7 +129,7 @@ impl Mix {
         match choices.weighted(Purpose::Operations, &self.expectations) {
             0 => Expectation::LastSeen,
             1 => {
-                let back = choices.between(Purpose::Operations, 1, MOST_STALE);
+                let back = choices.between(Purpose::Operations, 1, MAX_STALENESS);
                 Expectation::Stale(u32::try_from(back).unwrap_or(1))
             }
             _ => recent(values, choices).map_or(Expectation::LastSeen, Expectation::Value),
@@ -131,9 +137,9 @@ impl Mix {
     }
 }
 
-/// One of the values that were drawn last.
+/// Picks one of the most recently drawn values.
 fn recent(values: &Values, choices: &mut impl Choices) -> Option<u32> {
-    let back = choices.below(Purpose::Operations, RECENT.min(values.len() as u64));
+    let back = choices.below(Purpose::Operations, RECENT_VALUES.min(values.len() as u64));
     let last = values.len().checked_sub(1)?;
     u32::try_from(last.saturating_sub(usize::try_from(back).ok()?)).ok()
 }

@@ -4,10 +4,10 @@
 mod act;
 mod clients;
 mod codec;
-mod demands;
 mod draw;
 mod redirect;
 pub(crate) mod schema;
+mod scripts;
 mod task;
 
 pub use crate::compat::registers::*;
@@ -31,12 +31,12 @@ use super::{Script, Workload};
 /// The content of a client's request.
 pub use sibcheck_stores::RegisterAct as Ask;
 
-/// How clients speak to certain nodes.
+/// The client behaviour that the nodes under test require.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Behaviour {
-    /// They send a request again that got no answer, since the nodes recognize it by its number.
+    /// Whether clients retry a request that timed out, because nodes deduplicate it by its sequence number.
     pub repeats: bool,
-    /// Reads say how old their answer may be.
+    /// Whether reads carry a staleness bound.
     pub bounds: bool,
 }
 
@@ -71,11 +71,11 @@ impl Workload for Registers {
     }
 
     /// Maelstrom's values are whole numbers.
-    fn plain_value(at: usize, _of_program: bool) -> Json {
+    fn plain_value(at: usize, _for_program: bool) -> Json {
         (at + 1).into()
     }
 
-    fn wanted(words: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
+    fn wanted(schema: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
         let mut wanted = vec![
             (situations::RETURNED, "no read returned a value"),
             (situations::WRITTEN, "no write was acknowledged"),
@@ -84,7 +84,7 @@ impl Workload for Registers {
                 "no operation had a concurrent write of its key beside it",
             ),
         ];
-        if words.is_none_or(|words| words.cas.is_some()) {
+        if schema.is_none_or(|schema| schema.cas.is_some()) {
             wanted.extend([
                 (situations::SWAPPED, "no compare-and-set succeeded"),
                 (situations::REFUSED, "no compare-and-set was refused"),
@@ -99,7 +99,7 @@ impl Workload for Registers {
         wanted
     }
 
-    fn demands(words: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
-        demands::demands(words, nodes)
+    fn demands(schema: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+        scripts::smoke_tests(schema, nodes)
     }
 }

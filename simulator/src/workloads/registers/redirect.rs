@@ -1,6 +1,6 @@
-//! Understands answers by which a node sends a client to another one, since it does not lead.
+//! Decodes redirects: responses by which a node that is not the leader sends a client to another node.
 //!
-//! Programs word them in many ways, and all of these mean the same:
+//! Programs encode them in many ways, and all of these mean the same:
 //!
 //! ```text
 //! {"type":"error","code":11,"text":"not the leader","leader":"n2"}
@@ -9,19 +9,19 @@
 //! {"type":"not_leader","leader":null}
 //! ```
 //!
-//! Such an answer says that the request did nothing. So an error after which it may still take effect, such as a
-//! time-out, is none, whatever it names.
+//! A redirect implies that the request had no effect. So an indefinite error, such as a timeout, is never one,
+//! whichever node it names.
 
 use serde_json::{Map, Value as Json};
 use sibcheck_clocks::Actor;
 
 use crate::{protocol::ErrorCode, workloads::RetryTarget};
 
-/// Parts of words for a node that decides for the others.
-const LEADS: [&str; 5] = ["leader", "primary", "master", "redirect", "coordinator"];
+/// Substrings that refer to a leader.
+const LEADER_KEYWORDS: [&str; 5] = ["leader", "primary", "master", "redirect", "coordinator"];
 
-/// Types of answers, without separators, that say so by themselves.
-const TYPES: [&str; 6] = [
+/// Response types, without separators, that are redirects by themselves.
+const REDIRECT_TYPES: [&str; 6] = [
     "redirect",
     "notleader",
     "noleader",
@@ -30,52 +30,54 @@ const TYPES: [&str; 6] = [
     "notmaster",
 ];
 
-/// The fields that hold text for people.
-const TEXTS: [&str; 5] = ["text", "message", "msg", "reason", "error"];
+/// The fields that hold human-readable text.
+const TEXT_FIELDS: [&str; 5] = ["text", "message", "msg", "reason", "error"];
 
-/// Where an answer sends its client: to the leader that it names, or elsewhere if it only says that its node does not
-/// lead. `None` if it is no such answer.
-pub(super) fn leader(body: &Map<String, Json>, nodes: &[Actor]) -> Option<RetryTarget> {
-    let kind = plain(body.get("type").and_then(Json::as_str).unwrap_or(""));
-    let says_so = TYPES.iter().any(|known| kind.contains(known));
-    let refuses = kind == "error"
+/// Returns the target of a redirect: the leader that it names, or a later retry if it only says that its node is not
+/// the leader. `None` if the response is not a redirect.
+pub(super) fn target(body: &Map<String, Json>, nodes: &[Actor]) -> Option<RetryTarget> {
+    let kind = normalize(body.get("type").and_then(Json::as_str).unwrap_or(""));
+    let has_redirect_type = REDIRECT_TYPES.iter().any(|known| kind.contains(known));
+    let may_be_redirect = kind == "error"
         && match ErrorCode::of(body) {
             Some(ErrorCode::Other(_)) | None => true,
             Some(ErrorCode::KeyDoesNotExist | ErrorCode::PreconditionFailed) => false,
             Some(code) => code.is_definite(),
         };
-    if !says_so && !refuses {
+    if !has_redirect_type && !may_be_redirect {
         return None;
     }
-    let fields = body.iter().filter(|(name, _)| speaks_of_leader(name));
+    let fields = body.iter().filter(|(name, _)| mentions_leader(name));
     let mut fields = fields
-        .filter(|(name, _)| !TEXTS.contains(&name.as_str()))
+        .filter(|(name, _)| !TEXT_FIELDS.contains(&name.as_str()))
         .peekable();
-    let names_field = fields.peek().is_some();
+    let has_leader_field = fields.peek().is_some();
     let by_field = fields.find_map(|(_, value)| node(value, nodes));
-    let texts = TEXTS.iter().filter_map(|name| body.get(*name)?.as_str());
+    let texts = TEXT_FIELDS
+        .iter()
+        .filter_map(|name| body.get(*name)?.as_str());
     let mut texts = texts
-        .filter(|text| says_so || speaks_of_leader(text))
+        .filter(|text| has_redirect_type || mentions_leader(text))
         .peekable();
     let has_text = texts.peek().is_some();
-    let by_text = || texts.find_map(|text| last_named(text, nodes));
+    let by_text = || texts.find_map(|text| last_named_node(text, nodes));
     let found = by_field.or_else(by_text);
-    let known = found.map_or(RetryTarget::Later, RetryTarget::Node);
-    (says_so || names_field || has_text).then_some(known)
+    let target = found.map_or(RetryTarget::Later, RetryTarget::Node);
+    (has_redirect_type || has_leader_field || has_text).then_some(target)
 }
 
-/// A text in small letters and without separators.
-fn plain(text: &str) -> String {
+/// Returns `text` in lower case and without separators.
+fn normalize(text: &str) -> String {
     let letters = text.chars().filter(|letter| letter.is_alphanumeric());
     letters.flat_map(char::to_lowercase).collect()
 }
 
-fn speaks_of_leader(text: &str) -> bool {
-    let text = plain(text);
-    LEADS.iter().any(|word| text.contains(word))
+fn mentions_leader(text: &str) -> bool {
+    let text = normalize(text);
+    LEADER_KEYWORDS.iter().any(|word| text.contains(word))
 }
 
-/// The node that a field names: by its name, or by the number in it.
+/// Returns the node that a field refers to: by its name, or by the number in its name.
 fn node(value: &Json, nodes: &[Actor]) -> Option<u32> {
     let name = match value {
         Json::String(name) => name.clone(),
@@ -85,8 +87,8 @@ fn node(value: &Json, nodes: &[Actor]) -> Option<u32> {
     position(&name, nodes)
 }
 
-/// The node that a text names last, as in `n1 is not the leader, ask n2`.
-fn last_named(text: &str, nodes: &[Actor]) -> Option<u32> {
+/// Returns the node that a text names last, as in `n1 is not the leader, ask n2`.
+fn last_named_node(text: &str, nodes: &[Actor]) -> Option<u32> {
     let words = text.split(|letter: char| !letter.is_alphanumeric() && !"-_.".contains(letter));
     let words = words.map(|word| word.trim_end_matches('.'));
     words.filter_map(|word| position(word, nodes)).next_back()
@@ -104,9 +106,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_leader_is_found_however_it_is_named() {
+    fn the_leader_is_found_in_every_redirect_format() {
         let nodes: Vec<Actor> = ["n1", "n2", "n3"].map(Actor::from).to_vec();
-        let found = |body: Json| leader(body.as_object().unwrap(), &nodes);
+        let found = |body: Json| target(body.as_object().unwrap(), &nodes);
         let error = |more: Json| {
             let mut body = json!({"type": "error", "in_reply_to": 3});
             let fields = more.as_object().unwrap().clone();

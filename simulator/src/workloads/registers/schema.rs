@@ -1,4 +1,4 @@
-//! The wording of a dialect of registers, as data.
+//! The schema of a dialect of registers: request templates, and pointers to response fields.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
@@ -6,20 +6,20 @@ use sibcheck_checkers_core::Claim;
 
 use super::{Act, Behaviour, Task, redirect};
 use crate::{
-    protocol::{ErrorCode, Filling, Numbers, Placeholder, Pointer, StatusSchema, Template},
+    protocol::{Bindings, ErrorCode, Numbers, Placeholder, Pointer, StatusSchema, Template},
     workloads::{
         self, DialectError, Field, MembershipSchema,
-        glossary::{answer_to, part, request},
+        glossary::{request_fields, response_field, response_type},
     },
 };
 
-/// A dialect of registers: its requests, and where the parts of its answers are.
+/// A dialect of registers: its request templates and the locations of its response fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Schema {
     /// The name of the dialect in reports.
     pub name: String,
-    /// Says that the dialect is one of registers.
+    /// Marks the dialect as one of registers.
     pub object: Register,
     /// How keys are sent.
     #[serde(default)]
@@ -28,13 +28,13 @@ pub struct Schema {
     pub read: ReadSchema,
     /// Writing a value.
     pub write: WriteSchema,
-    /// Compare-and-set, if the dialect has words for it.
+    /// Compare-and-set, if the dialect supports it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cas: Option<CasSchema>,
-    /// Deleting a key, if the dialect has words for it.
+    /// Deleting a key, if the dialect supports it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delete: Option<WriteSchema>,
-    /// Telling a node to join or to leave, if the dialect has words for it.
+    /// The join and leave requests, if the dialect has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<MembershipSchema>,
 }
@@ -58,45 +58,45 @@ pub enum KeyForm {
     Numbers,
 }
 
-/// A read and its answer.
+/// A read and its response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReadSchema {
     /// The body of the request.
     pub request: Template,
-    /// The types that an answer may have; any, when there are none.
+    /// The allowed response types; empty allows any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub answers: Vec<String>,
-    /// The value, in the answer; null says that the key is absent, as error 20 does.
+    /// The value, in the response; null means that the key is absent, as error 20 does.
     pub value: Pointer,
 }
 
-/// A write or a delete and its answer.
+/// A write or a delete and its response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WriteSchema {
     /// The body of the request.
     pub request: Template,
-    /// The types that an answer may have; any, when there are none.
+    /// The allowed response types; empty allows any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub answers: Vec<String>,
-    /// How an answer tells whether the write was carried out. If left out, every answer but an
-    /// error says that it was.
+    /// The response field that says whether the write was applied. If omitted, every response but an error means that
+    /// it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<StatusSchema>,
-    /// The number that the store gave to the write, in the answer: later ones are larger.
+    /// The index that the store assigned to the write, in the response: later writes have larger ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index: Option<Pointer>,
 }
 
-/// A compare-and-set and its answer. A refusal means that the key did not hold the expected value.
+/// A compare-and-set and its response. A refusal means that the key did not hold the expected value.
 pub type CasSchema = WriteSchema;
 
 impl Schema {
-    /// What reads promise in these words.
+    /// Returns the consistency that reads promise in this dialect.
     fn claim(&self) -> Claim {
         let read = &self.read.request;
-        if read.has(Placeholder::MostStale) {
+        if read.has(Placeholder::MaxStaleness) {
             Claim::BoundedStaleness
         } else if read.has(Placeholder::LastIndex) {
             Claim::ReadYourWrites
@@ -105,37 +105,37 @@ impl Schema {
         }
     }
 
-    /// How clients speak in these words.
+    /// Returns the client behaviour that this dialect requires.
     pub(super) fn behaviour(&self) -> Behaviour {
         Behaviour {
             repeats: self.write.request.has(Placeholder::Sequence),
-            bounds: self.read.request.has(Placeholder::MostStale),
+            bounds: self.read.request.has(Placeholder::MaxStaleness),
         }
     }
 
-    /// A key as it is sent.
-    pub(super) fn key(&self, key: &str) -> Json {
+    /// Encodes a key.
+    pub(super) fn encode_key(&self, key: &str) -> Json {
         let number = match self.keys {
             KeyForm::Text => None,
             KeyForm::Numbers => key.parse::<i64>().ok(),
         };
         match number {
-            // Only if the number is written in the same way: `01` is a text.
+            // Only if the number round-trips: `01` is a string.
             Some(number) if number.to_string() == key => number.into(),
             _ => key.into(),
         }
     }
 
-    /// The body of a request, without its id.
-    pub(super) fn body(
+    /// Encodes the body of a request, without its `msg_id`.
+    pub(super) fn encode_body(
         &self,
         template: &Template,
         (client, key): (&str, &str),
         [expected, value]: [&Json; 2],
         numbers: Numbers,
     ) -> Map<String, Json> {
-        template.fill(&Filling {
-            key: &self.key(key),
+        template.fill(&Bindings {
+            key: &self.encode_key(key),
             client,
             value,
             context: &Json::Null,
@@ -173,19 +173,19 @@ impl workloads::Schema<Act> for Schema {
                 &[],
             ),
         ];
-        for (table, template, needed) in tables {
+        for (table, template, required) in tables {
             let Some(template) = template else {
                 continue;
             };
             let place = format!("{table}.request");
-            DialectError::needs(&place, template, Placeholder::Key)?;
-            for placeholder in needed {
-                DialectError::needs(&place, template, *placeholder)?;
+            DialectError::require_placeholder(&place, template, Placeholder::Key)?;
+            for placeholder in required {
+                DialectError::require_placeholder(&place, template, *placeholder)?;
             }
-            let of_one = if table == "read" {
+            let inapplicable = if table == "read" {
                 [Placeholder::Sequence, Placeholder::Sequence]
             } else {
-                [Placeholder::MostStale, Placeholder::LastIndex]
+                [Placeholder::MaxStaleness, Placeholder::LastIndex]
             };
             let others = [
                 Placeholder::Value,
@@ -195,12 +195,12 @@ impl workloads::Schema<Act> for Schema {
                 Placeholder::Offset,
                 Placeholder::Topology,
             ];
-            let others = others.into_iter().chain(of_one);
-            let strange = others.filter(|other| !needed.contains(other));
-            let mut strange = strange;
-            if let Some(strange) = strange.find(|strange| template.has(*strange)) {
-                let word = strange.word();
-                let what = format!("there is no {word} in a {table} of a register: drop it");
+            let others = others.into_iter().chain(inapplicable);
+            let unexpected = others.filter(|other| !required.contains(other));
+            let mut unexpected = unexpected;
+            if let Some(unexpected) = unexpected.find(|unexpected| template.has(*unexpected)) {
+                let token = unexpected.as_str();
+                let what = format!("there is no {token} in a {table} of a register: drop it");
                 return Err(DialectError::meaning(&place, what));
             }
         }
@@ -209,15 +209,15 @@ impl workloads::Schema<Act> for Schema {
             ("cas", self.cas.as_ref()),
             ("delete", self.delete.as_ref()),
         ];
-        for (table, words) in changes {
-            if let Some(status) = words.and_then(|words| words.status.as_ref()) {
-                DialectError::status(&format!("{table}.status"), status)?;
+        for (table, write) in changes {
+            if let Some(status) = write.and_then(|write| write.status.as_ref()) {
+                DialectError::check_status(&format!("{table}.status"), status)?;
             }
         }
         let mut changes = changes.into_iter();
         if self.read.request.has(Placeholder::LastIndex)
             && let Some((table, _)) =
-                changes.find(|(_, words)| words.is_some_and(|words| words.index.is_none()))
+                changes.find(|(_, write)| write.is_some_and(|write| write.index.is_none()))
         {
             let what = format!(
                 "reads carry a ${{last_index}}, so say where the answer to a {table} has it"
@@ -240,7 +240,7 @@ impl workloads::Schema<Act> for Schema {
     fn probe(&self) -> Vec<Map<String, Json>> {
         let value = Json::from(1);
         let write = &self.write.request;
-        vec![self.body(
+        vec![self.encode_body(
             write,
             ("c1", "0"),
             [&Json::Null, &value],
@@ -248,16 +248,16 @@ impl workloads::Schema<Act> for Schema {
         )]
     }
 
-    /// An error that other nodes cannot be reached also shows that the node knows the request.
-    fn is_spoken(&self, answer: &Json) -> bool {
+    /// An error that other nodes are unreachable also shows that the node supports the request.
+    fn is_spoken(&self, response: &Json) -> bool {
         let known = [
             ErrorCode::TemporarilyUnavailable,
             ErrorCode::KeyDoesNotExist,
             ErrorCode::PreconditionFailed,
         ];
-        answer["type"] == answer_to(self.write.request.kind())
-            || answer["type"] == "error"
-                && answer
+        response["type"] == response_type(self.write.request.kind())
+            || response["type"] == "error"
+                && response
                     .as_object()
                     .and_then(ErrorCode::of)
                     .is_some_and(|code| known.contains(&code))
@@ -270,20 +270,20 @@ impl workloads::Schema<Act> for Schema {
     fn messages(&self) -> Vec<(String, Vec<Field>)> {
         let mut messages = Vec::new();
         let read = self.read.request.kind();
-        let value = part(
+        let value = response_field(
             Some(&self.read.value),
             "any JSON",
             "what the key holds; error 20 where it is absent",
         );
-        messages.push((read.to_owned(), request(&self.read.request)));
-        messages.push((answer_to(read), value.into_iter().collect()));
+        messages.push((read.to_owned(), request_fields(&self.read.request)));
+        messages.push((response_type(read), value.into_iter().collect()));
         let others = [Some(&self.write), self.cas.as_ref(), self.delete.as_ref()];
-        for words in others.into_iter().flatten() {
-            let kind = words.request.kind();
-            messages.push((kind.to_owned(), request(&words.request)));
+        for write in others.into_iter().flatten() {
+            let kind = write.request.kind();
+            messages.push((kind.to_owned(), request_fields(&write.request)));
             let meaning = "the number of the write: later ones have larger numbers";
-            let index = part(words.index.as_ref(), "integer", meaning);
-            messages.push((answer_to(kind), index.into_iter().collect()));
+            let index = response_field(write.index.as_ref(), "integer", meaning);
+            messages.push((response_type(kind), index.into_iter().collect()));
         }
         messages
     }
@@ -306,17 +306,17 @@ impl workloads::Schema<Act> for Schema {
     }
 
     fn not_exercised(&self, _nodes: u32, _opaque_seen: bool) -> Vec<String> {
-        let mut left_out = Vec::new();
+        let mut untested = Vec::new();
         for (what, missing) in [
             ("deletes", self.delete.is_none()),
             ("compare-and-sets", self.cas.is_none()),
         ] {
             if missing {
-                left_out.push(format!("{what}: the dialect has no words for them"));
+                untested.push(format!("{what}: the dialect has no words for them"));
             }
         }
-        left_out.push("compare-and-sets of keys that are absent: none expects that".to_owned());
-        left_out
+        untested.push("compare-and-sets of keys that are absent: none expects that".to_owned());
+        untested
     }
 }
 
@@ -329,7 +329,7 @@ fn write(request: Json) -> WriteSchema {
     }
 }
 
-/// `lin-kv`, in the words of Maelstrom.
+/// `lin-kv`, as Maelstrom defines it.
 pub(crate) fn lin_kv() -> Schema {
     Schema {
         name: "lin-kv".to_owned(),
@@ -350,22 +350,22 @@ pub(crate) fn lin_kv() -> Schema {
 }
 
 impl Schema {
-    /// The bodies of requests that show, one after the other, whether a program does a task.
+    /// Returns the sequence of request bodies that probe whether a program implements `task`.
     pub fn asks_for_task(&self, task: Task) -> Vec<Map<String, Json>> {
         let write = |sequence: u64, value: u64| {
             let numbers = Numbers {
                 sequence,
                 ..Numbers::default()
             };
-            let who = ("c1", "0");
-            self.body(
+            let client_and_key = ("c1", "0");
+            self.encode_body(
                 &self.write.request,
-                who,
+                client_and_key,
                 [&Json::Null, &value.into()],
                 numbers,
             )
         };
-        let read = self.body(
+        let read = self.encode_body(
             &self.read.request,
             ("c1", "0"),
             [&Json::Null, &Json::Null],
@@ -377,28 +377,28 @@ impl Schema {
         vec![read]
     }
 
-    /// Whether the last answer to these shows that the program does the task; `None` if it only shows that the node does
-    /// not lead.
-    pub fn does_task(&self, task: Task, answer: &Map<String, Json>) -> Option<bool> {
-        let kind = answer.get("type").and_then(Json::as_str).unwrap_or("");
+    /// Whether the last response to [`Self::asks_for_task`] shows that the program implements `task`; `None` if it only
+    /// shows that the node is not the leader.
+    pub fn does_task(&self, task: Task, response: &Map<String, Json>) -> Option<bool> {
+        let kind = response.get("type").and_then(Json::as_str).unwrap_or("");
         if kind == "error" {
-            let absent = ErrorCode::of(answer) == Some(ErrorCode::KeyDoesNotExist);
-            return match ErrorCode::of(answer) {
-                _ if redirect::leader(answer, &[]).is_some() => None,
+            let absent = ErrorCode::of(response) == Some(ErrorCode::KeyDoesNotExist);
+            return match ErrorCode::of(response) {
+                _ if redirect::target(response, &[]).is_some() => None,
                 Some(ErrorCode::TemporarilyUnavailable) => None,
                 _ => Some(absent && task != Task::Retries),
             };
         }
-        let value = self.read.value.of(answer);
+        let value = self.read.value.of(response);
         Some(match task {
             Task::Retries => value == Some(&Json::from(2)),
-            _ => value.is_some() && kind == answer_to(self.read.request.kind()),
+            _ => value.is_some() && kind == response_type(self.read.request.kind()),
         })
     }
 }
 
-/// A way to read or write that one of the tasks of a store on Raft asks for: `lin-kv` in other words.
-pub(crate) fn of_task(task: Task) -> Schema {
+/// Returns the schema of one task of a store on Raft: `lin-kv` with a different read or write.
+pub(crate) fn for_task(task: Task) -> Schema {
     let read = |request: Json| ReadSchema {
         request: Template::new(request),
         answers: Vec::new(),
@@ -448,7 +448,7 @@ pub(crate) fn of_task(task: Task) -> Schema {
                     index,
                     ..named.write
                 },
-                // The task does not ask for its number.
+                // The task does not require an index in the response to a compare-and-set.
                 cas: None,
                 ..named
             }
@@ -462,7 +462,7 @@ mod tests {
 
     use super::*;
 
-    const GOOD: &str = r#"
+    const VALID: &str = r#"
 name = "etcd"
 object = "register"
 
@@ -482,15 +482,15 @@ request = { type = "del", k = "${key}" }
 "#;
 
     #[test]
-    fn a_good_description_is_read_and_stands_in_a_plan() {
-        let dialect = Dialect::from_toml(GOOD).unwrap();
+    fn a_valid_description_parses_and_round_trips_through_a_plan() {
+        let dialect = Dialect::from_toml(VALID).unwrap();
         assert_eq!(dialect.name(), "etcd");
         let json = serde_json::to_string(&dialect).unwrap();
         assert_eq!(serde_json::from_str::<Dialect>(&json).unwrap(), dialect);
     }
 
     #[test]
-    fn keys_that_do_not_go_together_are_told_with_their_place() {
+    fn inconsistent_keys_are_reported_with_their_location() {
         for (old, new, start) in [
             (
                 ", v = \"${value}\"",
@@ -523,32 +523,32 @@ request = { type = "del", k = "${key}" }
                 "name: lin-kv is a built-in",
             ),
         ] {
-            let bad = GOOD.replacen(old, new, 1);
-            assert_ne!(bad, GOOD, "{old}");
+            let bad = VALID.replacen(old, new, 1);
+            assert_ne!(bad, VALID, "{old}");
             let message = Dialect::from_toml(&bad).unwrap_err().to_string();
             assert!(message.starts_with(start), "{new}: {message}");
         }
     }
 
     #[test]
-    fn an_error_that_only_a_speaker_gives_shows_the_dialect() {
-        for (code, spoken) in [(json!(20), true), (json!(20.0), true), (json!(10), false)] {
-            let answer = json!({"type": "error", "code": code});
+    fn a_dialect_specific_error_identifies_the_dialect() {
+        for (code, supported) in [(json!(20), true), (json!(20.0), true), (json!(10), false)] {
+            let response = json!({"type": "error", "code": code});
             assert_eq!(
-                workloads::Schema::is_spoken(&lin_kv(), &answer),
-                spoken,
-                "{answer}"
+                workloads::Schema::is_spoken(&lin_kv(), &response),
+                supported,
+                "{response}"
             );
         }
     }
 
     #[test]
-    fn keys_are_sent_as_numbers_where_they_read_the_same() {
-        let words = lin_kv();
-        assert_eq!(words.key("7"), json!(7));
-        assert_eq!(words.key("-7"), json!(-7));
+    fn keys_are_sent_as_numbers_if_they_round_trip() {
+        let schema = lin_kv();
+        assert_eq!(schema.encode_key("7"), json!(7));
+        assert_eq!(schema.encode_key("-7"), json!(-7));
         for text in ["07", "-0", "7.0", "", "k7", "99999999999999999999"] {
-            assert_eq!(words.key(text), json!(text));
+            assert_eq!(schema.encode_key(text), json!(text));
         }
     }
 }

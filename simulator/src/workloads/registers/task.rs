@@ -1,7 +1,7 @@
-//! The tasks by which people build a linearizable store on Raft, one after the other.
+//! The successive tasks in building a linearizable store on Raft.
 //!
-//! The first ones are those of `lin-kv`: `read`, `write` and `cas` through any node, also if the node names another one as
-//! the leader. Each later one adds a request, and a dialect with the name of the task speaks it.
+//! The first ones are those of `lin-kv`: `read`, `write` and `cas` through any node, also if the node redirects to the
+//! leader. Each later one adds a request, and has a dialect with the name of the task.
 
 use strum::{IntoStaticStr, VariantArray};
 
@@ -9,17 +9,17 @@ use strum::{IntoStaticStr, VariantArray};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr, VariantArray)]
 #[strum(serialize_all = "kebab-case", prefix = "store-")]
 pub enum Task {
-    /// A write that is sent again with the same number is carried out once.
+    /// A write that is retried with the same sequence number is applied once.
     Retries,
-    /// A leader makes sure that it still leads before it answers a read.
+    /// A leader confirms its leadership before it serves a read.
     ReadIndex,
     /// A read is an entry of the log.
     LogReads,
-    /// A leader answers reads by itself for a while.
+    /// A leader serves reads locally while its lease lasts.
     LeaseReads,
-    /// Any node answers reads, if it has heard from the leader lately.
+    /// Any node serves reads, if it has heard from the leader recently.
     FollowerReads,
-    /// Any node answers reads, if it has what the client wrote.
+    /// Any node serves reads, if it has the client's writes.
     OwnWrites,
 }
 

@@ -12,8 +12,8 @@ pub enum Act {
     Read,
     /// Write a value.
     Write {
-        /// The value, by position from 0. Different writers may write equal values on purpose, if the store
-        /// is in this process.
+        /// The value's index in the plan. Different writers may write equal values on purpose, if the store is
+        /// in-process.
         value: u32,
         /// The context to pass.
         context: ContextChoice,
@@ -23,9 +23,9 @@ pub enum Act {
         /// The context to pass.
         context: ContextChoice,
     },
-    /// Read all siblings and at once write one value in their place.
+    /// Read all siblings and immediately write one value in their place.
     Resolve {
-        /// The value, by position from 0.
+        /// The value's index in the plan.
         value: u32,
     },
 }
@@ -41,20 +41,20 @@ pub enum ContextChoice {
     LastRead,
     /// The context of its last acknowledged write of the key.
     LastWrite,
-    /// The context of an older answer for this key: this many answers before the last one.
+    /// The context of an older response for this key: this many responses before the last one.
     Stale(u32),
     /// The merged contexts of its last two reads of the key.
     TwoReads,
     /// The context of one sibling of its last read of the key, by position modulo the number of siblings.
     /// Needs a separate opaque clock for each sibling. The write replaces this sibling and leaves the others.
     OneSibling(u32),
-    /// The context of its last answer about another key, as a client with a bug passes it. It says nothing about this
+    /// The context of its last response for another key, as a buggy client would pass it. It says nothing about this
     /// key, so the write must be refused or replace nothing.
     OtherKey,
 }
 
-/// The simpler contexts that may replace this one.
-fn plainer_contexts(context: ContextChoice) -> &'static [ContextChoice] {
+/// Returns the simpler contexts that may replace this one.
+fn simpler_contexts(context: ContextChoice) -> &'static [ContextChoice] {
     match context {
         ContextChoice::Blind => &[],
         ContextChoice::LastRead | ContextChoice::OneSibling(0) => &[ContextChoice::Blind],
@@ -95,9 +95,9 @@ impl Acts for Act {
         }
     }
 
-    fn with_values(mut self, moved: &dyn Fn(u32) -> u32) -> Self {
+    fn with_values(mut self, remap: &dyn Fn(u32) -> u32) -> Self {
         match &mut self {
-            Self::Write { value, .. } | Self::Resolve { value } => *value = moved(*value),
+            Self::Write { value, .. } | Self::Resolve { value } => *value = remap(*value),
             Self::Read | Self::Delete { .. } => {}
         }
         self
@@ -116,10 +116,10 @@ impl Acts for Act {
                 ]
             }
             Self::Delete { context } => {
-                let contexts = plainer_contexts(context).iter();
+                let contexts = simpler_contexts(context).iter();
                 contexts.map(|&context| Self::Delete { context }).collect()
             }
-            Self::Write { value, context } => plainer_contexts(context)
+            Self::Write { value, context } => simpler_contexts(context)
                 .iter()
                 .map(|&context| Self::Write { value, context })
                 .collect(),
@@ -144,13 +144,13 @@ impl Acts for Act {
         }
     }
 
-    fn varied(self, drawn: u32) -> Self {
+    fn varied(self, random: u32) -> Self {
         const CONTEXTS: [ContextChoice; 3] = [
             ContextChoice::Blind,
             ContextChoice::LastRead,
             ContextChoice::LastWrite,
         ];
-        let context = CONTEXTS[drawn as usize % CONTEXTS.len()];
+        let context = CONTEXTS[random as usize % CONTEXTS.len()];
         match self {
             Self::Read => self,
             Self::Delete { .. } => Self::Delete { context },

@@ -1,9 +1,9 @@
-//! The clients of a run on siblings: which contexts they pass, and what is recorded of answers.
+//! The clients of a run on siblings: which contexts they pass, and how responses are recorded.
 //!
-//! A client whose write timed out does not know whether it happened. It continues under a new name with
-//! nothing remembered, because a store whose clock entries are client ids might take the late write for the
-//! successor of a newer one of the same client. Clients that make the clocks themselves keep their names: the
-//! clock of their next write says that it follows the one that timed out.
+//! A client whose write timed out does not know whether it happened. It continues under a new name with its state
+//! cleared, because a store whose clock entries are client ids might take the late write for the successor of a newer
+//! one of the same client. Clients that generate the clocks themselves keep their names: the clock of their next write
+//! says that it follows the one that timed out.
 
 use std::collections::BTreeMap;
 
@@ -23,64 +23,64 @@ use crate::{
     workloads::{self, Call, Heard, Invocation, RunSetup},
 };
 
-/// Writes that reached their coordinator with a context that depends on a write at another node, of which the
-/// coordinator cannot have heard yet.
+/// Writes that reached their coordinator with a context that depends on a write at another node, which the coordinator
+/// cannot know of yet.
 pub const CONTEXTS_AHEAD: &str = "writes whose context is ahead of their coordinator";
 
 /// One operation, as it is recorded.
 type Operation = history::Operation<Action>;
 
-/// The answers that a client got for one key under its present identity, oldest first.
+/// The responses that a client got for one key under its current identity, oldest first.
 #[derive(Debug, Default)]
-struct Memory {
+struct Session {
     reads: Vec<OpId>,
     writes: Vec<OpId>,
-    answers: Vec<OpId>,
+    responses: Vec<OpId>,
     /// The last read, and the context of each of its siblings alone, if siblings have separate opaque clocks.
-    apart: Option<(OpId, Vec<Context>)>,
+    sibling_contexts: Option<(OpId, Vec<Context>)>,
 }
 
 /// The clients of one run.
 #[derive(Debug)]
 pub struct Clients {
     behaviour: ClientBehaviour,
-    many_nodes: bool,
+    multi_node: bool,
     values: RecordedValues,
     numbered_values: bool,
-    /// What each client remembers, by key.
-    memories: Vec<BTreeMap<u32, Memory>>,
+    /// The session state of each client, by key.
+    sessions: Vec<BTreeMap<u32, Session>>,
     /// The value that a client will write in place of what it is reading.
     resolving: BTreeMap<usize, u32>,
-    /// The context that the answer to each operation gave its client, by operation.
+    /// The context in the response to each operation, by operation.
     contexts: Vec<Option<Context>>,
-    /// When the request of an operation reached its node, by operation.
-    taken: Vec<Option<Nanos>>,
+    /// When each request reached its node, by operation.
+    arrival_times: Vec<Option<Nanos>>,
     /// The write of a value that has no tag, by key and value.
     writers: BTreeMap<(u32, String), OpId>,
     reports: Reports,
     contexts_ahead: u64,
     /// Writes and deletes that passed back the clock of one of several siblings alone.
-    one_of_several: [u64; 2],
+    single_sibling_writes: [u64; 2],
     /// Writes and deletes with the context of another key.
-    of_another_key: u64,
+    foreign_context_writes: u64,
 }
 
 impl workloads::Clients<Siblings> for Clients {
-    fn new(cast: RunSetup<'_>, behaviour: ClientBehaviour) -> Self {
+    fn new(setup: RunSetup<'_>, behaviour: ClientBehaviour) -> Self {
         Self {
             behaviour,
-            many_nodes: cast.nodes > 1,
-            values: RecordedValues::of(cast.values),
-            numbered_values: cast.numbered_values,
-            memories: Vec::new(),
+            multi_node: setup.nodes > 1,
+            values: RecordedValues::of(setup.values),
+            numbered_values: setup.numbered_values,
+            sessions: Vec::new(),
             resolving: BTreeMap::new(),
-            contexts: Vec::with_capacity(cast.operations),
-            taken: Vec::with_capacity(cast.operations),
+            contexts: Vec::with_capacity(setup.operations),
+            arrival_times: Vec::with_capacity(setup.operations),
             writers: BTreeMap::new(),
             reports: Reports::default(),
             contexts_ahead: 0,
-            one_of_several: [0; 2],
-            of_another_key: 0,
+            single_sibling_writes: [0; 2],
+            foreign_context_writes: 0,
         }
     }
 
@@ -127,27 +127,27 @@ impl workloads::Clients<Siblings> for Clients {
         values.join("\n")
     }
 
-    fn arrived(&mut self, op: OpId, log: &[Operation], heard: &impl Heard) {
-        self.taken[op.at()] = Some(heard.now());
+    fn arrived(&mut self, op: OpId, log: &[Operation], knowledge: &impl Heard) {
+        self.arrival_times[op.at()] = Some(knowledge.now());
         let operation = &log[op.at()];
-        if let (true, Action::Write(write)) = (self.many_nodes, &operation.action) {
+        if let (true, Action::Write(write)) = (self.multi_node, &operation.action) {
             let sources = write.sources.iter();
             let ahead = sources
                 .into_iter()
-                .any(|source| self.is_ahead(operation.node, *source, log, heard));
+                .any(|source| self.is_ahead(operation.node, *source, log, knowledge));
             self.contexts_ahead += u64::from(ahead);
         }
     }
 
     fn answered(&mut self, call: Call, reply: Reply, action: &mut Action) -> Option<Status> {
         let Call { client, key, op } = call;
-        let (context, wrote) = match (reply, action) {
+        let (context, is_write) = match (reply, action) {
             (Reply::Uncertain, _) => return None,
             (Reply::Refused, _) => return Some(Status::Fail),
             (Reply::Written { version, context }, Action::Write(write)) => {
                 write.version = version;
                 if write.sources.is_empty() && !covers_context(write) {
-                    // It was of another key, and the store has rightly ignored it.
+                    // The context was of another key, and the store has correctly ignored it.
                     write.context = None;
                 }
                 (context, true)
@@ -162,24 +162,25 @@ impl workloads::Clients<Siblings> for Clients {
             ) => {
                 recorded.siblings = read.siblings;
                 recorded.context = read.context;
-                self.memory(client, key).apart = (!each.is_empty()).then_some((op, each));
+                self.session_mut(client, key).sibling_contexts =
+                    (!each.is_empty()).then_some((op, each));
                 (context, false)
             }
-            // An answer of the wrong kind holds nothing that could be recorded.
+            // A response of the wrong kind holds nothing that could be recorded.
             (Reply::Written { .. }, Action::Read(_))
             | (Reply::Siblings { .. }, Action::Write(_)) => {
                 return Some(Status::Ok);
             }
         };
         if context.is_some() {
-            let memory = self.memory(client, key);
-            let answers = if wrote {
-                &mut memory.writes
+            let session = self.session_mut(client, key);
+            let responses = if is_write {
+                &mut session.writes
             } else {
-                &mut memory.reads
+                &mut session.reads
             };
-            answers.push(op);
-            memory.answers.push(op);
+            responses.push(op);
+            session.responses.push(op);
         }
         self.contexts[op.at()] = context;
         Some(Status::Ok)
@@ -201,17 +202,17 @@ impl workloads::Clients<Siblings> for Clients {
             ..call
         };
         let mut sources = vec![read];
-        let rests_on = match self.context(&mut sources) {
+        let basis = match self.context(&mut sources) {
             _ if sources.is_empty() => self.one_sibling(call, 0, false, log),
             context => (sources, context),
         };
-        Some(self.write_from(call, Some(value), rests_on, true))
+        Some(self.write_from(call, Some(value), basis, true))
     }
 
     fn left_open(&mut self, call: Call, action: &Action) -> bool {
         let renamed = matches!(action, Action::Write(_)) && !self.behaviour.clients_make_clocks;
-        if renamed && let Some(memory) = self.memories.get_mut(call.client) {
-            memory.clear();
+        if renamed && let Some(session) = self.sessions.get_mut(call.client) {
+            session.clear();
         }
         renamed
     }
@@ -219,14 +220,14 @@ impl workloads::Clients<Siblings> for Clients {
     fn situations(&self) -> Vec<(&'static str, u64)> {
         let mut situations = vec![(CONTEXTS_AHEAD, self.contexts_ahead)];
         if self.behaviour.clocks_apart {
-            let [writes, deletes] = self.one_of_several;
+            let [writes, deletes] = self.single_sibling_writes;
             situations.push(("writes in place of one of several siblings", writes));
             situations.push(("deletes of one of several siblings", deletes));
         }
-        if self.of_another_key > 0 {
+        if self.foreign_context_writes > 0 {
             situations.push((
                 "writes with the context of another key",
-                self.of_another_key,
+                self.foreign_context_writes,
             ));
         }
         situations
@@ -247,44 +248,46 @@ fn covers_context(write: &Write) -> bool {
 }
 
 impl Clients {
-    fn memory(&mut self, client: usize, key: u32) -> &mut Memory {
-        while self.memories.len() <= client {
-            self.memories.push(BTreeMap::new());
+    fn session_mut(&mut self, client: usize, key: u32) -> &mut Session {
+        while self.sessions.len() <= client {
+            self.sessions.push(BTreeMap::new());
         }
-        self.memories[client].entry(key).or_default()
+        self.sessions[client].entry(key).or_default()
     }
 
-    fn remembered(&self, client: usize, key: u32) -> Option<&Memory> {
-        self.memories.get(client)?.get(&key)
+    fn session(&self, client: usize, key: u32) -> Option<&Session> {
+        self.sessions.get(client)?.get(&key)
     }
 
-    /// Whether a context from this answer depends on a write of which a node cannot have heard.
-    fn is_ahead(&self, node: u32, source: OpId, log: &[Operation], heard: &impl Heard) -> bool {
-        let unheard = |write: OpId| {
-            let home = log[write.at()].node;
-            let taken = self.taken[write.at()];
-            home != node && taken.is_some() && heard.heard_of(node, home) < taken
+    /// Whether the context in the response to `source` depends on a write that `node` cannot know of.
+    fn is_ahead(&self, node: u32, source: OpId, log: &[Operation], knowledge: &impl Heard) -> bool {
+        let is_unknown = |write: OpId| {
+            let coordinator = log[write.at()].node;
+            let arrival = self.arrival_times[write.at()];
+            coordinator != node
+                && arrival.is_some()
+                && knowledge.heard_of(node, coordinator) < arrival
         };
         let operation = &log[source.at()];
         match &operation.action {
-            Action::Write(_) => unheard(source),
+            Action::Write(_) => is_unknown(source),
             Action::Read(read) => read.siblings.iter().any(|sibling| {
                 let write = self.writer(operation.key, sibling);
                 // A node may return a value that nobody wrote.
-                let known = write.filter(|write| write.at() < self.taken.len());
-                known.is_some_and(unheard)
+                let known = write.filter(|write| write.at() < self.arrival_times.len());
+                known.is_some_and(is_unknown)
             }),
         }
     }
 
-    /// Notes that an operation begins.
-    fn note_begin(&mut self) {
+    /// Adds the per-operation entries for an operation that begins.
+    fn add_operation(&mut self) {
         self.contexts.push(None);
-        self.taken.push(None);
+        self.arrival_times.push(None);
     }
 
     fn read(&mut self, _call: Call, last: bool) -> Invocation<Siblings> {
-        self.note_begin();
+        self.add_operation();
         let read = Read {
             last,
             ..Read::default()
@@ -302,7 +305,7 @@ impl Clients {
         context: ContextChoice,
         log: &[Operation],
     ) -> Invocation<Siblings> {
-        let rests_on = match context {
+        let basis = match context {
             ContextChoice::OneSibling(position) => {
                 self.one_sibling(call, position, value.is_none(), log)
             }
@@ -316,28 +319,28 @@ impl Clients {
                 (sources, context)
             }
         };
-        self.write_from(call, value, rests_on, false)
+        self.write_from(call, value, basis, false)
     }
 
-    /// The context in the last answer that a client got about any other key.
+    /// Returns the context in the client's last response for any other key.
     fn context_of_another_key(&mut self, call: Call) -> Context {
-        let memories = self.memories.get(call.client).into_iter().flatten();
-        let others = memories.filter(|(key, _)| **key != call.key);
+        let sessions = self.sessions.get(call.client).into_iter().flatten();
+        let others = sessions.filter(|(key, _)| **key != call.key);
         let last = others
-            .filter_map(|(_, memory)| memory.answers.last())
+            .filter_map(|(_, session)| session.responses.last())
             .max_by_key(|op| op.at());
         let context = last.and_then(|op| self.contexts[op.at()].clone());
         let context = context.unwrap_or(Context::BLIND);
         let is_empty = context
             .joined()
             .is_some_and(|clock| clock == VectorClock::new());
-        self.of_another_key += u64::from(!is_empty);
+        self.foreign_context_writes += u64::from(!is_empty);
         context
     }
 
-    /// The clock of one sibling of a client's last read of a key, and the write of that sibling, because the
-    /// context in that write's answer covers the same. Skips siblings whose write has no answer yet. If none
-    /// is left, the context is blind.
+    /// Returns the clock of one sibling of a client's last read of a key, and the write of that sibling, because the
+    /// context in that write's response covers the same. Skips siblings whose write is not acknowledged yet. If none is
+    /// left, the context is blind.
     fn one_sibling(
         &mut self,
         call: Call,
@@ -346,35 +349,36 @@ impl Clients {
         log: &[Operation],
     ) -> (Vec<OpId>, Context) {
         let blind = (Vec::new(), Context::BLIND);
-        let memory = self.remembered(call.client, call.key);
-        let Some((read, each)) = memory.and_then(|memory| memory.apart.as_ref()) else {
+        let session = self.session(call.client, call.key);
+        let Some((read, each)) = session.and_then(|session| session.sibling_contexts.as_ref())
+        else {
             return blind;
         };
         let Action::Read(read) = &log[read.at()].action else {
             return blind;
         };
-        let answered = |sibling: &history::Sibling| {
+        let acknowledged_write = |sibling: &history::Sibling| {
             let write = self.writer(call.key, sibling)?;
             let operation = log.get(write.at())?;
             (operation.status == Status::Ok).then_some(write)
         };
-        let many = each.len();
+        let count = each.len();
         let mut siblings = read.siblings.iter().zip(each).cycle();
         let chosen = siblings
             .by_ref()
-            .skip(position as usize % many.max(1))
-            .take(many)
-            .find_map(|(sibling, clock)| Some((answered(sibling)?, clock.clone())));
+            .skip(position as usize % count.max(1))
+            .take(count)
+            .find_map(|(sibling, clock)| Some((acknowledged_write(sibling)?, clock.clone())));
         let Some((write, clock)) = chosen else {
             return blind;
         };
-        if many > 1 {
-            self.one_of_several[usize::from(deletes)] += 1;
+        if count > 1 {
+            self.single_sibling_writes[usize::from(deletes)] += 1;
         }
         (vec![write], clock)
     }
 
-    /// The write of a value that a read returned; `None` if nobody wrote it.
+    /// Returns the write of a value that a read returned; `None` if nobody wrote it.
     fn writer(&self, key: u32, sibling: &history::Sibling) -> Option<OpId> {
         if let Some(tag) = sibling.value.tag {
             return u32::try_from(tag).ok().map(OpId);
@@ -383,8 +387,8 @@ impl Clients {
         self.writers.get(&value).copied()
     }
 
-    /// A written value in the form of histories. If answers have no tags, only deletes are recorded with one,
-    /// as they have no value.
+    /// Converts a written value for the history. If responses have no tags, only deletes are recorded with one, as they
+    /// have no value.
     fn recorded(&self, value: TaggedValue) -> Value {
         if self.behaviour.tagged || value.position.is_none() {
             return self.values.recorded(value);
@@ -404,12 +408,12 @@ impl Clients {
         (sources, context): (Vec<OpId>, Context),
         resolving: bool,
     ) -> Invocation<Siblings> {
-        self.note_begin();
+        self.add_operation();
         let written = TaggedValue {
             tag: call.op.0.into(),
             position: value,
         };
-        let readable = if self.behaviour.clients_make_clocks {
+        let joined = if self.behaviour.clients_make_clocks {
             // The client sends a clock of its own instead.
             None
         } else {
@@ -424,7 +428,7 @@ impl Clients {
             value: recorded,
             tombstone: value.is_none(),
             sources: sources.into(),
-            context: readable.map(|clock| self.reports.clock(&clock)),
+            context: joined.map(|clock| self.reports.clock(&clock)),
             version: None,
         };
         Invocation {
@@ -437,8 +441,8 @@ impl Clients {
         }
     }
 
-    /// The joined context of the answers to these operations. Removes from `sources` those that do not
-    /// contribute: opaque contexts cannot be joined, so with one among them only the last answer counts.
+    /// Joins the contexts in the responses to `sources`. Removes from `sources` those that do not contribute: opaque
+    /// contexts cannot be joined, so with one among them only the last response counts.
     fn context(&self, sources: &mut Vec<OpId>) -> Context {
         let of = |op: &OpId| self.contexts[op.at()].as_ref();
         sources.retain(|op| of(op).is_some());
@@ -464,28 +468,28 @@ impl Clients {
         }
     }
 
-    /// The operations whose answers make up the chosen context; none if the client has no such context.
+    /// Returns the operations whose responses make up the chosen context; none if the client has no such context.
     fn sources(&self, call: Call, context: ContextChoice) -> Vec<OpId> {
-        let Some(memory) = self.remembered(call.client, call.key) else {
+        let Some(session) = self.session(call.client, call.key) else {
             return Vec::new();
         };
         match context {
             ContextChoice::Blind | ContextChoice::OneSibling(_) | ContextChoice::OtherKey => {
                 Vec::new()
             }
-            ContextChoice::LastRead => memory.reads.last().copied().into_iter().collect(),
-            ContextChoice::LastWrite => memory.writes.last().copied().into_iter().collect(),
-            ContextChoice::Stale(back) => memory
-                .answers
+            ContextChoice::LastRead => session.reads.last().copied().into_iter().collect(),
+            ContextChoice::LastWrite => session.writes.last().copied().into_iter().collect(),
+            ContextChoice::Stale(back) => session
+                .responses
                 .iter()
                 .rev()
                 .nth(back as usize)
-                .or(memory.answers.first())
+                .or(session.responses.first())
                 .copied()
                 .into_iter()
                 .collect(),
             ContextChoice::TwoReads => {
-                memory.reads[memory.reads.len().saturating_sub(2)..].to_vec()
+                session.reads[session.reads.len().saturating_sub(2)..].to_vec()
             }
         }
     }

@@ -1,8 +1,7 @@
-//! Translates a dialect of sibling stores for one run: requests to message bodies, and answers to
-//! replies.
+//! The codec for dialects of sibling stores.
 //!
-//! It remembers the form in which the nodes write clocks and, if clients make the clocks, how far
-//! each client has advanced its own slot.
+//! It tracks the format in which the nodes encode clocks and, if clients generate the clocks, how far each client has
+//! advanced its own slot.
 
 use std::collections::BTreeMap;
 
@@ -16,46 +15,47 @@ use sibcheck_clocks::{Actor, ClockForm, VectorClock};
 use sibcheck_stores::Key;
 
 use super::{
-    Ask, ClientBehaviour, Context, Contexts, Reply, Schema, Siblings, TaggedValue, reported,
-    speech::{Asking, Heard, Listener, deleted},
+    Ask, ClientBehaviour, Context, Contexts, Reply, Schema, Siblings, TaggedValue,
+    decoder::{Decoder, ObservedFormat, OpKind, delete_marker},
+    reported,
 };
 use crate::{
-    protocol::{Filling, Numbers},
+    protocol::{Bindings, Numbers},
     workloads::{self, Request},
 };
 
-/// Translates one dialect for the nodes of one run.
+/// Encodes the requests and decodes the responses of one dialect for the nodes of one run.
 #[derive(Debug)]
 pub struct Codec<'p> {
-    wording: &'p Schema,
+    schema: &'p Schema,
     contexts: Contexts,
-    /// The names of the slots of clocks that are written as arrays.
+    /// The slot names of clocks that are encoded as arrays.
     slots: Vec<Actor>,
-    heard: Heard,
-    /// How far each client has advanced its own slot, by client and key.
-    advanced: BTreeMap<(Name, Key), u64>,
+    observed: ObservedFormat,
+    /// The last counter that each client used in its own slot, by client and key.
+    client_counters: BTreeMap<(Name, Key), u64>,
     /// The values of the plan; `None` if each value is named after its operation.
     values: Option<&'p [Json]>,
 }
 
-/// What has to be known of a request to understand its answer.
+/// The state of an in-flight request that is needed to decode its response.
 #[derive(Debug)]
 pub struct RequestKind {
-    asking: Asking,
-    /// The clock that the client made, if it makes its clocks itself.
-    made: Option<VectorClock>,
+    op_kind: OpKind,
+    /// The clock that the client generated, if it generates its own.
+    client_clock: Option<VectorClock>,
 }
 
 impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
     type Question = RequestKind;
 
     fn new(
-        wording: &'p Schema,
+        schema: &'p Schema,
         nodes: &[Actor],
         clients: usize,
         values: Option<&'p [Json]>,
     ) -> Self {
-        let contexts = wording.contexts();
+        let contexts = schema.contexts();
         let slots = match contexts {
             Contexts::Made => (1..=clients)
                 .map(|client| format_compact!("c{client}").into())
@@ -63,87 +63,99 @@ impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
             Contexts::Carried | Contexts::Absent => nodes.to_vec(),
         };
         Self {
-            wording,
+            schema,
             contexts,
             slots,
-            heard: Heard::default(),
-            advanced: BTreeMap::new(),
+            observed: ObservedFormat::default(),
+            client_counters: BTreeMap::new(),
             values,
         }
     }
 
     fn behaviour(&self) -> ClientBehaviour {
         ClientBehaviour {
-            tombstones: self.wording.tombstones(),
+            tombstones: self.schema.tombstones(),
             model: match self.contexts {
                 Contexts::Absent => ObjectModel::Replica,
                 Contexts::Carried | Contexts::Made => ObjectModel::Context,
             },
             tagged: false,
-            clocks_apart: self.wording.has_clocks_apart(),
+            clocks_apart: self.schema.has_clocks_apart(),
             clients_make_clocks: self.contexts == Contexts::Made,
         }
     }
 
-    fn kind(&self, question: &RequestKind) -> &str {
-        question.asking.kind(self.wording)
+    fn kind(&self, sent: &RequestKind) -> &str {
+        sent.op_kind.kind(self.schema)
     }
 
     fn ask(&mut self, request: &Request<Siblings>) -> (Map<String, Json>, RequestKind) {
-        let (value, context, asking) = match &request.ask {
+        let (value, context, op_kind) = match &request.ask {
             Ask::Read => {
                 let body = self
-                    .wording
+                    .schema
                     .read_request(request.client.as_str(), request.key.as_str());
-                let asking = Asking::Read;
-                return (body, RequestKind { asking, made: None });
+                let op_kind = OpKind::Read;
+                return (
+                    body,
+                    RequestKind {
+                        op_kind,
+                        client_clock: None,
+                    },
+                );
             }
             Ask::Write {
                 value,
                 context,
                 resolving,
             } => {
-                let asking = if value.position.is_none() {
-                    Asking::Delete
+                let op_kind = if value.position.is_none() {
+                    OpKind::Delete
                 } else if *resolving {
-                    Asking::Resolve
+                    OpKind::Resolve
                 } else {
-                    Asking::Write
+                    OpKind::Write
                 };
-                (*value, context, asking)
+                (*value, context, op_kind)
             }
         };
-        let made = (self.contexts == Contexts::Made)
-            .then(|| self.make_clock(&request.client, &request.key, context));
-        let clock = made.clone().or_else(|| context.joined());
-        let words = asking.words(self.wording);
-        let template = match &words.blind {
+        let client_clock = (self.contexts == Contexts::Made)
+            .then(|| self.next_client_clock(&request.client, &request.key, context));
+        let clock = client_clock.clone().or_else(|| context.joined());
+        let write = op_kind.write_schema(self.schema);
+        let template = match &write.blind {
             Some(template) if clock.as_ref().is_some_and(VectorClock::is_empty) => template,
-            _ => &words.request,
+            _ => &write.request,
         };
-        let body = template.fill(&Filling {
+        let body = template.fill(&Bindings {
             key: &request.key.as_str().into(),
             client: request.client.as_str(),
-            value: &self.written(value),
-            context: &self.written_context(context, clock.as_ref()),
+            value: &self.encode_value(value),
+            context: &self.encode_context(context, clock.as_ref()),
             expected: &Json::Null,
             numbers: Numbers::default(),
         });
-        (body, RequestKind { asking, made })
+        (
+            body,
+            RequestKind {
+                op_kind,
+                client_clock,
+            },
+        )
     }
 
     fn understand(
         &mut self,
-        question: &RequestKind,
+        sent: &RequestKind,
         body: &Map<String, Json>,
     ) -> Result<Reply, String> {
-        let mut listener = Listener {
-            wording: self.wording,
+        let mut decoder = Decoder {
+            schema: self.schema,
             slots: &self.slots,
-            heard: &mut self.heard,
+            observed: &mut self.observed,
         };
-        let reply = listener.answer(question.asking, body)?;
-        Ok(match (reply, &question.made) {
+        let reply = decoder.decode(sent.op_kind, body)?;
+        Ok(match (reply, &sent.client_clock) {
             (Reply::Written { .. }, Some(clock)) => Reply::Written {
                 version: Some(Version::Clock(reported(clock))),
                 context: Some(Context::Clocks(vec![clock.clone()])),
@@ -153,7 +165,7 @@ impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
     }
 
     fn heard_opaque(&self) -> bool {
-        self.heard.opaque
+        self.observed.opaque
     }
 
     fn trial(&self, position: u32, tag: u64) -> Vec<(&'static str, Ask)> {
@@ -183,12 +195,12 @@ impl<'p> workloads::Codec<'p, Siblings> for Codec<'p> {
 }
 
 impl Codec<'_> {
-    /// The clock of a client's next write: the join of what it read, with its own slot advanced
-    /// beyond all values that it has used for the key, even in writes that failed.
-    fn make_clock(&mut self, client: &Name, key: &Key, context: &Context) -> VectorClock {
+    /// Generates the clock of a client's next write: the join of what it read, with its own slot advanced beyond all
+    /// counters that it has used for the key, even in writes that failed.
+    fn next_client_clock(&mut self, client: &Name, key: &Key, context: &Context) -> VectorClock {
         let read = context.joined().unwrap_or_default();
         let used = self
-            .advanced
+            .client_counters
             .entry((client.clone(), key.clone()))
             .or_default();
         *used = read.get(client.as_str()).max(*used).saturating_add(1);
@@ -197,22 +209,21 @@ impl Codec<'_> {
         VectorClock::from_entries(entries).unwrap_or(read)
     }
 
-    /// The value as it is sent, which identifies its write. A delete sends a marker that no write
-    /// uses.
-    fn written(&self, value: TaggedValue) -> Json {
+    /// Encodes a value, which identifies its write. A delete sends a marker that no write uses.
+    fn encode_value(&self, value: TaggedValue) -> Json {
         match (value.position, self.values) {
             (Some(at), Some(values)) => values.get(at as usize).cloned().unwrap_or_default(),
             (Some(_), None) => format!("v{}", value.tag).into(),
-            (None, _) => deleted(value.tag).into(),
+            (None, _) => delete_marker(value.tag).into(),
         }
     }
 
-    /// A context in the form in which the nodes write it.
-    fn written_context(&self, context: &Context, clock: Option<&VectorClock>) -> Json {
-        let form = match (self.wording.clocks, self.contexts) {
-            (Some(form), _) => form.readable(),
-            (None, Contexts::Made) => Some(self.heard.form.unwrap_or(ClockForm::Slots)),
-            (None, _) => Some(self.heard.form.unwrap_or(if self.heard.empty_list {
+    /// Encodes a context in the format that the nodes use.
+    fn encode_context(&self, context: &Context, clock: Option<&VectorClock>) -> Json {
+        let form = match (self.schema.clocks, self.contexts) {
+            (Some(form), _) => form.clock_form(),
+            (None, Contexts::Made) => Some(self.observed.form.unwrap_or(ClockForm::Slots)),
+            (None, _) => Some(self.observed.form.unwrap_or(if self.observed.empty_list {
                 ClockForm::Pairs
             } else {
                 ClockForm::Object

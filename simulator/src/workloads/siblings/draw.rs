@@ -1,4 +1,4 @@
-//! How likely each act on siblings is in one plan.
+//! Generates random acts on siblings.
 
 use sibcheck_checkers_core::Claim;
 
@@ -9,7 +9,7 @@ use crate::{
     workloads::{ClientProfile, Drawing, Values},
 };
 
-/// How likely each kind of operation is in one plan.
+/// The operation mix of one plan: the weight of each kind of operation.
 #[derive(Clone, Debug)]
 pub struct Mix {
     read: u64,
@@ -20,7 +20,7 @@ pub struct Mix {
     contexts: [u64; 5],
     /// The percentage of writes whose value other clients write too.
     equal_values_percent: u64,
-    /// Clients pass back the clock of one sibling instead of joining two reads.
+    /// Whether clients pass back the clock of one sibling instead of joining two reads.
     clocks_apart: bool,
 }
 
@@ -32,10 +32,10 @@ const CONTEXTS: [ContextChoice; 5] = [
     ContextChoice::TwoReads,
 ];
 
-/// True if a program can delete keys and its claim can still be decided.
-fn deletes(wording: &Schema, claim: Claim) -> bool {
-    let undecided = wording.tombstones().may_be_left_out() && claim == Claim::Linearizable;
-    wording.delete.is_some() && !undecided
+/// Whether a program can delete keys and its claim stays decidable.
+fn can_delete(schema: &Schema, claim: Claim) -> bool {
+    let undecidable = schema.tombstones().may_be_left_out() && claim == Claim::Linearizable;
+    schema.delete.is_some() && !undecidable
 }
 
 impl Drawing<Siblings> for Mix {
@@ -58,22 +58,22 @@ impl Drawing<Siblings> for Mix {
         }
     }
 
-    /// False if a habit would change nothing: using contexts at other nodes if writes carry none, and
-    /// deleting if there are no words for it or it would leave linearizability undecided.
-    fn suits(habit: ClientProfile, words: Option<&Schema>, claim: Claim) -> bool {
-        match habit {
+    /// False if a profile would change nothing: using contexts at other nodes if writes carry none, and deleting if the
+    /// dialect has no deletes or they would make linearizability undecidable.
+    fn suits(profile: ClientProfile, schema: Option<&Schema>, claim: Claim) -> bool {
+        match profile {
             ClientProfile::Outrunning => {
-                words.is_none_or(|words| words.contexts() != Contexts::Absent)
+                schema.is_none_or(|schema| schema.contexts() != Contexts::Absent)
             }
             ClientProfile::Alike => true,
             ClientProfile::Deleting | ClientProfile::Emptying => {
-                words.is_none_or(|words| deletes(words, claim))
+                schema.is_none_or(|schema| can_delete(schema, claim))
             }
         }
     }
 
-    fn lay_down(&mut self, habit: ClientProfile) {
-        match habit {
+    fn lay_down(&mut self, profile: ClientProfile) {
+        match profile {
             ClientProfile::Outrunning => {}
             ClientProfile::Alike => self.equal_values_percent = 60,
             ClientProfile::Deleting => {
@@ -88,32 +88,38 @@ impl Drawing<Siblings> for Mix {
         }
     }
 
-    fn leave_out(&mut self, wording: &Schema, claim: Claim) {
-        // With a program, only the value tells which write it comes from, so values must differ.
+    fn leave_out(&mut self, schema: &Schema, claim: Claim) {
+        // With a program, only the value identifies its write, so values must differ.
         self.equal_values_percent = 0;
-        if wording.delete.is_none() {
+        if schema.delete.is_none() {
             self.delete = 0;
-        } else if wording.tombstones().may_be_left_out() && claim == Claim::Linearizable {
+        } else if schema.tombstones().may_be_left_out() && claim == Claim::Linearizable {
             // Whether keys with deletes are linearizable often cannot be decided then, so deletes are rarer.
             self.delete = self.delete.saturating_sub(1);
         }
         let [_, _, _, _, two_reads] = &mut self.contexts;
-        match wording.contexts() {
+        match schema.contexts() {
             Contexts::Absent => {
                 self.contexts = [1, 0, 0, 0, 0];
                 self.resolve = 0;
             }
-            Contexts::Carried if wording.has_clocks_apart() => {
+            Contexts::Carried if schema.has_clocks_apart() => {
                 self.clocks_apart = true;
                 *two_reads = (*two_reads).max(1) * 3;
             }
-            Contexts::Carried if wording.is_opaque() => *two_reads = 0,
+            Contexts::Carried if schema.is_opaque() => *two_reads = 0,
             Contexts::Carried | Contexts::Made => {}
         }
     }
 
-    fn act(&self, client: u32, left: u32, values: &mut Values, choices: &mut impl Choices) -> Act {
-        let resolve = if left >= 2 { self.resolve } else { 0 };
+    fn act(
+        &self,
+        client: u32,
+        remaining: u32,
+        values: &mut Values,
+        choices: &mut impl Choices,
+    ) -> Act {
+        let resolve = if remaining >= 2 { self.resolve } else { 0 };
         let weights = [self.read, self.write, resolve, self.delete];
         match choices.weighted(Purpose::Operations, &weights) {
             0 => Act::Read,

@@ -5,39 +5,39 @@ use serde_json::Value as Json;
 use super::{Contexts, Schema, WriteSchema};
 use crate::{
     protocol::Pointer,
-    workloads::glossary::{CLOCK, Field, answer_to, part, request},
+    workloads::glossary::{CLOCK, Field, request_fields, response_field, response_type},
 };
 
-/// The messages of a dialect, each with its fields.
-pub(super) fn messages(wording: &Schema) -> Vec<(String, Vec<Field>)> {
+/// Returns the messages of a dialect, each with its fields.
+pub(super) fn messages(schema: &Schema) -> Vec<(String, Vec<Field>)> {
     let mut messages = Vec::new();
-    let writes = [Some(&wording.write), wording.resolve.as_ref()];
-    for words in writes.into_iter().flatten() {
-        let kind = words.request.kind();
-        messages.push((kind.to_owned(), request(&words.request)));
-        messages.push((answer_to(kind), written(words)));
+    let writes = [Some(&schema.write), schema.resolve.as_ref()];
+    for write in writes.into_iter().flatten() {
+        let kind = write.request.kind();
+        messages.push((kind.to_owned(), request_fields(&write.request)));
+        messages.push((response_type(kind), write_response_fields(write)));
     }
-    let read = &wording.read.request;
-    messages.push((read.kind().to_owned(), request(read)));
-    messages.push((answer_to(read.kind()), siblings(wording)));
+    let read = &schema.read.request;
+    messages.push((read.kind().to_owned(), request_fields(read)));
+    messages.push((response_type(read.kind()), read_response_fields(schema)));
     messages
 }
 
-fn written(words: &WriteSchema) -> Vec<Field> {
+fn write_response_fields(write: &WriteSchema) -> Vec<Field> {
     let list = |values: &[Json]| {
         let values: Vec<_> = values.iter().map(|value| format!("`{value}`")).collect();
         values.join(", ")
     };
-    let status = words.status.as_ref().map(|status| {
+    let status = write.status.as_ref().map(|status| {
         let (applied, refused) = (list(&status.applied), list(&status.refused));
         let meaning = format!("may be missing; carried out: {applied}; refused: {refused}");
         (status.at.path(), "string", meaning)
     });
     let parts = [
-        part(words.clock.as_ref(), CLOCK, "the clock that the value got"),
-        part(words.dot.as_ref(), "dot", "the dot that the value got"),
-        part(
-            words.past.as_ref(),
+        response_field(write.clock.as_ref(), CLOCK, "the clock that the value got"),
+        response_field(write.dot.as_ref(), "dot", "the dot that the value got"),
+        response_field(
+            write.past.as_ref(),
             CLOCK,
             "the version vector beside the dot: the context of the write",
         ),
@@ -46,27 +46,27 @@ fn written(words: &WriteSchema) -> Vec<Field> {
     parts.into_iter().flatten().collect()
 }
 
-fn siblings(wording: &Schema) -> Vec<Field> {
-    let read = &wording.read;
+fn read_response_fields(schema: &Schema) -> Vec<Field> {
+    let read = &schema.read;
     let list = read.values.path();
     let item = |pointer: Option<&Pointer>, form, meaning: &str| {
-        let (name, form, meaning) = part(pointer, form, meaning)?;
+        let (name, form, meaning) = response_field(pointer, form, meaning)?;
         Some((format!("{list}[].{name}"), form, meaning))
     };
-    let whose = match wording.contexts() {
+    let clock_meaning = match schema.contexts() {
         Contexts::Made => "its clock, as its client made it",
         Contexts::Carried | Contexts::Absent => "its clock",
     };
     let parts = [
-        part(
+        response_field(
             Some(&read.values),
             "list",
             "all siblings of the key; empty where nobody wrote it",
         ),
         item(Some(&read.value), "any JSON", "a value"),
-        item(read.clock.as_ref(), CLOCK, whose),
+        item(read.clock.as_ref(), CLOCK, clock_meaning),
         item(read.dot.as_ref(), "dot", "its dot"),
-        part(
+        response_field(
             read.context.as_ref(),
             CLOCK,
             "what covers all of them, to be passed back",

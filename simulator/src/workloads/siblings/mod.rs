@@ -1,27 +1,27 @@
-//! Siblings: clients read all of a key's siblings, and write with the context of what they saw.
+//! Siblings: clients read all of a key's siblings, and write with the context of what they observed.
 
 mod act;
-mod ask;
 mod clients;
 mod codec;
-mod custom;
-mod demands;
+mod decoder;
 mod draw;
 mod glossary;
-mod reports;
+mod recording;
+mod request;
 pub(crate) mod schema;
-mod speech;
+mod scripts;
+mod validation;
 
 pub use crate::compat::siblings::*;
 pub use act::{Act, ContextChoice};
-pub use ask::{Ask, ClientBehaviour, Context, Reply, TaggedValue};
 pub use clients::{CONTEXTS_AHEAD, Clients};
 pub use codec::{Codec, RequestKind};
 pub use draw::Mix;
+pub use request::{Ask, ClientBehaviour, Context, Reply, TaggedValue};
 pub use schema::{ContextForm, Contexts, ReadSchema, Schema, WriteSchema};
 
-pub use reports::RecordedValues;
-pub(crate) use reports::{Reports, reported};
+pub use recording::RecordedValues;
+pub(crate) use recording::{Reports, reported};
 
 use compact_str::format_compact;
 use serde_json::Value as Json;
@@ -63,17 +63,17 @@ impl Workload for Siblings {
         format_compact!("k{}", at + 1).into()
     }
 
-    /// A number, or a text for programs, because some of them accept nothing else.
-    fn plain_value(at: usize, of_program: bool) -> Json {
-        if of_program {
+    /// A number, or a string for programs, because some of them accept nothing else.
+    fn plain_value(at: usize, for_program: bool) -> Json {
+        if for_program {
             format!("v{}", at + 1).into()
         } else {
             (at + 1).into()
         }
     }
 
-    fn wanted(words: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
-        if words.is_some_and(|words| words.contexts() == Contexts::Absent) {
+    fn wanted(schema: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {
+        if schema.is_some_and(|schema| schema.contexts() == Contexts::Absent) {
             return Vec::new();
         }
         let concurrent = (
@@ -85,7 +85,7 @@ impl Workload for Siblings {
         std::iter::once(concurrent).chain(several).collect()
     }
 
-    fn demands(words: &Schema, _nodes: u32) -> Vec<(&'static str, Script<Act>)> {
-        demands::demands(words)
+    fn demands(schema: &Schema, _nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+        scripts::smoke_tests(schema)
     }
 }

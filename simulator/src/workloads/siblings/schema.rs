@@ -1,20 +1,19 @@
-//! The wording of a dialect of sibling stores, as data: requests, and the places of the parts of answers.
+//! The schema of a dialect of sibling stores: request templates, and pointers to response fields.
 //!
-//! Built-in dialects and those that a file describes are values of one type, [`Schema`], so both are spoken
-//! in the same way.
+//! Built-in dialects and those that a file describes are values of one type, [`Schema`], so both use the same codec.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers_core::{Claim, Invariant, history::Tombstones};
 use sibcheck_clocks::ClockForm;
 
-use super::{Act, custom, glossary};
+use super::{Act, glossary, validation};
 use crate::{
-    protocol::{ErrorCode, Filling, Numbers, Placeholder, Pointer, StatusSchema, Template},
-    workloads::{self, DialectError, Field, MembershipSchema, glossary::answer_to},
+    protocol::{Bindings, ErrorCode, Numbers, Placeholder, Pointer, StatusSchema, Template},
+    workloads::{self, DialectError, Field, MembershipSchema, glossary::response_type},
 };
 
-/// A dialect: its requests and where the parts of its answers are.
+/// A dialect of sibling stores: its request templates and the locations of its response fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Schema {
@@ -28,18 +27,18 @@ pub struct Schema {
     pub read: ReadSchema,
     /// Writing a value.
     pub write: WriteSchema,
-    /// Writing one value in place of the siblings just read, if the dialect has separate words for it.
+    /// Writing one value in place of the siblings just read, if the dialect has a separate request for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resolve: Option<WriteSchema>,
-    /// Deleting a key, if the dialect has words for it.
+    /// Deleting a key, if the dialect supports it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delete: Option<WriteSchema>,
-    /// Telling a node to join or to leave, if the dialect has words for it.
+    /// The join and leave requests, if the dialect has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<MembershipSchema>,
 }
 
-/// How contexts are written.
+/// How contexts are encoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ContextForm {
@@ -56,8 +55,8 @@ pub enum ContextForm {
 }
 
 impl ContextForm {
-    /// The form of the clock; `None` when it is opaque.
-    pub(crate) const fn readable(self) -> Option<ClockForm> {
+    /// Returns the clock format; `None` if contexts are opaque.
+    pub(crate) const fn clock_form(self) -> Option<ClockForm> {
         match self {
             Self::Object => Some(ClockForm::Object),
             Self::Array => Some(ClockForm::Slots),
@@ -68,16 +67,16 @@ impl ContextForm {
     }
 }
 
-/// A read and its answer.
+/// A read and its response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ReadSchema {
     /// The body of the request.
     pub request: Template,
-    /// The types that an answer may have; any, when there are none.
+    /// The allowed response types; empty allows any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub answers: Vec<String>,
-    /// The list of values, in the answer.
+    /// The list of values, in the response.
     pub values: Pointer,
     /// The value itself, in an item of the list.
     pub value: Pointer,
@@ -93,12 +92,12 @@ pub struct ReadSchema {
     /// Whether a tombstone may be missing later because the store removed it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reaped: bool,
-    /// The context of the key, in the answer; when it is left out, the joined clocks of the values.
+    /// The context of the key, in the response; when it is left out, the joined clocks of the values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<Pointer>,
 }
 
-/// A write or a delete and its answer.
+/// A write or a delete and its response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WriteSchema {
@@ -107,22 +106,22 @@ pub struct WriteSchema {
     /// The body of the request when there is no context. If left out, `request` with an empty context.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blind: Option<Template>,
-    /// The types that an answer may have; any, when there are none.
+    /// The allowed response types; empty allows any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub answers: Vec<String>,
-    /// The vector clock that the value got, in the answer.
+    /// The vector clock assigned to the value, in the response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock: Option<Pointer>,
-    /// The dot that the value got, in the answer.
+    /// The dot assigned to the value, in the response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dot: Option<Pointer>,
-    /// The version vector beside the dot, in the answer.
+    /// The version vector that accompanies the dot, in the response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub past: Option<Pointer>,
-    /// The context, in the answer, that covers the written value and what it superseded, and nothing else.
+    /// The context, in the response, that covers the written value and what it superseded, and nothing else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context: Option<Pointer>,
-    /// How an answer tells whether the write was carried out.
+    /// The response field that says whether the write was applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<StatusSchema>,
 }
@@ -130,16 +129,16 @@ pub struct WriteSchema {
 /// Where the causality of a write comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Contexts {
-    /// The client passes back a context from an answer.
+    /// The client passes back a context from a response.
     Carried,
-    /// The client makes the clock of its write: it joins what it read and advances its own slot.
+    /// The client generates the clock of its write: it joins what it read and advances its own slot.
     Made,
     /// There are no contexts: a write supersedes what its node holds.
     Absent,
 }
 
 impl Schema {
-    /// Where the causality of a write comes from.
+    /// Returns where the causality of a write comes from.
     pub fn contexts(&self) -> Contexts {
         if self.write.request.has(Placeholder::Clock) {
             Contexts::Made
@@ -150,13 +149,13 @@ impl Schema {
         }
     }
 
-    /// True when contexts are declared to be opaque. In other dialects, too, answers may show that they are.
+    /// Whether contexts are declared opaque. In other dialects, too, responses may show that they are.
     pub fn is_opaque(&self) -> bool {
         self.clocks == Some(ContextForm::Opaque)
     }
 
-    /// True when each sibling has an opaque clock of its own, and a key has no context: then a client can
-    /// pass back one at a time.
+    /// Whether each sibling has its own opaque clock, and a key has no context: then a client can pass back one clock
+    /// at a time.
     pub fn has_clocks_apart(&self) -> bool {
         self.is_opaque()
             && self.contexts() == Contexts::Carried
@@ -164,29 +163,29 @@ impl Schema {
             && self.read.context.is_none()
     }
 
-    /// How reads show tombstones. Those that do not tell which delete they come from count as hidden.
+    /// Returns how reads expose tombstones. Those that do not identify their delete count as hidden.
     pub fn tombstones(&self) -> Tombstones {
         match &self.delete {
-            Some(delete) if !self.shows(delete) => Tombstones::Hidden,
+            Some(delete) if !self.tombstone_identifies(delete) => Tombstones::Hidden,
             Some(_) if self.read.reaped => Tombstones::Reaped,
             Some(_) | None => Tombstones::Shown,
         }
     }
 
-    /// True when a tombstone tells which delete it comes from.
-    pub(super) fn shows(&self, delete: &WriteSchema) -> bool {
+    /// Whether a tombstone identifies the delete that wrote it.
+    pub(super) fn tombstone_identifies(&self, delete: &WriteSchema) -> bool {
         self.read.tombstone.is_some() && delete.request.has(Placeholder::Value)
     }
 
-    /// The body of a read, without its id.
+    /// Returns the body of a read, without its `msg_id`.
     pub(crate) fn read_request(&self, client: &str, key: &str) -> Map<String, Json> {
-        let nothing = Json::Null;
-        self.read.request.fill(&Filling {
+        let null = Json::Null;
+        self.read.request.fill(&Bindings {
             key: &key.into(),
             client,
-            value: &nothing,
-            context: &nothing,
-            expected: &nothing,
+            value: &null,
+            context: &null,
+            expected: &null,
             numbers: Numbers::default(),
         })
     }
@@ -206,7 +205,7 @@ impl workloads::Schema<Act> for Schema {
     }
 
     fn validate(&self) -> Result<(), DialectError> {
-        custom::validate(self)
+        validation::validate(self)
     }
 
     fn demanded(&self, nodes: u32) -> Claim {
@@ -222,11 +221,11 @@ impl workloads::Schema<Act> for Schema {
         vec![self.read_request("c1", "sibcheck-probe")]
     }
 
-    fn is_spoken(&self, answer: &Json) -> bool {
-        answer["type"] == answer_to(self.read.request.kind())
-            || answer["values"].is_array()
-            || answer["type"] == "error"
-                && answer.as_object().and_then(ErrorCode::of) == Some(ErrorCode::KeyDoesNotExist)
+    fn is_spoken(&self, response: &Json) -> bool {
+        response["type"] == response_type(self.read.request.kind())
+            || response["values"].is_array()
+            || response["type"] == "error"
+                && response.as_object().and_then(ErrorCode::of) == Some(ErrorCode::KeyDoesNotExist)
     }
 
     fn members(&self) -> Option<&MembershipSchema> {
@@ -242,7 +241,7 @@ impl workloads::Schema<Act> for Schema {
         (delete && self.delete.is_none()).then_some("a delete")
     }
 
-    /// True for the clock invariants if the clients themselves make the clocks.
+    /// True for the clock invariants if the clients themselves generate the clocks.
     fn cannot_break(&self, invariant: Invariant) -> bool {
         self.contexts() == Contexts::Made
             && matches!(
@@ -252,46 +251,46 @@ impl workloads::Schema<Act> for Schema {
     }
 
     fn not_exercised(&self, nodes: u32, opaque_seen: bool) -> Vec<String> {
-        let mut left_out = Vec::new();
+        let mut untested = Vec::new();
         match &self.delete {
-            None => left_out.push("deletes: the dialect has no words for them".to_owned()),
-            Some(delete) if !self.shows(delete) => left_out.push(
+            None => untested.push("deletes: the dialect has no words for them".to_owned()),
+            Some(delete) if !self.tombstone_identifies(delete) => untested.push(
                 "linearizability of keys with deletes: reads do not tell which delete was seen"
                     .to_owned(),
             ),
-            Some(_) if self.read.reaped => left_out.push(
+            Some(_) if self.read.reaped => untested.push(
                 "linearizability of keys with deletes whose tombstones are gone: nothing tells whether a read saw a delete that was under way"
                     .to_owned(),
             ),
             Some(_) => {}
         }
-        left_out.push(
+        untested.push(
             "equal values of different writers: only the value tells whose write it is".to_owned(),
         );
         match self.contexts() {
             Contexts::Absent => {
-                left_out.push(
+                untested.push(
                     "contexts, and the invariants that need them: writes of the dialect carry none, so a write supersedes what its node holds"
                         .to_owned(),
                 );
                 if nodes == 1 {
-                    left_out.push(
+                    untested.push(
                         "siblings: on one node every write supersedes all before it; give --nodes 3"
                             .to_owned(),
                     );
                 }
             }
-            Contexts::Made => left_out.push(
+            Contexts::Made => untested.push(
                 "clock soundness, clock precision and clock advance: in this dialect clients make the clocks"
                     .to_owned(),
             ),
-            Contexts::Carried if self.is_opaque() || opaque_seen => left_out.extend([
+            Contexts::Carried if self.is_opaque() || opaque_seen => untested.extend([
                 "clock checks of contexts: they are opaque, and only their provenance is known".to_owned(),
                 "contexts of two reads joined: opaque contexts cannot be".to_owned(),
             ]),
             Contexts::Carried => {}
         }
-        left_out
+        untested
     }
 }
 
@@ -334,8 +333,8 @@ fn built_in(name: &str, read: ReadSchema, write: WriteSchema) -> Schema {
     }
 }
 
-/// The wording of `vc` and `vv`, which differ in the prefix only.
-fn clock_a_value(prefix: &str) -> Schema {
+/// Returns the schema of `vc` or `vv`, which differ in the prefix only.
+fn clock_per_value(prefix: &str) -> Schema {
     let read = ReadSchema {
         clock: Some(Pointer::new("/vc")),
         ..read(
@@ -377,12 +376,12 @@ pub(crate) fn dvv() -> Schema {
 
 /// `kv`; see [`Dialect`](crate::workloads::Dialect).
 pub(crate) fn kv() -> Schema {
-    let words = |list: &[&str]| list.iter().map(|word| Json::from(*word)).collect();
+    let statuses = |list: &[&str]| list.iter().map(|status| Json::from(*status)).collect();
     let write = |kind: &str| WriteSchema {
         status: Some(StatusSchema {
             at: Pointer::new("/status"),
-            applied: words(&["written", "conflict", "resolved", "ok"]),
-            refused: words(&["stale", "rejected", "refused"]),
+            applied: statuses(&["written", "conflict", "resolved", "ok"]),
+            refused: statuses(&["stale", "rejected", "refused"]),
         }),
         ..write(json!({
             "type": kind,
@@ -416,10 +415,10 @@ pub(crate) fn mv() -> Schema {
 
 /// `vc`: a vector clock for each value.
 pub(crate) fn vc() -> Schema {
-    clock_a_value("vc")
+    clock_per_value("vc")
 }
 
 /// Like `vc`, with other message types.
 pub(crate) fn vv() -> Schema {
-    clock_a_value("vv")
+    clock_per_value("vv")
 }

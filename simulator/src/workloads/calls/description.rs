@@ -1,7 +1,7 @@
-//! Words that a file describes, for programs that have one of the objects and call things otherwise.
+//! Dialects that a file describes, for programs that implement one of the objects with their own message format.
 //!
-//! `docs/custom-dialects.md` tells how to write one. Each key alone is checked when it is parsed, so that errors name its
-//! line. This module checks that the keys are consistent with each other, and with the object.
+//! `docs/custom-dialects.md` explains how to write one. Each key alone is checked when it is parsed, so that errors
+//! name its line. This module checks that the keys are consistent with each other, and with the object.
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use serde_json::{Map, Value as Json, json};
@@ -9,24 +9,27 @@ use sibcheck_checkers_core::calls::{Call, Model};
 
 use super::{RequestSchema, spec};
 use crate::{
-    protocol::{Filling, Numbers, Placeholder, Pointer, StatusSchema, Template, is_one_of, there},
+    protocol::{
+        Bindings, Numbers, Placeholder, Pointer, StatusSchema, Template, check_response_type,
+        require,
+    },
     workloads::{
         DialectError, Field, MembershipSchema,
-        glossary::{answer_to, part, request},
+        glossary::{request_fields, response_field, response_type},
     },
 };
 
 /// The body of a message.
 type Body = Map<String, Json>;
 
-/// A dialect of one object: the words for each of its requests, by Maelstrom's name for the request.
+/// A dialect of one object: the schema of each of its requests, by Maelstrom's name for the request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Description {
     /// The name of the dialect in reports.
     pub name: String,
     /// The object.
-    #[serde(deserialize_with = "by_name")]
+    #[serde(deserialize_with = "deserialize_by_name")]
     pub object: Model,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     echo: Option<CallWords>,
@@ -50,38 +53,39 @@ pub struct Description {
     enqueue: Option<CallWords>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     dequeue: Option<CallWords>,
-    /// How a node is told who is beside whom, if it is.
+    /// The topology request, if nodes get one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     topology: Option<GreetingWords>,
-    /// Telling a node to join or to leave, if the dialect has words for it.
+    /// The join and leave requests, if the dialect has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<MembershipSchema>,
 }
 
-/// A request and its answer.
+/// The schema of a request and its response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct CallWords {
     /// The body of the request.
     request: Template,
-    /// The types that an answer may have; any, when there are none.
+    /// The allowed response types; empty allows any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     answers: Vec<String>,
-    /// What is answered; of a poll, the message in an item of the list.
+    /// The result, in the response; for a poll, the message in an item of the list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     value: Option<Pointer>,
-    /// Of a poll: the list of messages, in the answer.
+    /// For a poll: the list of messages, in the response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     values: Option<Pointer>,
-    /// Of a poll: the offset, in an item of the list.
+    /// For a poll: the offset, in an item of the list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     offset: Option<Pointer>,
-    /// How an answer tells whether the request was carried out. If left out, every answer but an error means yes.
+    /// The response field that says whether the request was executed. If omitted, every response but an error means
+    /// that it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     status: Option<StatusSchema>,
 }
 
-/// What a node is told when it has started.
+/// The schema of the topology request that a node gets after it has started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct GreetingWords {
@@ -89,13 +93,13 @@ struct GreetingWords {
     request: Template,
 }
 
-fn by_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Model, D::Error> {
+fn deserialize_by_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Model, D::Error> {
     let name = String::deserialize(deserializer)?;
     name.parse().map_err(D::Error::custom)
 }
 
-/// What a request has to carry.
-const fn needed(call: Call) -> &'static [Placeholder] {
+/// Returns the placeholders that a request must have.
+const fn required_placeholders(call: Call) -> &'static [Placeholder] {
     match call {
         Call::Echo | Call::Broadcast | Call::Add | Call::Enqueue => &[Placeholder::Value],
         Call::Send => &[Placeholder::Key, Placeholder::Value],
@@ -105,13 +109,13 @@ const fn needed(call: Call) -> &'static [Placeholder] {
     }
 }
 
-fn wrong(place: &str, what: impl Into<String>) -> DialectError {
+fn invalid(place: &str, what: impl Into<String>) -> DialectError {
     DialectError::meaning(place, what)
 }
 
-/// Fills in a template that has no values of a plan.
-fn filled(template: &Template, topology: &Json) -> Body {
-    template.fill(&Filling {
+/// Fills in a topology request, which has no values of a plan.
+fn encode_topology(template: &Template, topology: &Json) -> Body {
+    template.fill(&Bindings {
         key: &Json::Null,
         client: "",
         value: &Json::Null,
@@ -122,8 +126,8 @@ fn filled(template: &Template, topology: &Json) -> Body {
 }
 
 impl Description {
-    fn words(&self, call: Call) -> Option<&CallWords> {
-        let words = match call {
+    fn call_schema(&self, call: Call) -> Option<&CallWords> {
+        let schema = match call {
             Call::Echo => &self.echo,
             Call::Generate => &self.generate,
             Call::Broadcast => &self.broadcast,
@@ -137,76 +141,79 @@ impl Description {
             Call::Dequeue => &self.dequeue,
             Call::TxnExecute | Call::TxnRead => &None,
         };
-        words.as_ref()
+        schema.as_ref()
     }
 
-    /// Whether there are words for this request.
-    pub(super) fn knows(&self, call: Call) -> bool {
-        self.words(call).is_some()
+    /// Whether the dialect has this request.
+    pub(super) fn supports(&self, call: Call) -> bool {
+        self.call_schema(call).is_some()
     }
 
-    /// The type of a request.
+    /// Returns the message type of a request.
     pub(super) fn kind(&self, call: Call) -> &str {
-        self.words(call).map_or("", |words| words.request.kind())
+        self.call_schema(call)
+            .map_or("", |schema| schema.request.kind())
     }
 
-    /// Checks that the object has these requests, and that each says all that is needed.
+    /// Checks that the object has these requests, and that each is fully described.
     pub(super) fn validate(&self) -> Result<(), DialectError> {
         let (object, spec) = (self.object, spec(self.object));
         for call in Call::ALL {
             let place = call.name();
-            match (spec.words(call), self.words(call)) {
+            match (spec.request(call), self.call_schema(call)) {
                 (None, Some(_)) => {
                     let what = format!("nobody makes this request to a {object}: drop it");
-                    return Err(wrong(place, what));
+                    return Err(invalid(place, what));
                 }
-                (Some(asked), Some(described)) => described.validate(object, asked)?,
+                (Some(standard), Some(schema)) => schema.validate(object, standard)?,
                 (Some(_), None)
                     if !matches!(call, Call::CommitOffsets | Call::ListCommittedOffsets) =>
                 {
                     let what = format!("clients of a {object} make this request: describe it");
-                    return Err(wrong(place, what));
+                    return Err(invalid(place, what));
                 }
                 _ => {}
             }
         }
         if self.commit_offsets.is_some() != self.list_committed_offsets.is_some() {
             let what = "what was committed is tested by listing it: describe both requests or none";
-            return Err(wrong("commit_offsets", what));
+            return Err(invalid("commit_offsets", what));
         }
         if let Some(topology) = &self.topology {
             let place = "topology.request";
-            if spec.greeting.is_none() {
+            if spec.topology_request.is_none() {
                 let what = format!("nodes of a {object} are not told who is beside whom: drop it");
-                return Err(wrong("topology", what));
+                return Err(invalid("topology", what));
             }
-            DialectError::needs(place, &topology.request, Placeholder::Topology)?;
-            refuse_others(place, &topology.request, &[Placeholder::Topology])?;
+            DialectError::require_placeholder(place, &topology.request, Placeholder::Topology)?;
+            reject_other_placeholders(place, &topology.request, &[Placeholder::Topology])?;
         }
         self.members
             .as_ref()
             .map_or(Ok(()), MembershipSchema::validate)
     }
 
-    /// The body of a request, without its id.
-    pub(super) fn body(&self, call: Call, asked: &Json, client: &str) -> Body {
-        let Some(words) = self.words(call) else {
+    /// Encodes the body of a request, without its `msg_id`.
+    pub(super) fn encode(&self, call: Call, argument: &Json, client: &str) -> Body {
+        let Some(schema) = self.call_schema(call) else {
             return Body::new();
         };
-        let entry = asked.as_object().and_then(|offsets| offsets.iter().next());
+        let entry = argument
+            .as_object()
+            .and_then(|offsets| offsets.iter().next());
         let (key, value, offset) = match call {
-            Call::Send => (asked["key"].clone(), &asked["msg"], 0),
-            // Clients ask about one log at a time.
+            Call::Send => (argument["key"].clone(), &argument["msg"], 0),
+            // Clients access one log at a time.
             Call::Poll | Call::CommitOffsets => {
                 let (key, offset) = entry.map_or(("", 0), |(key, offset)| {
                     (key.as_str(), offset.as_u64().unwrap_or(0))
                 });
                 (key.into(), &Json::Null, offset)
             }
-            Call::ListCommittedOffsets => (asked[0].clone(), &Json::Null, 0),
-            _ => (Json::Null, asked, 0),
+            Call::ListCommittedOffsets => (argument[0].clone(), &Json::Null, 0),
+            _ => (Json::Null, argument, 0),
         };
-        words.request.fill(&Filling {
+        schema.request.fill(&Bindings {
             key: &key,
             client,
             value,
@@ -219,112 +226,118 @@ impl Description {
         })
     }
 
-    /// What an answer holds, in the form of Maelstrom's; `None` if it says that nothing was done.
-    pub(super) fn answer(
+    /// Decodes the result of a response into Maelstrom's format; `None` if the request was refused.
+    pub(super) fn decode(
         &self,
         call: Call,
-        asked: &Json,
+        argument: &Json,
         body: &Body,
     ) -> Result<Option<Json>, String> {
-        let Some(words) = self.words(call) else {
+        let Some(schema) = self.call_schema(call) else {
             return Ok(Some(Json::Null));
         };
         let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
-        is_one_of(kind, &words.answers)?;
-        if let Some(status) = &words.status
+        check_response_type(kind, &schema.answers)?;
+        if let Some(status) = &schema.status
             && !status.is_applied(body)?
         {
             return Ok(None);
         }
-        let Some(value) = &words.value else {
+        let Some(value) = &schema.value else {
             return Ok(Some(Json::Null));
         };
-        let answered = match (call, &words.values, &words.offset) {
+        let result = match (call, &schema.values, &schema.offset) {
             (Call::Poll, Some(values), Some(offset)) => {
-                let key = asked.as_object().and_then(|offsets| offsets.keys().next());
-                let list = match there(values, values.of(body))? {
+                let key = argument
+                    .as_object()
+                    .and_then(|offsets| offsets.keys().next());
+                let list = match require(values, values.of(body))? {
                     Json::Array(items) => items.as_slice(),
                     Json::Null => &[],
                     _ => return Err(format!("its {values} should be a list")),
                 };
                 let message = |item: &Json| {
-                    let offset = there(offset, offset.within(item))?;
-                    Ok(json!([offset, there(value, value.within(item))?]))
+                    let offset = require(offset, offset.within(item))?;
+                    Ok(json!([offset, require(value, value.within(item))?]))
                 };
                 let messages: Result<Vec<Json>, String> = list.iter().map(message).collect();
                 json!({key.map_or("", String::as_str): messages?})
             }
-            // Who has committed nothing has no offset.
+            // A log without a commit has no offset.
             (Call::ListCommittedOffsets, ..) => match value.of(body) {
                 None | Some(Json::Null) => json!({}),
-                Some(offset) => json!({asked[0].as_str().unwrap_or(""): offset}),
+                Some(offset) => json!({argument[0].as_str().unwrap_or(""): offset}),
             },
             (Call::Dequeue, ..) => value.of(body).cloned().unwrap_or_default(),
-            _ => there(value, value.of(body))?.clone(),
+            _ => require(value, value.of(body))?.clone(),
         };
-        Ok(Some(answered))
+        Ok(Some(result))
     }
 
-    /// The field of an answer to the request that shows everything.
-    pub(super) fn value_field(&self, last: Call) -> Option<&str> {
-        let words = self.words(last)?;
-        let pointer = words.values.as_ref().or(words.value.as_ref());
+    /// Returns the response field that holds the result of the final read.
+    pub(super) fn value_field(&self, final_read: Call) -> Option<&str> {
+        let schema = self.call_schema(final_read)?;
+        let pointer = schema.values.as_ref().or(schema.value.as_ref());
         pointer.and_then(Pointer::first)
     }
 
-    /// What a node is told of its neighbours.
+    /// Encodes the topology request, if the dialect has one.
     pub(super) fn greeting(&self, neighbours: &Json) -> Option<Body> {
         let topology = self.topology.as_ref()?;
-        Some(filled(&topology.request, neighbours))
+        Some(encode_topology(&topology.request, neighbours))
     }
 
-    /// The messages with their fields.
+    /// Returns the messages with their fields.
     pub(super) fn messages(&self) -> Vec<(String, Vec<Field>)> {
-        let described = spec(self.object).requests.iter();
-        let described = described.filter_map(|asked| Some((asked, self.words(asked.call)?)));
-        let messages = described.flat_map(|(asked, words)| {
-            let kind = words.request.kind();
-            let pointer = words.values.as_ref().or(words.value.as_ref());
-            let answered = asked
-                .answers
-                .and_then(|(_, form, meaning)| part(pointer, form, meaning));
+        let requests = spec(self.object).requests.iter();
+        let requests =
+            requests.filter_map(|standard| Some((standard, self.call_schema(standard.call)?)));
+        let messages = requests.flat_map(|(standard, schema)| {
+            let kind = schema.request.kind();
+            let pointer = schema.values.as_ref().or(schema.value.as_ref());
+            let result = standard
+                .response_field
+                .and_then(|(_, form, meaning)| response_field(pointer, form, meaning));
             [
-                (kind.to_owned(), request(&words.request)),
-                (answer_to(kind), answered.into_iter().collect()),
+                (kind.to_owned(), request_fields(&schema.request)),
+                (response_type(kind), result.into_iter().collect()),
             ]
         });
         messages.collect()
     }
 }
 
-/// Refuses placeholders that stand for nothing in a request.
-fn refuse_others(
+/// Rejects placeholders that have no value in a request.
+fn reject_other_placeholders(
     place: &str,
     template: &Template,
-    known: &[Placeholder],
+    allowed: &[Placeholder],
 ) -> Result<(), DialectError> {
-    let strange = |each: &Placeholder| !known.contains(each) && template.has(*each);
-    match Placeholder::every().find(strange) {
-        Some(strange) => {
-            let what = format!("there is no {} in this request: drop it", strange.word());
-            Err(wrong(place, what))
+    let unexpected = |each: &Placeholder| !allowed.contains(each) && template.has(*each);
+    match Placeholder::all().find(unexpected) {
+        Some(unexpected) => {
+            let what = format!(
+                "there is no {} in this request: drop it",
+                unexpected.as_str()
+            );
+            Err(invalid(place, what))
         }
         None => Ok(()),
     }
 }
 
 impl CallWords {
-    fn validate(&self, object: Model, asked: &RequestSchema) -> Result<(), DialectError> {
-        let call = asked.call;
+    fn validate(&self, object: Model, standard: &RequestSchema) -> Result<(), DialectError> {
+        let call = standard.call;
         let place = |key: &str| format!("{call}.{key}");
-        for placeholder in needed(call) {
-            DialectError::needs(&place("request"), &self.request, *placeholder)?;
+        for placeholder in required_placeholders(call) {
+            DialectError::require_placeholder(&place("request"), &self.request, *placeholder)?;
         }
-        let known = [needed(call), &[Placeholder::Client]].concat();
-        refuse_others(&place("request"), &self.request, &known)?;
+        let allowed = [required_placeholders(call), &[Placeholder::Client]].concat();
+        reject_other_placeholders(&place("request"), &self.request, &allowed)?;
         let polls = call == Call::Poll;
         let parts = [
-            ("value", &self.value, asked.answers.is_some()),
+            ("value", &self.value, standard.response_field.is_some()),
             ("values", &self.values, polls),
             ("offset", &self.offset, polls),
         ];
@@ -335,23 +348,24 @@ impl CallWords {
                         "values" => "say where the answer has the list of messages".to_owned(),
                         "offset" => "say where a message of the list has its offset".to_owned(),
                         _ => {
-                            let meaning = asked.answers.map_or("", |(.., meaning)| meaning);
+                            let meaning =
+                                standard.response_field.map_or("", |(.., meaning)| meaning);
                             format!("say where the answer has this: {meaning}")
                         }
                     };
-                    return Err(wrong(&place(key), what));
+                    return Err(invalid(&place(key), what));
                 }
                 (Some(_), false) => {
                     let what = format!(
                         "nothing like it is looked for in this answer of a {object}: drop it"
                     );
-                    return Err(wrong(&place(key), what));
+                    return Err(invalid(&place(key), what));
                 }
                 _ => {}
             }
         }
         match &self.status {
-            Some(status) => DialectError::status(&place("status"), status),
+            Some(status) => DialectError::check_status(&place("status"), status),
             None => Ok(()),
         }
     }
@@ -361,7 +375,7 @@ impl CallWords {
 mod tests {
     use crate::workloads::Dialect;
 
-    const GOOD: &str = r#"
+    const VALID: &str = r#"
 name = "chat"
 object = "broadcast"
 
@@ -377,17 +391,17 @@ request = { type = "neighbours", of = "${topology}" }
 "#;
 
     #[test]
-    fn a_good_description_is_read_and_stands_in_a_plan() {
-        let dialect = Dialect::from_toml(GOOD).unwrap();
+    fn a_valid_description_parses_and_round_trips_through_a_plan() {
+        let dialect = Dialect::from_toml(VALID).unwrap();
         assert_eq!((dialect.name(), dialect.write_type()), ("chat", "post"));
         let json = serde_json::to_string(&dialect).unwrap();
         assert_eq!(serde_json::from_str::<Dialect>(&json).unwrap(), dialect);
     }
 
     #[test]
-    fn mistakes_are_told_with_their_place() {
+    fn errors_are_reported_with_their_location() {
         let queue = "[enqueue]\nrequest = { type = \"put\", v = \"${value}\" }\n[read]";
-        for (old, new, words) in [
+        for (old, new, fragments) in [
             (
                 "value = \"/texts\"",
                 "valu = \"/texts\"",
@@ -431,13 +445,13 @@ request = { type = "neighbours", of = "${topology}" }
                 ["read.status: ", "among"],
             ),
         ] {
-            let bad = GOOD.replacen(old, new, 1);
-            assert_ne!(bad, GOOD, "{old}");
+            let bad = VALID.replacen(old, new, 1);
+            assert_ne!(bad, VALID, "{old}");
             let message = Dialect::from_toml(&bad).unwrap_err().to_string();
-            for word in words {
+            for fragment in fragments {
                 assert!(
-                    message.contains(word),
-                    "{new}: {word:?} is not in\n{message}"
+                    message.contains(fragment),
+                    "{new}: {fragment:?} is not in\n{message}"
                 );
             }
         }

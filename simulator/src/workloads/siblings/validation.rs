@@ -1,7 +1,7 @@
-//! Checks dialects that a TOML file describes.
+//! Validates sibling dialects that a TOML file describes.
 //!
-//! `docs/custom-dialects.md` tells how to write one. Each key alone is checked when it is parsed,
-//! so that errors name its line. This module checks that the keys are consistent with each other.
+//! `docs/custom-dialects.md` explains how to write one. Each key alone is checked when it is parsed, so that errors
+//! name its line. This module checks that the keys are consistent with each other.
 
 use super::{Contexts, ReadSchema, Schema, WriteSchema};
 use crate::{
@@ -9,45 +9,45 @@ use crate::{
     workloads::DialectError,
 };
 
-fn wrong(place: &str, what: impl Into<String>) -> DialectError {
+fn invalid(place: &str, what: impl Into<String>) -> DialectError {
     DialectError::meaning(place, what)
 }
 
-pub(super) fn validate(wording: &Schema) -> Result<(), DialectError> {
-    check_read(&wording.read, wording)?;
-    check_write("write", &wording.write, wording)?;
-    for (place, words) in [("resolve", &wording.resolve), ("delete", &wording.delete)] {
-        if let Some(words) = words {
-            check_write(place, words, wording)?;
+pub(super) fn validate(schema: &Schema) -> Result<(), DialectError> {
+    check_read(&schema.read, schema)?;
+    check_write("write", &schema.write, schema)?;
+    for (place, write) in [("resolve", &schema.resolve), ("delete", &schema.delete)] {
+        if let Some(write) = write {
+            check_write(place, write, schema)?;
         }
     }
-    if let Some(members) = &wording.members {
+    if let Some(members) = &schema.members {
         members.validate()?;
     }
-    if wording.read.tombstone.is_some() && wording.delete.is_none() {
+    if schema.read.tombstone.is_some() && schema.delete.is_none() {
         let what = "there is no [delete], so nothing can be a tombstone: describe it or drop this";
-        return Err(wrong("read.tombstone", what));
+        return Err(invalid("read.tombstone", what));
     }
-    let shows = |delete| wording.shows(delete);
-    if wording.read.reaped && !wording.delete.as_ref().is_some_and(shows) {
+    let identified = |delete| schema.tombstone_identifies(delete);
+    if schema.read.reaped && !schema.delete.as_ref().is_some_and(identified) {
         let what = "nothing tells which tombstones are still there: let the delete carry ${value}, return it as the tombstone's value and name `tombstone`, or drop this";
-        return Err(wrong("read.reaped", what));
+        return Err(invalid("read.reaped", what));
     }
-    check_contexts(wording)
+    check_contexts(schema)
 }
 
-fn check_contexts(wording: &Schema) -> Result<(), DialectError> {
-    let read = &wording.read;
-    match wording.contexts() {
-        Contexts::Carried if read.context.is_none() && read.clock.is_none() => Err(wrong(
+fn check_contexts(schema: &Schema) -> Result<(), DialectError> {
+    let read = &schema.read;
+    match schema.contexts() {
+        Contexts::Carried if read.context.is_none() && read.clock.is_none() => Err(invalid(
             "read",
             "writes carry a ${context}, so say where an answer has it: as context (of the key), or as clock (of each value; dots alone make no context)",
         )),
-        Contexts::Made if wording.is_opaque() => Err(wrong(
+        Contexts::Made if schema.is_opaque() => Err(invalid(
             "clocks",
             "writes carry a ${clock} that clients make, and nobody can make an opaque one",
         )),
-        Contexts::Made if read.clock.is_none() => Err(wrong(
+        Contexts::Made if read.clock.is_none() => Err(invalid(
             "read.clock",
             "writes carry a ${clock} that clients make of what they read, so say where a value has its clock",
         )),
@@ -55,105 +55,109 @@ fn check_contexts(wording: &Schema) -> Result<(), DialectError> {
     }
 }
 
-fn check_read(read: &ReadSchema, wording: &Schema) -> Result<(), DialectError> {
+fn check_read(read: &ReadSchema, schema: &Schema) -> Result<(), DialectError> {
     let place = "read.request";
-    needs(place, &read.request, Placeholder::Key)?;
-    let of_writes = [Placeholder::Value, Placeholder::Context, Placeholder::Clock];
-    let others = Placeholder::OF_REGISTERS
+    require_placeholder(place, &read.request, Placeholder::Key)?;
+    let write_only = [Placeholder::Value, Placeholder::Context, Placeholder::Clock];
+    let others = Placeholder::REGISTER_ONLY
         .into_iter()
-        .chain(Placeholder::OF_CALLS);
-    for placeholder in of_writes.into_iter().chain(others) {
+        .chain(Placeholder::CALLS_ONLY);
+    for placeholder in write_only.into_iter().chain(others) {
         if read.request.has(placeholder) {
-            let word = placeholder.word();
-            return Err(wrong(place, format!("a read has no {word}: drop it")));
+            let token = placeholder.as_str();
+            return Err(invalid(place, format!("a read has no {token}: drop it")));
         }
     }
     if read.clock.is_some() && read.dot.is_some() {
         let what = "a value has a clock or a dot: name one of them";
-        return Err(wrong("read.dot", what));
+        return Err(invalid("read.dot", what));
     }
-    if wording.is_opaque() && read.dot.is_some() && read.context.is_none() {
+    if schema.is_opaque() && read.dot.is_some() && read.context.is_none() {
         let what = "dots alone make no context: say where the opaque one is";
-        return Err(wrong("read.context", what));
+        return Err(invalid("read.context", what));
     }
     Ok(())
 }
 
-fn check_write(table: &str, words: &WriteSchema, wording: &Schema) -> Result<(), DialectError> {
+fn check_write(table: &str, write: &WriteSchema, schema: &Schema) -> Result<(), DialectError> {
     let place = |key: &str| format!("{table}.{key}");
-    let request = &words.request;
-    needs(&place("request"), request, Placeholder::Key)?;
+    let request = &write.request;
+    require_placeholder(&place("request"), request, Placeholder::Key)?;
     if table != "delete" {
-        needs(&place("request"), request, Placeholder::Value)?;
+        require_placeholder(&place("request"), request, Placeholder::Value)?;
     }
-    let mut others = Placeholder::OF_REGISTERS.into_iter();
-    if let Some(strange) = others.find(|each| request.has(*each)) {
-        let word = strange.word();
-        let what = format!("{word} belongs to registers: drop it, or name object = \"register\"");
-        return Err(wrong(&place("request"), what));
+    let mut others = Placeholder::REGISTER_ONLY.into_iter();
+    if let Some(unexpected) = others.find(|each| request.has(*each)) {
+        let token = unexpected.as_str();
+        let what = format!("{token} belongs to registers: drop it, or name object = \"register\"");
+        return Err(invalid(&place("request"), what));
     }
-    if let Some(strange) = Placeholder::OF_CALLS
+    if let Some(unexpected) = Placeholder::CALLS_ONLY
         .into_iter()
         .find(|each| request.has(*each))
     {
-        let what = format!("there is no {} in a write: drop it", strange.word());
-        return Err(wrong(&place("request"), what));
+        let what = format!("there is no {} in a write: drop it", unexpected.as_str());
+        return Err(invalid(&place("request"), what));
     }
     if request.has(Placeholder::Context) && request.has(Placeholder::Clock) {
         let what = "a write carries the ${context} that was read, or a ${clock} that its client makes: take one of them";
-        return Err(wrong(&place("request"), what));
+        return Err(invalid(&place("request"), what));
     }
-    let carries = [Placeholder::Context, Placeholder::Clock];
-    if let Some(missing) = carries
+    let causal = [Placeholder::Context, Placeholder::Clock];
+    if let Some(missing) = causal
         .into_iter()
-        .find(|each| request.has(*each) != wording.write.request.has(*each))
+        .find(|each| request.has(*each) != schema.write.request.has(*each))
     {
-        let (word, has) = (missing.word(), request.has(missing));
+        let (token, has) = (missing.as_str(), request.has(missing));
         let what = format!(
-            "write.request has {} {word} and this has {}: what a write supersedes must be told in the same way by both",
+            "write.request has {} {token} and this has {}: what a write supersedes must be told in the same way by both",
             if has { "no" } else { "a" },
             if has { "one" } else { "none" },
         );
-        return Err(wrong(&place("request"), what));
+        return Err(invalid(&place("request"), what));
     }
-    if let Some(blind) = &words.blind {
+    if let Some(blind) = &write.blind {
         if !request.has(Placeholder::Context) {
             let what = "request carries no ${context}, so there is no other way to write: drop it";
-            return Err(wrong(&place("blind"), what));
+            return Err(invalid(&place("blind"), what));
         }
-        if let Some(placeholder) = carries.into_iter().find(|each| blind.has(*each)) {
-            let word = placeholder.word();
-            let what = format!("this is the request without a context: drop {word}");
-            return Err(wrong(&place("blind"), what));
+        if let Some(placeholder) = causal.into_iter().find(|each| blind.has(*each)) {
+            let token = placeholder.as_str();
+            let what = format!("this is the request without a context: drop {token}");
+            return Err(invalid(&place("blind"), what));
         }
-        needs(&place("blind"), blind, Placeholder::Key)?;
+        require_placeholder(&place("blind"), blind, Placeholder::Key)?;
         if table != "delete" {
-            needs(&place("blind"), blind, Placeholder::Value)?;
+            require_placeholder(&place("blind"), blind, Placeholder::Value)?;
         }
     }
-    if words.clock.is_some() && words.dot.is_some() {
+    if write.clock.is_some() && write.dot.is_some() {
         let what = "a value gets a clock or a dot: name one of them";
-        return Err(wrong(&place("dot"), what));
+        return Err(invalid(&place("dot"), what));
     }
-    if words.past.is_some() && words.dot.is_none() {
+    if write.past.is_some() && write.dot.is_none() {
         let what = "this is the version vector beside a dot: name the dot too";
-        return Err(wrong(&place("past"), what));
+        return Err(invalid(&place("past"), what));
     }
-    match &words.status {
-        Some(status) => DialectError::status(&place("status"), status),
+    match &write.status {
+        Some(status) => DialectError::check_status(&place("status"), status),
         None => Ok(()),
     }
 }
 
-fn needs(place: &str, request: &Template, placeholder: Placeholder) -> Result<(), DialectError> {
-    DialectError::needs(place, request, placeholder)
+fn require_placeholder(
+    place: &str,
+    request: &Template,
+    placeholder: Placeholder,
+) -> Result<(), DialectError> {
+    DialectError::require_placeholder(place, request, placeholder)
 }
 
 #[cfg(test)]
 mod tests {
     use crate::workloads::Dialect;
 
-    const GOOD: &str = r#"
+    const VALID: &str = r#"
 name = "mine"
 
 [read]
@@ -171,16 +175,16 @@ clock = "/vc"
         Dialect::from_toml(text).unwrap_err().to_string()
     }
 
-    /// The error message after one part of the text was replaced.
-    fn without(old: &str, new: &str) -> String {
-        let text = GOOD.replacen(old, new, 1);
-        assert_ne!(text, GOOD, "{old}");
+    /// Returns the error message for `VALID` with one part replaced.
+    fn message_after_replacing(old: &str, new: &str) -> String {
+        let text = VALID.replacen(old, new, 1);
+        assert_ne!(text, VALID, "{old}");
         message(&text)
     }
 
     #[test]
-    fn a_good_description_is_read_and_stands_in_a_plan() {
-        let dialect = Dialect::from_toml(GOOD).unwrap();
+    fn a_valid_description_parses_and_round_trips_through_a_plan() {
+        let dialect = Dialect::from_toml(VALID).unwrap();
         assert_eq!(dialect.name(), "mine");
         let json = serde_json::to_string(&dialect).unwrap();
         assert_eq!(serde_json::from_str::<Dialect>(&json).unwrap(), dialect);
@@ -194,8 +198,8 @@ clock = "/vc"
     }
 
     #[test]
-    fn mistakes_in_a_key_are_told_with_their_line() {
-        for (old, new, words) in [
+    fn errors_in_a_key_are_reported_with_their_line() {
+        for (old, new, fragments) in [
             ("clock = \"/vc\"", "clok = \"/vc\"", ["line 8", "clok"]),
             ("values = \"/values\"\n", "", ["line 4", "`values`"]),
             (
@@ -227,18 +231,18 @@ clock = "/vc"
                 ["line 3", "`pairs`"],
             ),
         ] {
-            let message = without(old, new);
-            for word in words {
+            let message = message_after_replacing(old, new);
+            for fragment in fragments {
                 assert!(
-                    message.contains(word),
-                    "{new}: {word:?} is not in\n{message}"
+                    message.contains(fragment),
+                    "{new}: {fragment:?} is not in\n{message}"
                 );
             }
         }
     }
 
     #[test]
-    fn keys_that_do_not_go_together_are_told_with_their_place() {
+    fn inconsistent_keys_are_reported_with_their_location() {
         let context = ", context = \"${context}\"";
         let clock = "[write]";
         for (old, new, start) in [
@@ -298,10 +302,10 @@ clock = "/vc"
                 "write.status: 1 is among",
             ),
         ] {
-            let message = without(old, new);
+            let message = message_after_replacing(old, new);
             assert!(message.starts_with(start), "{new}: {message}");
         }
-        let made = GOOD.replace(context, ", clock = \"${clock}\"");
+        let made = VALID.replace(context, ", clock = \"${clock}\"");
         assert!(Dialect::from_toml(&made).is_ok());
         let opaque = made.replacen("name", "clocks = \"opaque\"\nname", 1);
         assert!(message(&opaque).starts_with("clocks: "));

@@ -1,84 +1,84 @@
-//! Parses the answers of sibling stores.
+//! Decodes the responses of sibling stores.
 
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::history::{Data, Read, Sibling, Value, Version};
 use sibcheck_clocks::{Actor, ClockForm, Dot, DottedVersionVector, VectorClock};
 
 use super::{Context, Contexts, Reply, Schema, WriteSchema, reported};
-use crate::protocol::{ErrorCode, Pointer, is_one_of, kind, there};
+use crate::protocol::{ErrorCode, Pointer, check_response_type, kind, require};
 
-/// What a request asked for.
+/// The operation of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Asking {
+pub(crate) enum OpKind {
     Read,
     Write,
     Resolve,
     Delete,
 }
 
-impl Asking {
-    /// The words of a write, a resolving write or a delete. The latter two use the words of a write
-    /// if they have none of their own.
-    pub(crate) fn words(self, wording: &Schema) -> &WriteSchema {
+impl OpKind {
+    /// Returns the schema of a write, a resolving write or a delete. The latter two fall back to that of a write if
+    /// they have none of their own.
+    pub(crate) fn write_schema(self, schema: &Schema) -> &WriteSchema {
         let own = match self {
             Self::Read | Self::Write => None,
-            Self::Resolve => wording.resolve.as_ref(),
-            Self::Delete => wording.delete.as_ref(),
+            Self::Resolve => schema.resolve.as_ref(),
+            Self::Delete => schema.delete.as_ref(),
         };
-        own.unwrap_or(&wording.write)
+        own.unwrap_or(&schema.write)
     }
 
-    /// The type of the request.
-    pub(crate) fn kind(self, wording: &Schema) -> &str {
+    /// Returns the message type of the request.
+    pub(crate) fn kind(self, schema: &Schema) -> &str {
         match self {
-            Self::Read => wording.read.request.kind(),
-            _ => self.words(wording).request.kind(),
+            Self::Read => schema.read.request.kind(),
+            _ => self.write_schema(schema).request.kind(),
         }
     }
 }
 
-/// How the nodes of a run write clocks, as far as their answers have shown.
+/// The clock format of a run's nodes, as far as their responses have revealed it.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Heard {
+pub(crate) struct ObservedFormat {
     /// The form of the first clock that had one.
     pub(crate) form: Option<ClockForm>,
-    /// An empty clock was an empty list. An array of slots would have had zeros, so the nodes write
-    /// lists of entries.
+    /// Whether an empty clock was an empty list. An array of slots would have had zeros, so the nodes use lists of
+    /// entries.
     pub(crate) empty_list: bool,
-    /// A clock or context could not be read.
+    /// Whether a clock or context was opaque.
     pub(crate) opaque: bool,
 }
 
-/// Reads answers in one dialect.
-pub(crate) struct Listener<'a> {
-    pub(crate) wording: &'a Schema,
-    /// The names of the slots of clocks that are written as arrays.
+/// Decodes responses in one dialect.
+pub(crate) struct Decoder<'a> {
+    pub(crate) schema: &'a Schema,
+    /// The slot names of clocks that are encoded as arrays.
     pub(crate) slots: &'a [Actor],
-    pub(crate) heard: &'a mut Heard,
+    pub(crate) observed: &'a mut ObservedFormat,
 }
 
-/// The marker that a delete with this tag sends as its value.
-pub(crate) fn deleted(tag: u64) -> String {
+/// Returns the marker that a delete with this tag sends as its value.
+pub(crate) fn delete_marker(tag: u64) -> String {
     format!("deleted-{tag}")
 }
 
-/// The tag of a delete, from its marker.
-fn tag(value: &Json) -> Option<u64> {
+/// Parses the tag of a delete from its marker.
+fn parse_delete_tag(value: &Json) -> Option<u64> {
     value.as_str()?.strip_prefix("deleted-")?.parse().ok()
 }
 
-impl Listener<'_> {
-    /// Reads the answer to a request.
-    pub(crate) fn answer(
+impl Decoder<'_> {
+    /// Decodes the response to a request.
+    pub(crate) fn decode(
         &mut self,
-        asking: Asking,
+        op_kind: OpKind,
         body: &Map<String, Json>,
     ) -> Result<Reply, String> {
         let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
         if kind == "error" {
-            // An error without a code, or with one that is no number, may mean anything.
+            // An error without a numeric code is indefinite.
             let code = ErrorCode::of(body);
-            if asking == Asking::Read && code == Some(ErrorCode::KeyDoesNotExist) {
+            if op_kind == OpKind::Read && code == Some(ErrorCode::KeyDoesNotExist) {
                 // This means the same as an empty list.
                 let context = self.context_of_key(body, true, Vec::new())?;
                 let read = Read::default();
@@ -95,58 +95,62 @@ impl Listener<'_> {
                 Reply::Uncertain
             });
         }
-        let types = match asking {
-            Asking::Read => &self.wording.read.answers,
-            _ => &asking.words(self.wording).answers,
+        let types = match op_kind {
+            OpKind::Read => &self.schema.read.answers,
+            _ => &op_kind.write_schema(self.schema).answers,
         };
-        is_one_of(kind, types)?;
-        match asking {
-            Asking::Read => self.siblings(body),
-            _ => self.written(asking.words(self.wording), body),
+        check_response_type(kind, types)?;
+        match op_kind {
+            OpKind::Read => self.decode_read(body),
+            _ => self.decode_write(op_kind.write_schema(self.schema), body),
         }
     }
 
     /// Parses a clock or a context. A string is opaque, and so is everything in an opaque dialect.
-    fn context(&mut self, pointer: &Pointer, json: &Json) -> Result<Context, String> {
-        if self.wording.is_opaque() || json.is_string() {
-            self.heard.opaque = true;
+    fn decode_context(&mut self, pointer: &Pointer, json: &Json) -> Result<Context, String> {
+        if self.schema.is_opaque() || json.is_string() {
+            self.observed.opaque = true;
             return Ok(Context::Opaque(json.clone()));
         }
         let clock = VectorClock::from_json(json, self.slots)
             .map_err(|error| format!("its {pointer}: {error}"))?;
-        self.heard.form = self.heard.form.or_else(|| ClockForm::of(json));
-        self.heard.empty_list |= json.as_array().is_some_and(Vec::is_empty);
+        self.observed.form = self.observed.form.or_else(|| ClockForm::of(json));
+        self.observed.empty_list |= json.as_array().is_some_and(Vec::is_empty);
         Ok(Context::Clocks(vec![clock]))
     }
 
     /// Parses a dot; `None` when it is opaque.
-    fn dot(&mut self, pointer: &Pointer, json: &Json) -> Result<Option<Dot>, String> {
-        if self.wording.is_opaque() || json.is_string() {
-            self.heard.opaque = true;
+    fn decode_dot(&mut self, pointer: &Pointer, json: &Json) -> Result<Option<Dot>, String> {
+        if self.schema.is_opaque() || json.is_string() {
+            self.observed.opaque = true;
             return Ok(None);
         }
         let dot = Dot::from_json(json).map_err(|error| format!("its {pointer}: {error}"))?;
         Ok(Some(dot))
     }
 
-    fn written(&mut self, words: &WriteSchema, body: &Map<String, Json>) -> Result<Reply, String> {
-        if let Some(status) = &words.status
+    fn decode_write(
+        &mut self,
+        write: &WriteSchema,
+        body: &Map<String, Json>,
+    ) -> Result<Reply, String> {
+        if let Some(status) = &write.status
             && !status.is_applied(body)?
         {
             return Ok(Reply::Refused);
         }
         let (mut version, mut context) = (None, None);
-        if let Some(pointer) = &words.clock {
-            let json = there(pointer, pointer.of(body))?;
-            let clock = self.context(pointer, json)?;
+        if let Some(pointer) = &write.clock {
+            let json = require(pointer, pointer.of(body))?;
+            let clock = self.decode_context(pointer, json)?;
             version = version_of(&clock);
             context = Some(clock);
-        } else if let Some(pointer) = &words.dot {
-            let json = there(pointer, pointer.of(body))?;
-            let dot = self.dot(pointer, json)?;
-            let past = match &words.past {
+        } else if let Some(pointer) = &write.dot {
+            let json = require(pointer, pointer.of(body))?;
+            let dot = self.decode_dot(pointer, json)?;
+            let past = match &write.past {
                 Some(pointer) => {
-                    let past = self.context(pointer, there(pointer, pointer.of(body))?)?;
+                    let past = self.decode_context(pointer, require(pointer, pointer.of(body))?)?;
                     past.joined()
                 }
                 None => None,
@@ -159,18 +163,18 @@ impl Listener<'_> {
                 .filter(DottedVersionVector::is_contiguous)
                 .map(|version| Context::Clocks(vec![version.ceiling()]));
         }
-        if let Some(pointer) = &words.context {
+        if let Some(pointer) = &write.context {
             context = match pointer.of(body).filter(|json| !json.is_null()) {
-                Some(json) => Some(self.context(pointer, json)?),
+                Some(json) => Some(self.decode_context(pointer, json)?),
                 None => None,
             };
         }
         Ok(Reply::Written { version, context })
     }
 
-    fn siblings(&mut self, body: &Map<String, Json>) -> Result<Reply, String> {
-        let words = &self.wording.read;
-        let list = &words.values;
+    fn decode_read(&mut self, body: &Map<String, Json>) -> Result<Reply, String> {
+        let read_schema = &self.schema.read;
+        let list = &read_schema.values;
         let values = match list.of(body) {
             Some(Json::Array(values)) => values.as_slice(),
             Some(Json::Null) => &[],
@@ -181,7 +185,7 @@ impl Listener<'_> {
         let (mut clocks, mut each) = (Vec::new(), Vec::new());
         for (number, value) in (1..).zip(values) {
             let sibling = self
-                .sibling(value, &mut clocks)
+                .decode_sibling(value, &mut clocks)
                 .map_err(|what| format!("number {number} of its {list}: {what}"))?;
             // A tombstone that is left out has added a clock to `clocks`, too.
             let opaque = clocks.last().filter(|_| sibling.is_some());
@@ -196,7 +200,7 @@ impl Listener<'_> {
             ..Read::default()
         };
         let context = self.context_of_key(body, values.is_empty(), clocks)?;
-        if words.context.is_some() {
+        if read_schema.context.is_some() {
             let joined = context.as_ref().and_then(Context::joined);
             read.context = joined.map(|clock| reported(&clock));
         }
@@ -207,37 +211,36 @@ impl Listener<'_> {
         })
     }
 
-    /// Parses one returned value, and adds its clock to those of the answer. Leaves out a tombstone
-    /// that does not tell which delete it comes from.
-    fn sibling(
+    /// Decodes one returned value, and adds its clock to `clocks`. Omits a tombstone that does not identify its delete.
+    fn decode_sibling(
         &mut self,
         item: &Json,
         clocks: &mut Vec<Context>,
     ) -> Result<Option<Sibling>, String> {
-        let words = &self.wording.read;
-        let part = |pointer: &Pointer| pointer.within(item);
-        if words.value.is_field() && !item.is_object() {
+        let read_schema = &self.schema.read;
+        let field = |pointer: &Pointer| pointer.within(item);
+        if read_schema.value.is_field() && !item.is_object() {
             return Err(format!("it is {}, not an object", kind(item)));
         }
-        let tombstone = words
+        let tombstone = read_schema
             .tombstone
             .as_ref()
-            .and_then(part)
+            .and_then(field)
             .is_some_and(|mark| *mark != Json::Bool(false) && !mark.is_null());
         let mut version = None;
-        if let Some(pointer) = &words.clock {
-            let clock = self.context(pointer, there(pointer, part(pointer))?)?;
+        if let Some(pointer) = &read_schema.clock {
+            let clock = self.decode_context(pointer, require(pointer, field(pointer))?)?;
             version = version_of(&clock);
             clocks.push(clock);
-        } else if let Some(pointer) = &words.dot {
-            let dot = self.dot(pointer, there(pointer, part(pointer))?)?;
+        } else if let Some(pointer) = &read_schema.dot {
+            let dot = self.decode_dot(pointer, require(pointer, field(pointer))?)?;
             version = dot.map(|dot| dotted(&dot, None));
         }
-        if tombstone && !self.wording.tombstones().are_returned() {
+        if tombstone && !self.schema.tombstones().are_returned() {
             return Ok(None);
         }
-        let data = there(&words.value, part(&words.value))?;
-        let value = match tag(data) {
+        let data = require(&read_schema.value, field(&read_schema.value))?;
+        let value = match parse_delete_tag(data) {
             tag @ Some(_) if tombstone => Value {
                 tag,
                 data: Data::NULL,
@@ -254,22 +257,22 @@ impl Listener<'_> {
         }))
     }
 
-    /// The context that a client may pass back after a read.
+    /// Returns the context that a client may pass back after a read.
     fn context_of_key(
         &mut self,
         body: &Map<String, Json>,
-        nothing_there: bool,
+        is_empty: bool,
         mut clocks: Vec<Context>,
     ) -> Result<Option<Context>, String> {
-        if self.wording.contexts() == Contexts::Absent {
+        if self.schema.contexts() == Contexts::Absent {
             return Ok(None);
         }
-        if let Some(pointer) = &self.wording.read.context {
+        if let Some(pointer) = &self.schema.read.context {
             return match pointer.of(body) {
-                Some(Json::Null) if self.wording.is_opaque() && !nothing_there => Ok(None),
+                Some(Json::Null) if self.schema.is_opaque() && !is_empty => Ok(None),
                 Some(Json::Null) => Ok(Some(Context::BLIND)),
-                Some(json) => self.context(pointer, json).map(Some),
-                None if nothing_there => Ok(Some(Context::BLIND)),
+                Some(json) => self.decode_context(pointer, json).map(Some),
+                None if is_empty => Ok(Some(Context::BLIND)),
                 None => Err(format!("it has no {pointer}")),
             };
         }
@@ -311,18 +314,18 @@ mod tests {
         }
     }
 
-    fn answer(wording: &Schema, asking: Asking, json: Json) -> Result<Reply, String> {
-        let mut listener = Listener {
-            wording,
+    fn decode(schema: &Schema, op_kind: OpKind, json: Json) -> Result<Reply, String> {
+        let mut decoder = Decoder {
+            schema,
             slots: &["n1".into(), "n2".into()],
-            heard: &mut Heard::default(),
+            observed: &mut ObservedFormat::default(),
         };
-        listener.answer(asking, &body(json))
+        decoder.decode(op_kind, &body(json))
     }
 
-    /// How many siblings there are, and the context as it would be sent.
-    fn read(wording: &Schema, json: Json) -> Result<(usize, Option<Json>), String> {
-        match answer(wording, Asking::Read, json)? {
+    /// Decodes a read, and returns the number of siblings and the context as it would be sent.
+    fn read(schema: &Schema, json: Json) -> Result<(usize, Option<Json>), String> {
+        match decode(schema, OpKind::Read, json)? {
             Reply::Siblings { read, context, .. } => {
                 let context = context.map(|context| match context {
                     Context::Opaque(json) => json,
@@ -335,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn loose_forms_are_understood() {
+    fn lenient_formats_are_decoded() {
         let none = read(&schema::vc(), json!({"values": null}));
         assert_eq!(none, Ok((0, Some(json!({})))));
         let array = json!({"values": [{"value": 1, "vc": [0, 2]}]});
@@ -343,17 +346,17 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_understood_is_told_with_its_place() {
-        let fault = |json| read(&schema::vc(), json).unwrap_err();
-        assert_eq!(fault(json!({})), "it has no \"values\"");
-        assert!(fault(json!({"values": {}})).contains("an object, not an array"));
+    fn decoding_errors_name_their_field() {
+        let error_of = |json| read(&schema::vc(), json).unwrap_err();
+        assert_eq!(error_of(json!({})), "it has no \"values\"");
+        assert!(error_of(json!({"values": {}})).contains("an object, not an array"));
         let third = json!({"values": [{"value": 1, "vc": {}}, {"value": 2}]});
-        assert!(fault(third).starts_with("number 2 of its \"values\": it has no \"vc\""));
+        assert!(error_of(third).starts_with("number 2 of its \"values\": it has no \"vc\""));
     }
 
     #[test]
-    fn errors_without_a_usable_code_leave_the_outcome_open() {
-        let outcome = |json| answer(&schema::dvv(), Asking::Write, json).unwrap();
+    fn errors_without_a_usable_code_are_indefinite() {
+        let outcome = |json| decode(&schema::dvv(), OpKind::Write, json).unwrap();
         let error = |code: Json| json!({"type": "error", "code": code});
         assert!(matches!(outcome(error(json!(12))), Reply::Refused));
         for code in [json!(13), json!("12"), json!(null), json!(999)] {
@@ -363,23 +366,23 @@ mod tests {
 
     #[test]
     fn a_key_that_does_not_exist_has_no_siblings() {
-        for wording in [schema::vc(), schema::dvv(), schema::kv()] {
-            let none = read(&wording, json!({"type": "error", "code": 20}));
+        for schema in [schema::vc(), schema::dvv(), schema::kv()] {
+            let none = read(&schema, json!({"type": "error", "code": 20}));
             assert_eq!(none, Ok((0, Some(json!({})))));
         }
-        let write = answer(
+        let write = decode(
             &schema::vc(),
-            Asking::Write,
+            OpKind::Write,
             json!({"type": "error", "code": 20}),
         );
         assert!(matches!(write, Ok(Reply::Refused)));
     }
 
     #[test]
-    fn a_context_is_made_of_a_contiguous_dot_only() {
+    fn only_a_contiguous_dot_yields_a_context() {
         let context = |counter: u64| {
             let json = json!({"dot": ["n1", counter], "version_vector": {}});
-            match answer(&schema::dvv(), Asking::Write, json).unwrap() {
+            match decode(&schema::dvv(), OpKind::Write, json).unwrap() {
                 Reply::Written { context, .. } => context,
                 other => panic!("{other:?}"),
             }
@@ -388,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn strings_are_opaque_and_join_nothing() {
+    fn strings_are_opaque_and_are_not_joined() {
         let vc = |vc: &[&str], context: Json| {
             let values: Vec<Json> = vc.iter().map(|vc| json!({"value": vc, "vc": vc})).collect();
             read(&schema::vc(), json!({"values": values, "context": context})).unwrap()
@@ -396,10 +399,10 @@ mod tests {
         assert_eq!(vc(&["b64="], Json::Null), (1, Some(json!("b64="))));
         assert_eq!(vc(&["a", "b"], json!("both")), (2, Some(json!("both"))));
         let values = json!([{"value": 1, "vc": "a"}, {"value": 2, "vc": "b"}]);
-        let answer_body = json!({"values": values});
-        assert_eq!(read(&schema::vc(), answer_body.clone()), Ok((2, None)));
+        let response = json!({"values": values});
+        assert_eq!(read(&schema::vc(), response.clone()), Ok((2, None)));
         // Each clock is a context of its own.
-        match answer(&schema::vc(), Asking::Read, answer_body).unwrap() {
+        match decode(&schema::vc(), OpKind::Read, response).unwrap() {
             Reply::Siblings { each, .. } => {
                 let each: Vec<Json> = each
                     .into_iter()
@@ -414,7 +417,7 @@ mod tests {
         }
         let dvv = json!({"values": [{"value": 1, "dot": ["n1", 1]}], "context": "all"});
         assert_eq!(read(&schema::dvv(), dvv), Ok((1, Some(json!("all")))));
-        match answer(&schema::vc(), Asking::Write, json!({"vc": "mine"})).unwrap() {
+        match decode(&schema::vc(), OpKind::Write, json!({"vc": "mine"})).unwrap() {
             Reply::Written { version, context } => {
                 assert!(version.is_none() && matches!(context, Some(Context::Opaque(_))));
             }
@@ -423,11 +426,11 @@ mod tests {
     }
 
     #[test]
-    fn a_put_is_carried_out_or_refused_and_nothing_between() {
-        let put = |json| answer(&schema::kv(), Asking::Write, json);
+    fn a_put_is_either_applied_or_refused() {
+        let put = |json| decode(&schema::kv(), OpKind::Write, json);
         for status in ["written", "conflict"] {
-            let told = put(json!({"type": "kv_put_ok", "status": status})).unwrap();
-            assert!(matches!(told, Reply::Written { .. }), "{status}");
+            let reply = put(json!({"type": "kv_put_ok", "status": status})).unwrap();
+            assert!(matches!(reply, Reply::Written { .. }), "{status}");
         }
         assert!(matches!(put(json!({})).unwrap(), Reply::Written { .. }));
         for refused in [

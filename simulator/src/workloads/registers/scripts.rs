@@ -1,11 +1,10 @@
-//! The scripts with which every store of registers is tested first.
+//! The smoke tests that every store of registers runs first.
 
 use super::{Act, Expectation, Schema};
 use crate::workloads::Script;
 
-/// The scripts for every store of a dialect. All steps use one key, except where a script shows that keys are
-/// independent.
-pub(super) fn demands(words: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+/// Returns the smoke tests for a dialect. All steps use one key, except where a script shows that keys are independent.
+pub(super) fn smoke_tests(schema: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
     let script = Script::default;
     let read = |script: Script<Act>, client| script.act(client, 0, Act::Read);
     let write = |mut script: Script<Act>, client, key| {
@@ -17,7 +16,7 @@ pub(super) fn demands(words: &Schema, nodes: u32) -> Vec<(&'static str, Script<A
         script.act(client, 0, Act::Cas { from, value })
     };
     let written = || write(script(), 0, 0);
-    let mut demands = vec![
+    let mut scripts = vec![
         ("a key that nobody wrote is absent", read(script(), 0)),
         ("what was written is read back", read(read(written(), 0), 1)),
         (
@@ -29,9 +28,9 @@ pub(super) fn demands(words: &Schema, nodes: u32) -> Vec<(&'static str, Script<A
             read(write(written(), 1, 1), 0),
         ),
     ];
-    if words.cas.is_some() {
+    if schema.cas.is_some() {
         let last_seen = Expectation::LastSeen;
-        demands.extend([
+        scripts.extend([
             (
                 "a compare-and-set from what is there replaces it",
                 read(cas(written(), 0, last_seen), 1),
@@ -47,17 +46,17 @@ pub(super) fn demands(words: &Schema, nodes: u32) -> Vec<(&'static str, Script<A
             }),
         ]);
     }
-    if words.delete.is_some() {
-        demands.push((
+    if schema.delete.is_some() {
+        scripts.push((
             "a deleted key is absent",
             read(written().act(0, 0, Act::Delete), 1),
         ));
     }
     if nodes > 1 {
-        demands.push((
+        scripts.push((
             "what was written through one node is read through the others",
             (1..nodes).fold(written(), read),
         ));
     }
-    demands
+    scripts
 }

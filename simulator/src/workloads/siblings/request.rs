@@ -21,8 +21,7 @@ use sibcheck_stores::MaybeTombstone;
 pub struct TaggedValue {
     /// Unique in the run: the number of the operation that writes it.
     pub tag: u64,
-    /// The value, by its position in the plan; `None` for a tombstone. No two values of a plan are
-    /// equal.
+    /// The value's index in the plan; `None` for a tombstone. No two values of a plan are equal.
     pub position: Option<u32>,
 }
 
@@ -92,12 +91,12 @@ impl Context {
     /// The context of a client that has seen nothing.
     pub const BLIND: Self = Self::Clocks(Vec::new());
 
-    /// True when only the store can read it.
+    /// Whether only the store can read the context.
     pub const fn is_opaque(&self) -> bool {
         matches!(self, Self::Opaque(_))
     }
 
-    /// The join of the vectors; `None` when it is opaque. O(vectors × entries).
+    /// Returns the join of the vector clocks; `None` if the context is opaque. O(vectors × entries).
     pub fn joined(&self) -> Option<VectorClock> {
         let Self::Clocks(parents) = self else {
             return None;
@@ -109,19 +108,19 @@ impl Context {
     }
 }
 
-/// How clients must behave with certain nodes.
+/// The client behaviour that the nodes under test require.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ClientBehaviour {
-    /// Whether reads show tombstones.
+    /// Whether reads return tombstones.
     pub tombstones: Tombstones,
     /// What a write supersedes.
     pub model: ObjectModel,
-    /// Answers tell equal values apart, by their tags.
+    /// Whether responses distinguish equal values by their tags.
     pub tagged: bool,
-    /// Each sibling has a clock of its own that a client can pass back alone.
+    /// Whether each sibling has its own clock that a client can pass back alone.
     pub clocks_apart: bool,
-    /// Clients make the clocks of their writes. A client whose write had an unknown outcome keeps its name
-    /// then, and its next clock tells the store that the next write follows that one.
+    /// Whether clients generate the clocks of their writes. If so, a client keeps its name after an indeterminate
+    /// write, and its next clock tells the store that the next write follows that one.
     pub clients_make_clocks: bool,
 }
 
@@ -130,14 +129,14 @@ pub struct ClientBehaviour {
 pub enum Reply {
     /// A write was applied.
     Written {
-        /// The version it got.
+        /// The version assigned to the write.
         version: Option<Version>,
         /// What the client may pass back as a context; none when no context can be formed.
         context: Option<Context>,
     },
     /// The siblings of a key.
     Siblings {
-        /// The siblings and the context in the form of histories.
+        /// The siblings and the context as the history records them.
         read: Read,
         /// What the client may pass back as a context; none when no context can be formed.
         context: Option<Context>,
@@ -145,8 +144,8 @@ pub enum Reply {
         /// otherwise empty.
         each: Vec<Context>,
     },
-    /// The node refused, and certainly did nothing.
+    /// A definite failure: the request had no effect.
     Refused,
-    /// The node reported an error after which the operation may still take effect.
+    /// An indefinite error: the operation may still take effect.
     Uncertain,
 }

@@ -1,4 +1,4 @@
-//! How a node is told to join its cluster or to leave it, in any dialect.
+//! The requests that make a node join or leave its cluster, in any dialect.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
@@ -8,7 +8,7 @@ use crate::protocol::{Placeholder, Template};
 
 use super::DialectError;
 
-/// The bodies of the two requests. Each is sent to the node that is to join or to leave.
+/// The bodies of the two membership requests. Each is sent to the node that is to join or leave.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MembershipSchema {
@@ -19,7 +19,7 @@ pub struct MembershipSchema {
 }
 
 impl MembershipSchema {
-    /// The body of a request, without its id.
+    /// Returns the request body for `change`, without its `msg_id`.
     pub fn body(&self, change: Change) -> Map<String, Json> {
         let template = match change {
             Change::Join => &self.join,
@@ -32,13 +32,13 @@ impl MembershipSchema {
     ///
     /// # Errors
     ///
-    /// With the place of a placeholder, and what should stand there.
+    /// Names the request and the placeholder to remove.
     pub(super) fn validate(&self) -> Result<(), DialectError> {
         for (place, template) in [("members.join", &self.join), ("members.leave", &self.leave)] {
-            if let Some(found) = Placeholder::every().find(|each| template.has(*each)) {
+            if let Some(found) = Placeholder::all().find(|each| template.has(*each)) {
                 let what = format!(
                     "a node is told about itself, and there is no {} in that: drop it",
-                    found.word()
+                    found.as_str()
                 );
                 return Err(DialectError::meaning(place, what));
             }

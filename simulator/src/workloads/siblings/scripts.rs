@@ -1,13 +1,13 @@
-//! The scripts with which every sibling store is tested first.
+//! The smoke tests that every sibling store runs first.
 
 use super::{Act, ContextChoice, Contexts, Schema};
 use crate::workloads::Script;
 
 /// Builds one script. All steps use the same key, unless another is named.
 #[derive(Default)]
-struct Demand(Script<Act>);
+struct ScriptBuilder(Script<Act>);
 
-impl Demand {
+impl ScriptBuilder {
     fn act(self, client: u32, key: u32, act: Act) -> Self {
         Self(self.0.act(client, key, act))
     }
@@ -39,10 +39,10 @@ impl Demand {
     }
 }
 
-/// The scripts for every store of a dialect.
-pub(super) fn demands(wording: &Schema) -> Vec<(&'static str, Script<Act>)> {
+/// Returns the smoke tests for a dialect.
+pub(super) fn smoke_tests(schema: &Schema) -> Vec<(&'static str, Script<Act>)> {
     use ContextChoice::{Blind, OneSibling};
-    let script = Demand::default;
+    let script = ScriptBuilder::default;
     let mut scripts = vec![
         ("a key that nobody wrote has no values", script().read(0)),
         (
@@ -58,49 +58,58 @@ pub(super) fn demands(wording: &Schema) -> Vec<(&'static str, Script<Act>)> {
                 .act(0, 1, Act::Read),
         ),
     ];
-    scripts.extend(if wording.contexts() == Contexts::Absent {
+    scripts.extend(if schema.contexts() == Contexts::Absent {
         without_contexts()
     } else {
         with_contexts()
     });
-    if wording.has_clocks_apart() {
+    if schema.has_clocks_apart() {
         scripts.push((
             "a write in place of one sibling leaves the others",
-            two_at_once().read(2).write(2, OneSibling(0)).read(0),
+            two_concurrent_writes()
+                .read(2)
+                .write(2, OneSibling(0))
+                .read(0),
         ));
     }
-    if wording.has_clocks_apart() && wording.delete.is_some() {
+    if schema.has_clocks_apart() && schema.delete.is_some() {
         scripts.push((
             "a delete of one sibling leaves the others",
-            two_at_once().read(2).delete(2, OneSibling(0)).read(0),
+            two_concurrent_writes()
+                .read(2)
+                .delete(2, OneSibling(0))
+                .read(0),
         ));
     }
-    if wording.delete.is_some() {
+    if schema.delete.is_some() {
         scripts.extend(deletes(&script));
     }
     let scripts = scripts.into_iter();
     scripts
-        .map(|(what, Demand(script))| (what, script))
+        .map(|(name, ScriptBuilder(script))| (name, script))
         .collect()
 }
 
-/// The writes of two clients at once, neither with a context.
-fn two_at_once() -> Demand {
+/// Concurrent blind writes by two clients.
+fn two_concurrent_writes() -> ScriptBuilder {
     let blind = ContextChoice::Blind;
-    Demand::default().write(0, blind).at_once().write(1, blind)
+    ScriptBuilder::default()
+        .write(0, blind)
+        .at_once()
+        .write(1, blind)
 }
 
-/// The writes of five clients at once, none with a context.
-fn five_at_once() -> Demand {
-    (2..5).fold(two_at_once(), |script, client| {
+/// Concurrent blind writes by five clients.
+fn five_concurrent_writes() -> ScriptBuilder {
+    (2..5).fold(two_concurrent_writes(), |script, client| {
         script.at_once().write(client, ContextChoice::Blind)
     })
 }
 
-/// The scripts about writes for stores that know no contexts.
-fn without_contexts() -> Vec<(&'static str, Demand)> {
+/// The write scripts for stores without contexts.
+fn without_contexts() -> Vec<(&'static str, ScriptBuilder)> {
     use ContextChoice::Blind;
-    let script = Demand::default;
+    let script = ScriptBuilder::default;
     vec![
         (
             "a write replaces what its node holds",
@@ -108,23 +117,23 @@ fn without_contexts() -> Vec<(&'static str, Demand)> {
         ),
         (
             "no write of several clients is lost",
-            five_at_once().read(0),
+            five_concurrent_writes().read(0),
         ),
     ]
 }
 
-/// The scripts about writes that say which versions they replace.
-fn with_contexts() -> Vec<(&'static str, Demand)> {
+/// The write scripts for stores whose writes name the versions that they replace.
+fn with_contexts() -> Vec<(&'static str, ScriptBuilder)> {
     use ContextChoice::{Blind, LastRead, LastWrite};
-    let script = Demand::default;
+    let script = ScriptBuilder::default;
     vec![
         (
             "of two writes without a context both values stay",
-            two_at_once().read(2),
+            two_concurrent_writes().read(2),
         ),
         (
             "of five writes without a context all values stay",
-            five_at_once().read(0),
+            five_concurrent_writes().read(0),
         ),
         (
             "a write with the context of a read replaces what was read",
@@ -132,7 +141,7 @@ fn with_contexts() -> Vec<(&'static str, Demand)> {
         ),
         (
             "a write with the context of the read before it resolves siblings",
-            two_at_once().resolve(2).read(0),
+            two_concurrent_writes().resolve(2).read(0),
         ),
         (
             "a write with an old context leaves what came after that context",
@@ -146,8 +155,8 @@ fn with_contexts() -> Vec<(&'static str, Demand)> {
     ]
 }
 
-/// The scripts about deletes.
-fn deletes(script: &impl Fn() -> Demand) -> [(&'static str, Demand); 3] {
+/// The delete scripts.
+fn deletes(script: &impl Fn() -> ScriptBuilder) -> [(&'static str, ScriptBuilder); 3] {
     use ContextChoice::{Blind, LastRead, LastWrite};
     [
         (

@@ -1,4 +1,4 @@
-//! Converts what sibling stores report into the form of histories.
+//! Converts the values, clocks and versions of sibling stores to the types of histories.
 
 use serde_json::Value as Json;
 use sibcheck_checkers_core::history::{
@@ -9,7 +9,7 @@ use sibcheck_stores::{Stamp, Version};
 
 use super::TaggedValue;
 
-/// The values of a plan in the form of histories.
+/// The values of a plan as histories record them.
 #[derive(Debug)]
 pub struct RecordedValues(Vec<Data>);
 
@@ -19,7 +19,7 @@ impl RecordedValues {
         Self(values.iter().cloned().map(Data::from).collect())
     }
 
-    /// What the history says of a value that a store returned.
+    /// Converts a value that a store returned.
     pub fn recorded(&self, value: TaggedValue) -> Value {
         let data = value.position.and_then(|at| self.0.get(at as usize));
         Value {
@@ -29,12 +29,12 @@ impl RecordedValues {
     }
 }
 
-/// A clock in the form of histories.
+/// Converts a clock for the history.
 pub(crate) fn reported(clock: &VectorClock) -> ReportedClock {
     ReportedClock::from_sorted(clock.entries())
 }
 
-/// Converts reports into the form of histories, in which equal clocks share their entries.
+/// Converts clocks, versions and siblings for the history, in which equal clocks share their entries.
 #[derive(Debug)]
 pub(crate) struct Reports {
     clocks: ClockPool,
@@ -42,13 +42,13 @@ pub(crate) struct Reports {
     counters: Vec<u64>,
 }
 
-/// How many clocks of a run are remembered: about as many as are current at a time.
-const REMEMBERED: usize = 1 << 6;
+/// The capacity of a run's clock pool: about as many clocks as are current at a time.
+const CLOCK_POOL_CAPACITY: usize = 1 << 6;
 
 impl Default for Reports {
     fn default() -> Self {
         Self {
-            clocks: ClockPool::remembering(REMEMBERED),
+            clocks: ClockPool::remembering(CLOCK_POOL_CAPACITY),
             counters: Vec::new(),
         }
     }
@@ -65,7 +65,7 @@ impl Reports {
         pooled.unwrap_or_else(|| reported(clock))
     }
 
-    /// A version. `with_past` is false for reads, which leave out the past of a dot.
+    /// Converts a version. `with_past` is false for reads, which leave out the past of a dot.
     pub(crate) fn version(&mut self, version: &Version, with_past: bool) -> RecordedVersion {
         match version {
             Version::Clock(clock) => RecordedVersion::Clock(self.clock(clock)),
