@@ -13,9 +13,9 @@ use sibcheck_base::{files, outside::Outside};
 use super::{ExternalError, shims};
 
 /// The limits for the part of stderr that a report shows.
-const TAIL_LINES: usize = 10;
-const TAIL_BYTES: u64 = 64 << 10;
-const TAIL_LINE_CHARS: usize = 300;
+const MAX_TAIL_LINES: usize = 10;
+const MAX_TAIL_BYTES: u64 = 64 << 10;
+const MAX_TAIL_LINE_CHARS: usize = 300;
 
 /// Finds a program as a shell would, or returns the reason why it cannot be started.
 pub fn locate(name: &str, program: &str) -> Result<PathBuf, ExternalError> {
@@ -48,17 +48,17 @@ pub fn locate(name: &str, program: &str) -> Result<PathBuf, ExternalError> {
         };
     }
     let folders = env::var_os("PATH").unwrap_or_default();
-    let mut seen = false;
+    let mut found_non_executable = false;
     for folder in env::split_paths(&folders) {
         let Ok(path) = path::absolute(folder.join(program)) else {
             continue;
         };
         if is_executable(&path) {
-            return Ok(shims::behind(path));
+            return Ok(shims::resolve(path));
         }
-        seen |= path.is_file();
+        found_non_executable |= path.is_file();
     }
-    Err(if seen {
+    Err(if found_non_executable {
         not_executable()
     } else if Path::new(program).is_dir() {
         folder()
@@ -67,7 +67,7 @@ pub fn locate(name: &str, program: &str) -> Result<PathBuf, ExternalError> {
     })
 }
 
-pub(super) fn append_to(path: &Path) -> io::Result<File> {
+pub(super) fn open_for_append(path: &Path) -> io::Result<File> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder)?;
     }
@@ -84,30 +84,31 @@ pub struct StderrTail {
     pub tail: Vec<String>,
 }
 
-/// The last lines of a file, truncated, and the line that names the error if it comes before them;
-/// empty if the file cannot be read.
-pub(super) fn last_words(path: &Path) -> StderrTail {
-    let bytes = files::read_end(path, TAIL_BYTES).unwrap_or_default();
-    of_text(&String::from_utf8_lossy(&bytes))
+/// Returns the last lines of a file, truncated, and the line that names the error if it comes before them; empty if the
+/// file cannot be read.
+pub(super) fn read_stderr_tail(path: &Path) -> StderrTail {
+    let bytes = files::read_end(path, MAX_TAIL_BYTES).unwrap_or_default();
+    stderr_tail_of(&String::from_utf8_lossy(&bytes))
 }
 
-fn of_text(text: &str) -> StderrTail {
+fn stderr_tail_of(text: &str) -> StderrTail {
     let lines: Vec<&str> = text.lines().collect();
-    let (before, tail) = lines.split_at(lines.len().saturating_sub(TAIL_LINES));
-    let cut =
-        |line: &&str| Outside(line.chars().take(TAIL_LINE_CHARS).collect::<String>()).to_string();
-    let named_below = tail.iter().any(|line| names_an_error(line));
+    let (before, tail) = lines.split_at(lines.len().saturating_sub(MAX_TAIL_LINES));
+    let truncate = |line: &&str| {
+        Outside(line.chars().take(MAX_TAIL_LINE_CHARS).collect::<String>()).to_string()
+    };
+    let error_in_tail = tail.iter().any(|line| names_an_error(line));
     let error = before.iter().rev().find(|line| names_an_error(line));
     StderrTail {
-        error: error.filter(|_| !named_below).map(cut),
-        tail: tail.iter().map(cut).collect(),
+        error: error.filter(|_| !error_in_tail).map(truncate),
+        tail: tail.iter().map(truncate).collect(),
     }
 }
 
 /// True for a line that names an error in the way of Node.js, Java, Go, Rust, Python and others.
 /// Stack frames are indented and do not count.
 fn names_an_error(line: &str) -> bool {
-    const WORDS: [&str; 7] = [
+    const KEYWORDS: [&str; 7] = [
         "error",
         "exception",
         "panic",
@@ -118,7 +119,7 @@ fn names_an_error(line: &str) -> bool {
     ];
     let indented = line.starts_with([' ', '\t']);
     let lower = line.to_lowercase();
-    !indented && WORDS.iter().any(|word| lower.contains(word))
+    !indented && KEYWORDS.iter().any(|word| lower.contains(word))
 }
 
 #[cfg(test)]
@@ -141,17 +142,17 @@ mod tests {
             ),
             (go, "panic: no quorum"),
         ] {
-            let words = of_text(&text);
-            assert_eq!(words.error.as_deref(), Some(error));
-            assert_eq!(words.tail.len(), TAIL_LINES);
+            let stderr = stderr_tail_of(&text);
+            assert_eq!(stderr.error.as_deref(), Some(error));
+            assert_eq!(stderr.tail.len(), MAX_TAIL_LINES);
         }
     }
 
     #[test]
     fn a_message_among_the_last_lines_is_not_repeated() {
         let python = "an old error\n".to_owned() + &"noise\n".repeat(20) + "ValueError: x\n";
-        assert_eq!(of_text(&python).error, None);
-        assert_eq!(of_text("fine\n").error, None);
-        assert_eq!(of_text(""), StderrTail::default());
+        assert_eq!(stderr_tail_of(&python).error, None);
+        assert_eq!(stderr_tail_of("fine\n").error, None);
+        assert_eq!(stderr_tail_of(""), StderrTail::default());
     }
 }

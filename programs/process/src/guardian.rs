@@ -1,23 +1,20 @@
-//! The guardian: a small process that outlives this one and ends the remaining processes of nodes.
+//! The guardian: a small watchdog process that outlives this one and kills the remaining processes of nodes.
 //!
-//! The kernel ends a node when the process that started it dies
-//! ([`exec_guarded`](super::exec_guarded)), but not the node's children. This process cannot end them
-//! either once it was killed with SIGKILL, so another one must: the guardian. It is started with the
-//! first node, in its own process group, so that Ctrl-C does not reach it. It reads from a pipe that
-//! the kernel closes when this process dies, for whatever reason. Then it searches `/proc` for
-//! processes that
+//! The kernel kills a node when the process that started it dies ([`exec_guarded`](super::exec_guarded)), but not the
+//! node's children. This process cannot kill them either after a SIGKILL, so another one must: the guardian. It is
+//! started with the first node, in its own process group, so that Ctrl-C does not reach it. It reads from a pipe that
+//! the kernel closes when this process dies, for whatever reason. Then it scans `/proc` for processes that
 //!
 //! - were started with [`RUN_VARIABLE`] set to this run's token, which all descendants of nodes
 //!   inherit, whatever their process group or session; or
-//! - are in the process group of a node: the guardian is told when each group begins and ends.
+//! - are in the process group of a node: each group is registered with the guardian while it exists.
 //!
 //! and kills them until none is left. It is not connected to the pipes of nodes, and plays no part in
 //! a run that ends normally.
 //!
-//! **What remains.** A descendant that leaves the group of its node *and* was started with a clean
-//! environment is not found. If the guardian is killed too (by `kill -9 -1`, or when a container
-//! ends, which ends all its processes anyway), only the nodes themselves die with this process.
-//! Without `/proc` only process groups are killed.
+//! **Limitations.** A descendant that leaves the group of its node *and* was started with a clean environment is not
+//! found. If the guardian is killed too (by `kill -9 -1`, or when a container stops, which kills all its processes
+//! anyway), only the nodes themselves die with this process. Without `/proc` only process groups are killed.
 
 use std::{
     collections::BTreeSet,
@@ -33,7 +30,7 @@ use std::{
 
 use rustix::process::{Pid, Signal};
 
-use super::threads::{self, Kinship};
+use super::threads::{self, TaskStatus};
 
 /// The hidden subcommand that becomes the guardian; its argument is the token.
 pub const GUARDIAN_COMMAND: &str = "__guardian";
@@ -42,10 +39,10 @@ pub const GUARDIAN_COMMAND: &str = "__guardian";
 /// inherit.
 const RUN_VARIABLE: &str = "SIBCHECK_RUN";
 
-/// The maximum number of searches for remaining processes. The first that finds none is the last.
-const SEARCHES: u32 = 200;
-/// The pause between two searches.
-const PAUSE: Duration = Duration::from_millis(5);
+/// The maximum number of scans for remaining processes. Scanning stops as soon as none is found.
+const MAX_SCANS: u32 = 200;
+/// The pause between two scans.
+const SCAN_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A connection to the guardian of this process.
 pub(super) struct Guardian {
@@ -54,7 +51,7 @@ pub(super) struct Guardian {
 }
 
 impl Guardian {
-    /// The guardian of this process, started by the first call; `None` if it cannot be started.
+    /// Returns the guardian of this process, started by the first call; `None` if it cannot be started.
     pub(super) fn of_this_process(program: &Path) -> Option<&'static Self> {
         static GUARDIAN: OnceLock<Option<Guardian>> = OnceLock::new();
         GUARDIAN.get_or_init(|| Self::start(program)).as_ref()
@@ -76,30 +73,29 @@ impl Guardian {
         Some(Self { token, pipe })
     }
 
-    /// The environment variable with which nodes must be started.
-    pub(super) fn variable(&self) -> (&'static str, &str) {
+    /// Returns the environment variable with which nodes must be started.
+    pub(super) fn env_variable(&self) -> (&'static str, &str) {
         (RUN_VARIABLE, &self.token)
     }
 
-    /// Reports a new process group.
-    pub(super) fn begin(&self, group: u32) {
-        self.tell('+', group);
+    /// Registers a new process group.
+    pub(super) fn register_group(&self, group: u32) {
+        self.send('+', group);
     }
 
-    /// Reports the end of a process group, whose number may soon be reused.
-    pub(super) fn end(&self, group: u32) {
-        self.tell('-', group);
+    /// Unregisters a process group, whose id may soon be reused.
+    pub(super) fn unregister_group(&self, group: u32) {
+        self.send('-', group);
     }
 
-    fn tell(&self, what: char, group: u32) {
+    fn send(&self, operation: char, group: u32) {
         let mut pipe = self.pipe.lock().unwrap_or_else(PoisonError::into_inner);
-        // Without a guardian the kernel still ends the node with this process.
-        let _ = pipe.write_all(format!("{what}{group}\n").as_bytes());
+        // Without a guardian the kernel still kills the node with this process.
+        let _ = pipe.write_all(format!("{operation}{group}\n").as_bytes());
     }
 }
 
-/// Runs the guardian: returns when the process that started it is gone and no process of its nodes is
-/// left.
+/// Runs the guardian: returns when its parent has exited and no process of the parent's nodes is left.
 pub fn run_guardian(token: &str) {
     let mut groups = BTreeSet::new();
     for line in io::stdin().lock().lines() {
@@ -116,17 +112,17 @@ pub fn run_guardian(token: &str) {
         }
     }
     let variable = format!("{RUN_VARIABLE}={token}").into_bytes();
-    for _ in 0..SEARCHES {
-        if !end_all(&groups, &variable) {
+    for _ in 0..MAX_SCANS {
+        if !kill_all(&groups, &variable) {
             break;
         }
-        thread::sleep(PAUSE);
+        thread::sleep(SCAN_INTERVAL);
     }
 }
 
 /// Kills all processes of the run. Returns whether there were any.
-fn end_all(groups: &BTreeSet<u32>, variable: &[u8]) -> bool {
-    let Ok(processes) = threads::numbers("/proc") else {
+fn kill_all(groups: &BTreeSet<u32>, variable: &[u8]) -> bool {
+    let Ok(processes) = threads::numeric_entries("/proc") else {
         for &group in groups {
             if let Some(group) = pid(group) {
                 let _ = rustix::process::kill_process_group(group, Signal::KILL);
@@ -134,12 +130,13 @@ fn end_all(groups: &BTreeSet<u32>, variable: &[u8]) -> bool {
         }
         return false;
     };
-    let own = std::process::id();
+    let own_pid = std::process::id();
     let is_ours = |process: u32| {
-        process != own
-            && Kinship::of(process).is_some_and(|kinship| {
-                !kinship.zombie
-                    && (groups.contains(&kinship.group) || threads::has_variable(process, variable))
+        process != own_pid
+            && TaskStatus::of(process).is_some_and(|task| {
+                !task.zombie
+                    && (groups.contains(&task.group)
+                        || threads::has_env_variable(process, variable))
             })
     };
     let mut any = false;
@@ -156,16 +153,16 @@ fn pid(process: u32) -> Option<Pid> {
     i32::try_from(process).ok().and_then(Pid::from_raw)
 }
 
-/// Kills a process, but never another one that has reused its number.
+/// Kills a process, but never another one that has reused its pid.
 #[cfg(any(target_os = "linux", target_os = "android"))]
 fn kill(process: u32, still_ours: impl Fn() -> bool) {
     use rustix::process::{PidfdFlags, pidfd_open, pidfd_send_signal};
     let Some(process) = pid(process) else { return };
     match pidfd_open(process, PidfdFlags::empty()) {
-        Ok(handle) if still_ours() => {
-            let _ = pidfd_send_signal(&handle, Signal::KILL);
+        Ok(pidfd) if still_ours() => {
+            let _ = pidfd_send_signal(&pidfd, Signal::KILL);
         }
-        // A kernel before 5.3 has no such handles.
+        // Kernels before 5.3 have no pidfds.
         Err(rustix::io::Errno::NOSYS) => {
             let _ = rustix::process::kill_process(process, Signal::KILL);
         }

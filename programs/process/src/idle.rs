@@ -1,42 +1,38 @@
 //! Detects from outside when a program is idle, without its cooperation.
 //!
-//! **Definition.** A program is idle at an instant when every thread of its process and of all its
-//! descendants sleeps at that instant, and its input has been read. From then on nothing happens in it until
-//! something from outside wakes it.
+//! **Definition.** A program is idle at an instant when every thread of its process and of all its descendants sleeps
+//! at that instant, and its input has been read. From then on nothing happens in it until an external event wakes it.
 //!
-//! **How threads that are checked one after the other prove a common instant.** Two moments are kept for each
-//! thread. At the first it was *off* its processor (`syscall` says so), its run counts (`schedstat`) having
-//! been read just before. The second is the latest check that found, in this order, its state asleep and its
-//! run counts unchanged. It cannot have run in between, since that changes the counts; and if it had been
-//! woken, it could not be asleep at the check without having run. So it slept during the whole span between
-//! the two moments. If the latest first moment of all threads is before the earliest second moment, all spans
-//! share an instant. Threads that have not run since the last delivery keep their first moments, and cost one
-//! check.
+//! **How threads that are checked one after the other prove a common instant.** Two logical times are kept for each
+//! thread. At the first it was *blocked* (according to `syscall`), its `schedstat` counters having been read just
+//! before. The second is the latest check that found, in this order, its state sleeping and its counters unchanged. It
+//! cannot have run in between, since that changes the counters; and if it had been woken, it could not be sleeping at
+//! the check without having run. So it slept during the whole interval between the two times. If the latest start of
+//! these intervals is before the earliest end, all intervals share an instant. Threads that have not run since the last
+//! delivery keep the start of their interval, and cost one check.
 //!
-//! The state alone is not enough: the kernel sets it before a thread leaves the processor, and within `wait4`
-//! it can stay set for long while the thread runs. In a trial with states and run counts alone, 71 of 4,000
-//! deliveries to a shell with background jobs were reported as finished too early.
+//! The state alone is not enough: the kernel sets it before a thread leaves the CPU, and within `wait4` it can stay set
+//! for long while the thread runs. In an experiment with states and counters alone, 71 of 4,000 deliveries to a shell
+//! with background jobs were reported as finished too early.
 //!
-//! **How no thread is missed.** Every new thread takes the next free number, and the last number taken is
-//! known ([`LastNumber`]). While it does not change, the known threads are all there are. When it has
-//! changed, each number in between is looked up while all known threads sleep (so that none is in the middle
-//! of `clone`). Then the known threads are checked again, and the last number must not have changed
-//! meanwhile. If it has, the numbers already looked up need not be looked up again: this goes in ascending
-//! order, and a thread that had already ended can only have left children with higher numbers. So new threads
-//! of other programs, however many, only cost the time of their lookups. A thread belongs to the program when
-//! it is in its process group, in a known process or a child of one, or in a process that inherited its data
-//! folder's variable. This also finds children that were orphaned or lead their own group. Where the last
-//! number is not available (some containers present another `/proc/loadavg`), all of `/proc` is listed
-//! instead, each time.
+//! **How no thread is missed.** Every new thread gets the next free id, and the last id assigned is known
+//! ([`LastPid`]). While it does not change, the tracked threads are all there are. When it has changed, each id in
+//! between is looked up while all tracked threads sleep (so that none is in the middle of `clone`). Then the tracked
+//! threads are checked again, and the last id must not have changed meanwhile. If it has, the ids already looked up
+//! need not be looked up again: the scan is in ascending order, and a thread that had already exited can only have left
+//! children with higher ids. So new threads of other programs, however many, only cost the time of their lookups. A
+//! thread belongs to the program when it is in its process group, in a tracked process or a child of one, or in a
+//! process that inherited its data folder's environment variable. This also finds children that were orphaned or lead
+//! their own group. Where the last id is not available (some containers present another `/proc/loadavg`), all of
+//! `/proc` is listed instead, each time.
 //!
-//! A process that ends notifies its parent only after it is shown as a zombie, so zombies must pass the same
-//! proof before they are forgotten.
+//! An exiting process notifies its parent only after it appears as a zombie, so zombies must pass the same proof before
+//! they are dropped.
 //!
-//! **What remains.** A descendant that leaves the group, is orphaned and cleans its environment, all between
-//! two checks, is missed. Where `syscall` is hidden (another user's process, a program that protects its
-//! memory, `kernel.yama.ptrace_scope` of 2 or more), a thread counts as off its processor when its run counts
-//! have not changed for [`STEADY`]. That is slow, and misses a thread that was preempted just before it fell
-//! asleep.
+//! **Limitations.** A descendant that leaves the group, is orphaned and clears its environment, all between two checks,
+//! is missed. Where `syscall` is hidden (another user's process, a program that protects its memory,
+//! `kernel.yama.ptrace_scope` of 2 or more), a thread counts as blocked when its counters have not changed for
+//! [`STABLE_PERIOD`]. That is slow, and misses a thread that was preempted just before it went to sleep.
 
 use std::{
     collections::BTreeSet,
@@ -47,239 +43,245 @@ use std::{
 
 use super::{
     now,
-    threads::{self, Kinship, LastNumber, Place, Runs, State, Thread},
-    waking,
+    threads::{self, Blocking, LastPid, SchedStat, State, TaskStatus, Thread},
+    wakeups,
 };
 
-/// The number of passes over the known threads before the program counts as busy, because some of them run
-/// again and again.
-const PASSES: usize = 4;
-/// The number of searches for new threads before the program counts as busy.
-const ROUNDS: usize = 4;
-/// With more new numbers than this, listing all processes is cheaper than looking up each number.
+/// The number of passes over the tracked threads before the program counts as busy, because some of them keep running.
+const MAX_PASSES: usize = 4;
+/// The number of scans for new threads before the program counts as busy.
+const MAX_SCAN_ROUNDS: usize = 4;
+/// With more new ids than this, listing all processes is cheaper than looking up each id.
 const MAX_LOOKUPS: u32 = 256;
 
-/// More than two ticks of the slowest kernel clock (100 per second): the run counts of a running thread
-/// change at every tick.
-const STEADY: Duration = Duration::from_millis(25);
+/// More than two ticks of the slowest kernel clock (100 Hz): the `schedstat` counters of a running thread change at
+/// every tick.
+const STABLE_PERIOD: Duration = Duration::from_millis(25);
 
-/// Whether idleness can be detected on this system: this needs a `/proc` with thread states and run counts.
+/// Whether idleness can be detected on this system: this needs a `/proc` with thread states and `schedstat`.
 ///
 /// Without it [`Process::deliver`](super::Process::deliver) returns
-/// [`Unsettled::Unobservable`](super::Unsettled::Unobservable), and programs have to be judged in real time.
+/// [`Unsettled::Unobservable`](super::Unsettled::Unobservable), and programs have to be checked in real time.
 pub fn supported() -> bool {
-    static SHOWN: OnceLock<bool> = OnceLock::new();
-    *SHOWN.get_or_init(threads::are_shown)
+    static SUPPORTED: OnceLock<bool> = OnceLock::new();
+    *SUPPORTED.get_or_init(threads::schedstat_is_available)
 }
 
 /// The result of a check of a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Activity {
-    /// There was an instant after the last [`Watch::stir`] at which all threads slept.
-    Asleep,
-    /// There was none, or it is not proved yet.
+    /// There was an instant after the last [`IdleDetector::invalidate`] at which all threads slept.
+    Idle,
+    /// There was no such instant, or it is not proved yet.
     Busy,
-    /// The program itself has ended.
+    /// The root process has exited.
     Dead,
 }
 
 /// A logical time: a counter, not a measured time.
-type Moment = u64;
+type LogicalTime = u64;
 
 #[derive(Debug)]
-struct Known {
+struct TrackedThread {
     thread: Thread,
-    runs: Option<Runs>,
-    /// The run counts at [`Watch::begin`].
-    first_runs: Option<Runs>,
-    /// The moment at which it was off its processor, with these run counts.
-    off: Option<Moment>,
-    /// It slept from `off` to this moment. 0: not seen asleep since.
-    asleep_until: Moment,
-    /// Since when the run counts have not changed; only kept where `syscall` is hidden.
-    steady_since: Option<Instant>,
+    schedstat: Option<SchedStat>,
+    /// The counters at [`IdleDetector::begin_wait`].
+    initial_schedstat: Option<SchedStat>,
+    /// When it was seen blocked, with the counters in `schedstat`.
+    blocked_at: Option<LogicalTime>,
+    /// It slept from `blocked_at` to this time. 0: not seen sleeping since.
+    asleep_until: LogicalTime,
+    /// Since when the counters have not changed; only kept where `syscall` is hidden.
+    stable_since: Option<Instant>,
 }
 
-/// The threads of one program and its descendants.
+/// Tracks the threads of one program and its descendants, and detects when all of them sleep.
 #[derive(Debug)]
-pub(super) struct Watch {
+pub(super) struct IdleDetector {
     root: u32,
     /// `NAME=value`, inherited by descendants.
-    variable: Vec<u8>,
+    env_variable: Vec<u8>,
     /// The thread that ran last comes first.
-    known: Vec<Known>,
-    last_number: Option<LastNumber>,
-    /// All threads with numbers up to this one are known.
-    complete_to: Option<u32>,
-    /// Numbers up to this one were looked up at this moment, and no new thread of the program was found.
-    looked_up: Option<(u32, Moment)>,
-    /// Threads above `complete_to` that have ended, but may still be shown as zombies.
-    buried: BTreeSet<u32>,
-    moment: Moment,
-    stirred: Moment,
-    /// All new threads are reported through [`Watch::learn`].
-    learns_threads: bool,
+    tracked: Vec<TrackedThread>,
+    last_pid: Option<LastPid>,
+    /// All threads with ids up to this one are tracked.
+    complete_up_to: Option<u32>,
+    /// The highest id and the time of the last scan, which found no new thread of the program.
+    last_scan: Option<(u32, LogicalTime)>,
+    /// Threads above `complete_up_to` that have exited, but may still appear as zombies.
+    exited: BTreeSet<u32>,
+    clock: LogicalTime,
+    invalidated_at: LogicalTime,
+    /// All new threads are reported through [`IdleDetector::add_spawned`].
+    spawns_are_reported: bool,
 }
 
-/// How long a thread has waited for a processor.
-fn waited(known: &Known) -> Duration {
-    let runs = known.thread.runs().ok().flatten();
-    runs.map_or(Duration::ZERO, |runs| runs.waited())
+/// Returns how long a thread has waited for a CPU.
+fn run_delay(tracked: &TrackedThread) -> Duration {
+    let schedstat = tracked.thread.schedstat().ok().flatten();
+    schedstat.map_or(Duration::ZERO, |schedstat| schedstat.run_delay())
 }
 
-/// The last number before a program starts.
+/// The last pid assigned before a program starts.
 #[derive(Debug)]
-pub(super) struct Before {
-    last_number: Option<(LastNumber, u32)>,
+pub(super) struct PidBaseline {
+    last_pid: Option<(LastPid, u32)>,
 }
 
-impl Before {
+impl PidBaseline {
     pub(super) fn now() -> Self {
-        let last_number = LastNumber::open().and_then(|last| {
-            let number = last.read()?;
-            Some((last, number))
+        let last_pid = LastPid::open().and_then(|last| {
+            let pid = last.read()?;
+            Some((last, pid))
         });
-        Self { last_number }
+        Self { last_pid }
     }
 }
 
-impl Watch {
-    /// Watches process `root`, which leads its own group and was started after `before`. Without `before`,
-    /// all new threads must be reported through [`Watch::learn`].
-    pub(super) fn new(root: u32, variable: Vec<u8>, before: Option<Before>) -> io::Result<Self> {
-        let learns_threads = before.is_none();
-        // The program's own number shows whether the last number can be trusted.
-        let before = before.and_then(|before| before.last_number);
-        let trusted = before.and_then(|(last, start)| {
+impl IdleDetector {
+    /// Tracks process `root`, which leads its own group and was started after `baseline`. Without `baseline`, all new
+    /// threads must be reported through [`IdleDetector::add_spawned`].
+    pub(super) fn new(
+        root: u32,
+        env_variable: Vec<u8>,
+        baseline: Option<PidBaseline>,
+    ) -> io::Result<Self> {
+        let spawns_are_reported = baseline.is_none();
+        // The program's own pid shows whether the last pid is reliable.
+        let baseline = baseline.and_then(|baseline| baseline.last_pid);
+        let trusted = baseline.and_then(|(last, start)| {
             let end = last.read()?;
-            let fits = if start <= end {
+            let in_range = if start <= end {
                 start < root && root <= end
             } else {
                 root > start || root <= end
             };
-            fits.then_some((last, start))
+            in_range.then_some((last, start))
         });
-        let (last_number, complete_to) = trusted.unzip();
-        let mut watch = Self {
+        let (last_pid, complete_up_to) = trusted.unzip();
+        let mut detector = Self {
             root,
-            variable,
-            known: Vec::new(),
-            last_number,
-            complete_to,
-            looked_up: None,
-            buried: BTreeSet::new(),
-            moment: 0,
-            stirred: 0,
-            learns_threads,
+            env_variable,
+            tracked: Vec::new(),
+            last_pid,
+            complete_up_to,
+            last_scan: None,
+            exited: BTreeSet::new(),
+            clock: 0,
+            invalidated_at: 0,
+            spawns_are_reported,
         };
-        watch.add(root, root)?;
-        Ok(watch)
+        detector.add(root, root)?;
+        Ok(detector)
     }
 
     /// Starts a new wait for the program to become idle.
-    pub(super) fn begin(&mut self) {
-        for known in &mut self.known {
-            known.first_runs = known.runs;
+    pub(super) fn begin_wait(&mut self) {
+        for tracked in &mut self.tracked {
+            tracked.initial_schedstat = tracked.schedstat;
         }
-        self.stir();
+        self.invalidate();
     }
 
-    /// How long its threads have waited for a processor since [`Watch::begin`]: the maximum over all threads.
-    pub(super) fn held_up(&self) -> Duration {
-        let threads = self.known.iter();
-        let waits = threads.map(|known| {
-            let before = known
-                .first_runs
-                .map_or(Duration::ZERO, |runs| runs.waited());
-            waited(known).saturating_sub(before)
+    /// Returns the longest time that any thread has waited for a CPU since [`IdleDetector::begin_wait`].
+    pub(super) fn run_delay(&self) -> Duration {
+        let threads = self.tracked.iter();
+        let waits = threads.map(|tracked| {
+            let before = tracked
+                .initial_schedstat
+                .map_or(Duration::ZERO, |schedstat| schedstat.run_delay());
+            run_delay(tracked).saturating_sub(before)
         });
         waits.max().unwrap_or_default()
     }
 
-    /// The same since the threads were started.
-    pub(super) fn held_up_ever(&self) -> Duration {
-        self.known.iter().map(waited).max().unwrap_or_default()
+    /// Returns the longest time that any thread has waited for a CPU since it was started.
+    pub(super) fn total_run_delay(&self) -> Duration {
+        self.tracked.iter().map(run_delay).max().unwrap_or_default()
     }
 
-    /// The total processor time of its threads.
-    pub(super) fn computed(&self) -> Duration {
-        let threads = self.known.iter();
-        let runs = threads.filter_map(|known| known.thread.runs().ok().flatten());
-        runs.map(|runs| runs.computed()).sum()
+    /// Returns the total CPU time of the tracked threads.
+    pub(super) fn cpu_time(&self) -> Duration {
+        let threads = self.tracked.iter();
+        let schedstat = threads.filter_map(|tracked| tracked.thread.schedstat().ok().flatten());
+        schedstat.map(|schedstat| schedstat.cpu_time()).sum()
     }
 
     /// Invalidates earlier checks, because something was done to the program.
-    pub(super) fn stir(&mut self) {
-        self.moment += 1;
-        self.stirred = self.moment;
-        self.looked_up = None;
+    pub(super) fn invalidate(&mut self) {
+        self.clock += 1;
+        self.invalidated_at = self.clock;
+        self.last_scan = None;
     }
 
-    /// Adds a new thread, for callers that see all new threads. It may have ended already.
-    pub(super) fn learn(&mut self, process: u32, number: u32) -> io::Result<()> {
-        if self.knows_thread(number) {
+    /// Adds a spawned thread, for callers that observe all of them. It may have exited already.
+    pub(super) fn add_spawned(&mut self, process: u32, tid: u32) -> io::Result<()> {
+        if self.is_tracked(tid) {
             return Ok(());
         }
-        self.add(process, number)
+        self.add(process, tid)
     }
 
-    /// Checks whether the program is idle. This is cheap when it is not: the thread that ran last is checked
-    /// first. Where new threads are reported, a stopped thread counts as idle only if it is `held`.
-    pub(super) fn look(&mut self, held: &dyn Fn(u32) -> bool) -> io::Result<Activity> {
-        for _ in 0..ROUNDS {
-            match self.look_at_known(held)? {
-                Activity::Asleep => {}
+    /// Checks whether the program is idle. This is cheap when it is not: the thread that ran last is checked first.
+    /// Where spawned threads are reported, a stopped thread counts as idle only if `is_suspended` holds for it.
+    pub(super) fn check(&mut self, is_suspended: &dyn Fn(u32) -> bool) -> io::Result<Activity> {
+        for _ in 0..MAX_SCAN_ROUNDS {
+            match self.check_tracked_threads(is_suspended)? {
+                Activity::Idle => {}
                 other => return Ok(other),
             }
-            if self.learns_threads {
-                return Ok(Activity::Asleep);
+            if self.spawns_are_reported {
+                return Ok(Activity::Idle);
             }
-            let last = self.last_number.as_ref().map_or(Some(0), LastNumber::read);
+            let last = self.last_pid.as_ref().map_or(Some(0), LastPid::read);
             let Some(last) = last else {
-                self.last_number = None;
-                self.complete_to = None;
+                self.last_pid = None;
+                self.complete_up_to = None;
                 continue;
             };
-            if self.complete_to == Some(last) {
-                return Ok(Activity::Asleep);
+            if self.complete_up_to == Some(last) {
+                return Ok(Activity::Idle);
             }
-            if let Some((to, then)) = self.looked_up
-                && self.latest_off() <= then
+            if let Some((to, scanned_at)) = self.last_scan
+                && self.latest_blocked_at() <= scanned_at
             {
-                if self.last_number.is_some() {
-                    self.complete_to = Some(to);
-                    self.buried.retain(|number| *number > to);
+                if self.last_pid.is_some() {
+                    self.complete_up_to = Some(to);
+                    self.exited.retain(|tid| *tid > to);
                 }
                 if to == last {
-                    return Ok(Activity::Asleep);
+                    return Ok(Activity::Idle);
                 }
             }
-            self.moment += 1;
-            let then = self.moment;
-            if self.look_for_new(last)? {
-                self.looked_up = None;
+            self.clock += 1;
+            let scanned_at = self.clock;
+            if self.scan_for_new_threads(last)? {
+                self.last_scan = None;
                 return Ok(Activity::Busy);
             }
-            self.looked_up = Some((last, then));
+            self.last_scan = Some((last, scanned_at));
         }
         Ok(Activity::Busy)
     }
 
-    /// Whether no thread can wake by itself. This is about the present only while the program is idle.
-    pub(super) fn waits_for_ever(&self) -> bool {
+    /// Whether no thread can wake up without new input. The result is current only while the program is idle.
+    pub(super) fn blocks_indefinitely(&self) -> bool {
         let children = self.descendants().into_iter().map(|child| child.process);
         let mut processes = children.chain([self.root]);
-        let mut threads = self.known.iter();
-        threads.all(|known| waking::waits_for_ever(&known.thread))
-            && !processes.any(waking::can_be_woken)
+        let mut threads = self.tracked.iter();
+        threads.all(|tracked| wakeups::blocks_indefinitely(&tracked.thread))
+            && !processes.any(wakeups::has_wakeup_sources)
     }
 
-    /// Whether every thread of the program itself, without its children, is stopped or dead.
+    /// Whether every thread of the root process is stopped or has exited.
     pub(super) fn is_stopped(&mut self) -> io::Result<bool> {
         self.refresh()?;
-        for known in &self.known {
-            if known.thread.process == self.root
-                && matches!(known.thread.state()?, Some(State::Asleep | State::Busy))
+        for tracked in &self.tracked {
+            if tracked.thread.process == self.root
+                && matches!(
+                    tracked.thread.state()?,
+                    Some(State::Sleeping | State::Runnable)
+                )
             {
                 return Ok(false);
             }
@@ -287,132 +289,139 @@ impl Watch {
         Ok(true)
     }
 
-    /// Searches for new threads and processes, whatever the known ones are doing. Returns whether there were
-    /// any.
+    /// Scans for new threads and processes, whatever the tracked ones are doing. Returns whether there were any.
     pub(super) fn refresh(&mut self) -> io::Result<bool> {
-        let last = self.last_number.as_ref().and_then(LastNumber::read);
-        if self.learns_threads || (last.is_some() && self.complete_to == last) {
+        let last = self.last_pid.as_ref().and_then(LastPid::read);
+        if self.spawns_are_reported || (last.is_some() && self.complete_up_to == last) {
             return Ok(false);
         }
-        self.look_for_new(last.unwrap_or(0))
+        self.scan_for_new_threads(last.unwrap_or(0))
     }
 
-    /// The remaining descendant processes, each once, without the program itself.
+    /// Returns one thread of each remaining descendant process, excluding the root.
     pub(super) fn descendants(&self) -> Vec<&Thread> {
         let mut seen = BTreeSet::from([self.root]);
         let mut processes = Vec::new();
-        for known in &self.known {
-            if seen.insert(known.thread.process) {
-                processes.push(&known.thread);
+        for tracked in &self.tracked {
+            if seen.insert(tracked.thread.process) {
+                processes.push(&tracked.thread);
             }
         }
         processes
     }
 
-    fn latest_off(&self) -> Moment {
-        self.known
+    fn latest_blocked_at(&self) -> LogicalTime {
+        self.tracked
             .iter()
-            .filter_map(|known| known.off)
+            .filter_map(|tracked| tracked.blocked_at)
             .max()
             .unwrap_or(0)
     }
 
-    /// Tries to find an instant after the last invalidation at which all known threads slept.
-    fn look_at_known(&mut self, held: &dyn Fn(u32) -> bool) -> io::Result<Activity> {
-        let learns_threads = self.learns_threads;
-        let looked_up = self.looked_up.map_or(0, |(_, then)| then);
-        let mut after = self.latest_off().max(self.stirred).max(looked_up);
-        // The first thread has most likely run; its run counts alone show that, without a full check.
-        if let Some(first) = self.known.first_mut()
-            && first.asleep_until < self.stirred
+    /// Tries to find an instant after the last invalidation at which all tracked threads slept.
+    fn check_tracked_threads(
+        &mut self,
+        is_suspended: &dyn Fn(u32) -> bool,
+    ) -> io::Result<Activity> {
+        let spawns_are_reported = self.spawns_are_reported;
+        let last_scan = self.last_scan.map_or(0, |(_, scanned_at)| scanned_at);
+        let mut after = self
+            .latest_blocked_at()
+            .max(self.invalidated_at)
+            .max(last_scan);
+        // The first thread has most likely run; its counters alone show that, without a full check.
+        if let Some(first) = self.tracked.first_mut()
+            && first.asleep_until < self.invalidated_at
         {
-            first.notice_runs()?;
+            first.update_schedstat()?;
         }
-        for _ in 0..PASSES {
-            let mut common = true;
+        for _ in 0..MAX_PASSES {
+            let mut overlap = true;
             let mut index = 0;
-            while let Some(known) = self.known.get_mut(index) {
-                if known.asleep_until >= after {
+            while let Some(tracked) = self.tracked.get_mut(index) {
+                if tracked.asleep_until >= after {
                     index += 1;
                     continue;
                 }
-                let had_run = known.off.is_none();
-                let stopped = if learns_threads {
-                    Stopped::Told(held(known.thread.number))
+                let had_run = tracked.blocked_at.is_none();
+                let policy = if spawns_are_reported {
+                    StopPolicy::Traced(is_suspended(tracked.thread.tid))
                 } else {
-                    Stopped::Rests
+                    StopPolicy::Idle
                 };
-                let mut look = known.look(&mut self.moment, stopped)?;
-                if look == Look::Ran {
+                let mut result = tracked.check(&mut self.clock, policy)?;
+                if result == ThreadCheck::Ran {
                     // It may be blocked by now.
-                    look = known.look(&mut self.moment, stopped)?;
+                    result = tracked.check(&mut self.clock, policy)?;
                 }
-                if let Some(off) = known.off
-                    && off > after
+                if let Some(blocked_at) = tracked.blocked_at
+                    && blocked_at > after
                 {
                     // The threads before it were checked too early.
-                    after = off;
-                    common &= index == 0;
+                    after = blocked_at;
+                    overlap &= index == 0;
                 }
-                match look {
-                    Look::Asleep => {
+                match result {
+                    ThreadCheck::Asleep => {
                         if had_run {
-                            self.known[..=index].rotate_right(1);
+                            self.tracked[..=index].rotate_right(1);
                         }
                         index += 1;
                     }
-                    Look::Ran | Look::Busy => {
-                        self.known[..=index].rotate_right(1);
+                    ThreadCheck::Ran | ThreadCheck::Busy => {
+                        self.tracked[..=index].rotate_right(1);
                         return Ok(Activity::Busy);
                     }
-                    Look::Ended if known.thread.number == self.root => return Ok(Activity::Dead),
-                    Look::Ended => {
+                    ThreadCheck::Exited if tracked.thread.tid == self.root => {
+                        return Ok(Activity::Dead);
+                    }
+                    ThreadCheck::Exited => {
                         // Its last action may have been to wake a thread that was already checked.
-                        self.moment += 1;
-                        after = self.moment;
-                        common = false;
-                        let ended = self.known.remove(index);
-                        self.buried.insert(ended.thread.number);
+                        self.clock += 1;
+                        after = self.clock;
+                        overlap = false;
+                        let exited = self.tracked.remove(index);
+                        self.exited.insert(exited.thread.tid);
                     }
                 }
             }
-            if common {
-                return Ok(Activity::Asleep);
+            if overlap {
+                return Ok(Activity::Idle);
             }
         }
         Ok(Activity::Busy)
     }
 
-    /// Looks up all numbers given since all threads were known. Returns whether any belongs to the program.
-    fn look_for_new(&mut self, last: u32) -> io::Result<bool> {
+    /// Looks up all ids assigned after `complete_up_to`. Returns whether any is a new thread of the program.
+    fn scan_for_new_threads(&mut self, last: u32) -> io::Result<bool> {
         let mut found = false;
-        match self.complete_to {
+        match self.complete_up_to {
             Some(complete) if complete <= last && last - complete <= MAX_LOOKUPS => {
-                for number in complete + 1..=last {
-                    if self.knows_thread(number) {
+                for tid in complete + 1..=last {
+                    if self.is_tracked(tid) {
                         continue;
                     }
-                    if let Some(kinship) = Kinship::of(number)
-                        && self.is_ours(number, kinship)
-                        && !self.is_buried(number, kinship)
+                    if let Some(task) = TaskStatus::of(tid)
+                        && self.is_ours(tid, task)
+                        && !self.is_known_zombie(tid, task)
                     {
-                        self.add(kinship.process, number)?;
+                        self.add(task.process, tid)?;
                         found = true;
                     }
                 }
             }
-            // The numbers have wrapped around, or there are too many new ones.
+            // The ids have wrapped around, or there are too many new ones.
             _ => {
-                for process in threads::numbers("/proc")? {
-                    let Some(kinship) = Kinship::of(process) else {
+                for process in threads::numeric_entries("/proc")? {
+                    let Some(task) = TaskStatus::of(process) else {
                         continue;
                     };
-                    if !self.is_ours(process, kinship) || self.is_buried(process, kinship) {
+                    if !self.is_ours(process, task) || self.is_known_zombie(process, task) {
                         continue;
                     }
-                    for number in threads::numbers(&format!("/proc/{process}/task"))? {
-                        if !self.knows_thread(number) {
-                            self.add(process, number)?;
+                    for tid in threads::numeric_entries(&format!("/proc/{process}/task"))? {
+                        if !self.is_tracked(tid) {
+                            self.add(process, tid)?;
                             found = true;
                         }
                     }
@@ -422,31 +431,31 @@ impl Watch {
         Ok(found)
     }
 
-    fn is_ours(&self, number: u32, kinship: Kinship) -> bool {
-        kinship.group == self.root
-            || self.known.iter().any(|known| {
-                known.thread.process == kinship.process || known.thread.process == kinship.parent
+    fn is_ours(&self, tid: u32, task: TaskStatus) -> bool {
+        task.group == self.root
+            || self.tracked.iter().any(|tracked| {
+                tracked.thread.process == task.process || tracked.thread.process == task.parent
             })
-            || (number == kinship.process && threads::has_variable(number, &self.variable))
+            || (tid == task.process && threads::has_env_variable(tid, &self.env_variable))
     }
 
-    fn knows_thread(&self, number: u32) -> bool {
-        self.known.iter().any(|known| known.thread.number == number)
+    fn is_tracked(&self, tid: u32) -> bool {
+        self.tracked.iter().any(|tracked| tracked.thread.tid == tid)
     }
 
-    fn is_buried(&self, number: u32, kinship: Kinship) -> bool {
-        kinship.zombie && self.buried.contains(&number)
+    fn is_known_zombie(&self, tid: u32, task: TaskStatus) -> bool {
+        task.zombie && self.exited.contains(&tid)
     }
 
-    fn add(&mut self, process: u32, number: u32) -> io::Result<()> {
-        if let Some(thread) = Thread::open(process, number)? {
-            self.known.push(Known {
+    fn add(&mut self, process: u32, tid: u32) -> io::Result<()> {
+        if let Some(thread) = Thread::open(process, tid)? {
+            self.tracked.push(TrackedThread {
                 thread,
-                runs: None,
-                first_runs: None,
-                off: None,
+                schedstat: None,
+                initial_schedstat: None,
+                blocked_at: None,
                 asleep_until: 0,
-                steady_since: None,
+                stable_since: None,
             });
         }
         Ok(())
@@ -455,79 +464,79 @@ impl Watch {
 
 /// How to interpret a stopped thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stopped {
-    Rests,
-    /// It waits for its tracer to handle a stop, unless the tracer holds it (true).
-    Told(bool),
+enum StopPolicy {
+    Idle,
+    /// It waits for its tracer to handle a ptrace-stop, unless it is suspended (true).
+    Traced(bool),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Look {
+enum ThreadCheck {
     Asleep,
-    /// Its run counts changed.
+    /// Its `schedstat` counters changed.
     Ran,
     Busy,
-    Ended,
+    Exited,
 }
 
-impl Known {
-    fn look(&mut self, moment: &mut Moment, stopped: Stopped) -> io::Result<Look> {
-        if self.off.is_none() && !self.is_off(moment)? {
-            return Ok(Look::Busy);
+impl TrackedThread {
+    fn check(&mut self, clock: &mut LogicalTime, policy: StopPolicy) -> io::Result<ThreadCheck> {
+        if self.blocked_at.is_none() && !self.check_blocked(clock)? {
+            return Ok(ThreadCheck::Busy);
         }
-        *moment += 1;
-        let looked = *moment;
+        *clock += 1;
+        let checked_at = *clock;
         let state = self.thread.state()?;
-        match (state, stopped) {
-            (Some(State::Stuck | State::Stopped), Stopped::Told(true)) => {}
-            (Some(State::Busy | State::Stuck), _)
-            | (Some(State::Stopped), Stopped::Told(false)) => return Ok(Look::Busy),
+        match (state, policy) {
+            (Some(State::Uninterruptible | State::Stopped), StopPolicy::Traced(true)) => {}
+            (Some(State::Runnable | State::Uninterruptible), _)
+            | (Some(State::Stopped), StopPolicy::Traced(false)) => return Ok(ThreadCheck::Busy),
             _ => {}
         }
-        if self.notice_runs()? {
-            return Ok(Look::Ran);
+        if self.update_schedstat()? {
+            return Ok(ThreadCheck::Ran);
         }
         match state {
-            Some(State::Dead) | None => Ok(Look::Ended),
+            Some(State::Zombie) | None => Ok(ThreadCheck::Exited),
             Some(_) => {
-                self.asleep_until = looked;
-                Ok(Look::Asleep)
+                self.asleep_until = checked_at;
+                Ok(ThreadCheck::Asleep)
             }
         }
     }
 
-    /// Updates the run counts, and returns whether they changed.
-    fn notice_runs(&mut self) -> io::Result<bool> {
-        let runs = self.thread.runs()?;
+    /// Rereads the `schedstat` counters, and returns whether they changed.
+    fn update_schedstat(&mut self) -> io::Result<bool> {
+        let schedstat = self.thread.schedstat()?;
         // A thread that is gone has notified its parent before.
-        let ran = runs.is_some() && runs != self.runs;
+        let ran = schedstat.is_some() && schedstat != self.schedstat;
         if ran {
-            self.runs = runs;
-            self.off = None;
+            self.schedstat = schedstat;
+            self.blocked_at = None;
             self.asleep_until = 0;
-            self.steady_since = None;
+            self.stable_since = None;
         }
         Ok(ran)
     }
 
-    fn is_off(&mut self, moment: &mut Moment) -> io::Result<bool> {
-        if self.runs.is_none() {
-            self.notice_runs()?;
+    fn check_blocked(&mut self, clock: &mut LogicalTime) -> io::Result<bool> {
+        if self.schedstat.is_none() {
+            self.update_schedstat()?;
         }
-        let off = match self.thread.place() {
-            Place::Off => true,
-            Place::On => false,
-            Place::Hidden => {
-                let since = *self.steady_since.get_or_insert_with(now);
-                // The check that follows shows whether they are still the same.
-                since.elapsed() >= STEADY
+        let blocked = match self.thread.blocking() {
+            Blocking::Blocked => true,
+            Blocking::Runnable => false,
+            Blocking::Hidden => {
+                let since = *self.stable_since.get_or_insert_with(now);
+                // The check that follows shows whether the counters are still the same.
+                since.elapsed() >= STABLE_PERIOD
             }
         };
-        if off {
-            *moment += 1;
-            self.off = Some(*moment);
+        if blocked {
+            *clock += 1;
+            self.blocked_at = Some(*clock);
         }
-        Ok(off)
+        Ok(blocked)
     }
 }
 
@@ -543,43 +552,44 @@ mod tests {
 
     use super::*;
 
-    /// Computes for 50 ms in a child process before it answers a line.
-    const SLOW: &str = "while read x; do
+    /// Computes for 50 ms in a child process before it echoes a line.
+    const SLOW_SCRIPT: &str = "while read x; do
         sh -c 'i=0; while [ $i -lt 50000 ]; do i=$((i+1)); done'; echo $x; done";
 
-    fn start() -> Option<(Child, Watch)> {
+    fn start() -> Option<(Child, IdleDetector)> {
         if !supported() {
             eprintln!("skipped: this system does not show threads");
             return None;
         }
-        let before = Before::now();
+        let baseline = PidBaseline::now();
         let child = Command::new("sh")
-            .args(["-c", SLOW])
+            .args(["-c", SLOW_SCRIPT])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .process_group(0)
             .spawn()
             .expect("start");
-        let watch = Watch::new(child.id(), b"NO=1".to_vec(), Some(before)).expect("watch");
+        let detector =
+            IdleDetector::new(child.id(), b"NO=1".to_vec(), Some(baseline)).expect("watch");
         assert!(
-            watch.last_number.is_some(),
+            detector.last_pid.is_some(),
             "the last number is not to be trusted"
         );
-        Some((child, watch))
+        Some((child, detector))
     }
 
-    /// Each line must be answered before the program is reported as idle.
-    fn run(child: &mut Child, watch: &mut Watch, adjust: fn(&mut Watch)) {
+    /// Asserts that each line is echoed before the program is reported as idle.
+    fn run(child: &mut Child, detector: &mut IdleDetector, adjust: fn(&mut IdleDetector)) {
         let mut stdin = child.stdin.take().expect("stdin");
         let mut stdout = BufReader::new(child.stdout.take().expect("stdout"));
         for number in 0..10 {
             writeln!(stdin, "{number}").expect("write");
             while rustix::io::ioctl_fionread(&stdin).expect("ask") > 0 {}
-            watch.stir();
+            detector.invalidate();
             loop {
-                adjust(watch);
-                match watch.look(&|_| false).expect("look") {
-                    Activity::Asleep => break,
+                adjust(detector);
+                match detector.check(&|_| false).expect("look") {
+                    Activity::Idle => break,
                     Activity::Busy => sleep(Duration::from_micros(50)),
                     Activity::Dead => panic!("dead"),
                 }
@@ -590,65 +600,68 @@ mod tests {
         }
         drop(stdin);
         child.wait().expect("wait");
-        watch.stir();
-        assert_eq!(watch.look(&|_| false).expect("look"), Activity::Dead);
+        detector.invalidate();
+        assert_eq!(detector.check(&|_| false).expect("look"), Activity::Dead);
     }
 
     #[test]
-    fn rest_is_found() {
-        let Some((mut child, mut watch)) = start() else {
+    fn idle_is_detected() {
+        let Some((mut child, mut detector)) = start() else {
             return;
         };
-        run(&mut child, &mut watch, |_| ());
+        run(&mut child, &mut detector, |_| ());
     }
 
     #[test]
-    fn rest_is_found_where_calls_are_hidden() {
-        let Some((mut child, mut watch)) = start() else {
+    fn idle_is_detected_when_syscall_files_are_hidden() {
+        let Some((mut child, mut detector)) = start() else {
             return;
         };
-        run(&mut child, &mut watch, |watch| {
-            watch.known.iter_mut().for_each(|known| known.thread.hide());
+        run(&mut child, &mut detector, |detector| {
+            detector
+                .tracked
+                .iter_mut()
+                .for_each(|tracked| tracked.thread.hide_syscall());
         });
     }
 
     #[test]
-    fn rest_is_found_where_the_last_number_is_not_to_be_trusted() {
-        let Some((mut child, mut watch)) = start() else {
+    fn idle_is_detected_when_the_last_pid_is_unreliable() {
+        let Some((mut child, mut detector)) = start() else {
             return;
         };
-        watch.last_number = None;
-        watch.complete_to = None;
-        run(&mut child, &mut watch, |_| ());
+        detector.last_pid = None;
+        detector.complete_up_to = None;
+        run(&mut child, &mut detector, |_| ());
     }
 
-    /// New threads appear so fast that the last number has changed whenever all of them were looked up.
+    /// Threads are spawned so fast that the last pid has changed by the end of every scan.
     #[test]
-    fn rest_is_found_among_births_without_end() {
-        let Some((mut child, mut watch)) = start() else {
+    fn idle_is_detected_while_unrelated_threads_keep_spawning() {
+        let Some((mut child, mut detector)) = start() else {
             return;
         };
-        let over = AtomicBool::new(false);
+        let done = AtomicBool::new(false);
         thread::scope(|scope| {
             scope.spawn(|| {
-                while !over.load(Ordering::Relaxed) {
+                while !done.load(Ordering::Relaxed) {
                     thread::spawn(|| ()).join().expect("join");
                 }
             });
-            run(&mut child, &mut watch, |_| ());
-            over.store(true, Ordering::Relaxed);
+            run(&mut child, &mut detector, |_| ());
+            done.store(true, Ordering::Relaxed);
         });
     }
 
     #[test]
-    fn many_births_elsewhere_are_looked_through() {
-        let Some((mut child, mut watch)) = start() else {
+    fn idle_is_detected_after_pid_wraparound_or_many_new_pids() {
+        let Some((mut child, mut detector)) = start() else {
             return;
         };
         // As after a wrap-around, and as after very many new threads.
-        watch.complete_to = Some(u32::MAX);
-        run(&mut child, &mut watch, |watch| {
-            watch.complete_to = Some(if watch.moment.is_multiple_of(2) {
+        detector.complete_up_to = Some(u32::MAX);
+        run(&mut child, &mut detector, |detector| {
+            detector.complete_up_to = Some(if detector.clock.is_multiple_of(2) {
                 u32::MAX
             } else {
                 0

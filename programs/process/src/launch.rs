@@ -1,4 +1,4 @@
-//! What is prepared before a program starts: its files and its command.
+//! Prepares the files and the command of a program before it starts.
 
 use std::{
     fs,
@@ -7,12 +7,14 @@ use std::{
     process::{Command, Stdio},
 };
 
-use super::{DATA_DIR_VARIABLE, ExternalError, GUARD_COMMAND, Launch, files::append_to, tracer};
+use super::{
+    DATA_DIR_VARIABLE, ExternalError, GUARD_COMMAND, Launch, files::open_for_append, tracer,
+};
 
 impl Launch {
-    /// Creates the program's folder, and opens the file for its stderr. The path is absolute.
+    /// Creates the program's folder and opens its stderr file. Returns the folder's absolute path and the file.
     pub(super) fn create_files(&self) -> Result<(PathBuf, fs::File), ExternalError> {
-        let create = |path: &Path| {
+        let create_error = |path: &Path| {
             let path = path.to_owned();
             move |source| ExternalError::Create {
                 name: self.name.clone(),
@@ -20,13 +22,13 @@ impl Launch {
                 source,
             }
         };
-        fs::create_dir_all(&self.folder).map_err(create(&self.folder))?;
-        let folder = path::absolute(&self.folder).map_err(create(&self.folder))?;
-        let stderr = append_to(&self.stderr_file).map_err(create(&self.stderr_file))?;
+        fs::create_dir_all(&self.folder).map_err(create_error(&self.folder))?;
+        let folder = path::absolute(&self.folder).map_err(create_error(&self.folder))?;
+        let stderr = open_for_append(&self.stderr_file).map_err(create_error(&self.stderr_file))?;
         Ok((folder, stderr))
     }
 
-    /// The command that starts a program under its tracer or guard, in a process group of its own.
+    /// Builds the command that starts a program under its tracer or guard, in its own process group.
     pub(super) fn command(&self, program: &Path, folder: &Path) -> Command {
         let mut command = match &self.guard {
             // A traced program dies with its tracer anyway.

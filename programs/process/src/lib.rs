@@ -1,5 +1,5 @@
-//! Runs outside programs that communicate in lines: starts them, writes to them, observes when they
-//! are idle, and ends them.
+//! Runs external programs that use a line-based protocol: starts them, writes to them, detects when they are idle, and
+//! terminates them.
 //!
 //! [`Process`] is one such program. It does not interpret messages: a line goes in, lines come out.
 //! Lockstep is possible because one can see from outside when the program is *idle* (module
@@ -8,13 +8,12 @@
 //!
 //! # What lockstep cannot see
 //!
-//! A program counts as idle when all its threads sleep. A thread that sleeps **until a given time**
-//! looks the same as one that waits for the next request. So the output of a worker after
-//! `sleep(5 ms)`, of a timer, or after a reply from a socket or from a disk through `io_uring` comes after
-//! [`Idle::Reached`]. Nothing is lost: the next call returns these lines, and [`Process::wait`]
-//! lets real time pass for programs that need it.
+//! A program counts as idle when all its threads sleep. A thread that sleeps **with a timeout** looks the same as one
+//! that waits for the next request. So output that follows a worker's `sleep(5 ms)`, a timer, or a response from a
+//! socket or from a disk through `io_uring` arrives after [`Idle::Reached`]. Nothing is lost: the next call returns
+//! these lines, and [`Process::wait`] lets real time pass for programs that need it.
 
-mod crowd;
+mod contention;
 mod files;
 mod guardian;
 mod idle;
@@ -24,7 +23,7 @@ mod running;
 mod shims;
 mod threads;
 mod tracer;
-mod waking;
+mod wakeups;
 
 pub use files::StderrTail;
 pub use files::locate;
@@ -54,15 +53,15 @@ use sibcheck_base::{
 /// The environment variable in which a program finds the folder for its data.
 pub const DATA_DIR_VARIABLE: &str = "SIBCHECK_DATA_DIR";
 
-/// The hidden subcommand of [`Launch::guard`]. The guard is called with this word, the expected
-/// parent's process id, and the program with its arguments; it hands them to [`exec_guarded`].
+/// The hidden subcommand of [`Launch::guard`]. The guard is called with this subcommand, the expected parent's pid, and
+/// the program with its arguments; it passes them to [`exec_guarded`].
 pub const GUARD_COMMAND: &str = "__exec-guarded";
 
-/// How long a program may take to become idle before [`Idle::Never`] is returned, unless
-/// [`Process::set_patience`] says otherwise. It usually takes 20 to 100 microseconds.
+/// How long a program may take to become idle before [`Idle::Never`] is returned, unless [`Process::set_patience`] sets
+/// another timeout. It usually takes 20 to 100 microseconds.
 pub const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// What to start, and where.
+/// The configuration for starting a program.
 #[derive(Clone, Debug)]
 pub struct Launch {
     /// The program and its arguments. A program with a `/` in its name is resolved against the
@@ -72,13 +71,13 @@ pub struct Launch {
     /// The program's working folder, also passed in [`DATA_DIR_VARIABLE`]; created when missing.
     /// Running nodes must not share one, since their descendants are identified by it.
     pub folder: PathBuf,
-    /// Where its stderr is appended; folders are created when missing.
+    /// The file to which its stderr is appended; parent folders are created when missing.
     pub stderr_file: PathBuf,
     /// The node's name in messages, such as `n1`.
     pub name: String,
-    /// A program that passes its arguments to [`exec_guarded`], normally `/proc/self/exe`. It
-    /// ensures that the node dies with this process. It also becomes the guardian ([`run_guardian`])
-    /// that ends the node's children when this process dies. `None` starts the program directly.
+    /// A program that passes its arguments to [`exec_guarded`], normally `/proc/self/exe`. It ensures that the node
+    /// dies with this process. It also becomes the guardian ([`run_guardian`]) that kills the node's children when this
+    /// process dies. `None` starts the program directly.
     pub guard: Option<PathBuf>,
     /// Aborts every wait for the program once it is raised.
     pub interrupt: Interrupt,
@@ -87,15 +86,15 @@ pub struct Launch {
     pub tracing: Option<Tracing>,
 }
 
-/// How a delivery ended.
+/// The outcome of waiting for a program to become idle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Idle {
-    /// All input is read and every thread sleeps: there is no more output until more input comes,
-    /// real time passes, or something outside happens.
+    /// All input is read and every thread sleeps: there is no more output until more input arrives, real time passes,
+    /// or an external event occurs.
     Reached,
-    /// The program did not become idle within the patience. All output so far was returned.
+    /// The program did not become idle within the idle timeout. All output so far was returned.
     Never(Unsettled),
-    /// The program is held by [`Process::pause`]. The line waits for [`Process::resume`].
+    /// The program is paused by [`Process::pause`]. It reads the line after [`Process::resume`].
     Paused,
 }
 
@@ -106,25 +105,24 @@ pub enum Unsettled {
     Running,
     /// Every thread sleeps, but input was left unread.
     InputUnread,
-    /// This system shows no threads: see [`supported`].
+    /// This system does not expose thread states: see [`supported`].
     Unobservable,
 }
 
-/// How a wait ended.
+/// The outcome of [`Process::wait`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WaitOutcome {
     /// The program wrote at least one line and is idle again.
     Wrote,
-    /// The time is over, or the patience after a first line, and the program is still running.
+    /// The wait, or the idle timeout after a first line, expired while the program was still running.
     Busy,
-    /// The time is over without any output.
+    /// The wait timed out without any output.
     Silent,
-    /// No time would be enough: the program is paused, or idle until it gets new input.
+    /// No timeout would be long enough: the program is paused, or idle until it gets new input.
     ForEver,
 }
 
-/// A failure of an outside program. Every message names the node, what happened and what to do
-/// about it.
+/// A failure of an external program. Every message names the node, what happened and what to do about it.
 #[derive(Debug, thiserror::Error)]
 pub enum ExternalError {
     /// No program was given.
@@ -142,12 +140,12 @@ pub enum ExternalError {
     NotFound {
         /// The node.
         name: String,
-        /// As it was given.
+        /// The program as it was given.
         program: String,
-        /// Where it was looked for.
+        /// Where it was searched for.
         place: String,
     },
-    /// It is a folder.
+    /// The path names a folder.
     #[error(
         "node {name}: cannot start `{0}`: it is a folder; name the program in it, or the interpreter and the script, as in `python3 {0}/node.py`",
         Outside(program)
@@ -155,7 +153,7 @@ pub enum ExternalError {
     Folder {
         /// The node.
         name: String,
-        /// As it was given.
+        /// The program as it was given.
         program: String,
     },
     /// The file cannot be executed.
@@ -166,10 +164,10 @@ pub enum ExternalError {
     NotExecutable {
         /// The node.
         name: String,
-        /// As it was given.
+        /// The program as it was given.
         program: String,
     },
-    /// The operating system refused.
+    /// The operating system could not spawn the program.
     #[error(
         "node {name}: cannot start `{}`: {source}; a script needs a first line such as `#!/usr/bin/env python3`, a binary must be built for this machine",
         Outside(program)
@@ -177,7 +175,7 @@ pub enum ExternalError {
     Spawn {
         /// The node.
         name: String,
-        /// As it was given.
+        /// The program as it was given.
         program: String,
         /// The error of the operating system.
         source: io::Error,
@@ -192,13 +190,13 @@ pub enum ExternalError {
         name: String,
         /// The folder or file.
         path: PathBuf,
-        /// What went wrong.
+        /// The underlying error.
         source: io::Error,
     },
     /// The program is dead.
     #[error(
         "node {name} died ({}); run the same line by hand{}",
-        shown_status(*status), shown_words(last_words)
+        format_status(*status), format_stderr_tail(last_words)
     )]
     Died {
         /// The node.
@@ -220,7 +218,7 @@ pub enum ExternalError {
         /// `stdin` or `stdout`.
         stream: &'static str,
     },
-    /// The program wrote more than a run may hold.
+    /// The program exceeded an output limit.
     #[error("node {name}: {storm}")]
     Storm {
         /// The node.
@@ -228,7 +226,7 @@ pub enum ExternalError {
         /// Which limit was reached.
         storm: Storm,
     },
-    /// This process was asked to end while it waited for the program.
+    /// This process was interrupted while it waited for the program.
     #[error("node {name}: not waited for any longer: this process was asked to end")]
     Interrupted {
         /// The node.
@@ -239,38 +237,36 @@ pub enum ExternalError {
     System {
         /// The node.
         name: String,
-        /// What was attempted.
+        /// The operation that failed.
         action: &'static str,
-        /// What went wrong.
+        /// The underlying error.
         source: io::Error,
-        /// What may help.
+        /// The suggested remedy.
         remedy: &'static str,
     },
 }
 
-fn shown_status(status: Option<ExitStatus>) -> String {
+fn format_status(status: Option<ExitStatus>) -> String {
     status.map_or_else(|| "status unknown".to_owned(), |status| status.to_string())
 }
 
-fn shown_words(words: &StderrTail) -> String {
-    if words.tail.is_empty() {
+fn format_stderr_tail(stderr: &StderrTail) -> String {
+    if stderr.tail.is_empty() {
         return "; it wrote nothing to stderr".to_owned();
     }
-    let error = words.error.iter().map(|line| format!("{line}\n  …\n  "));
+    let error = stderr.error.iter().map(|line| format!("{line}\n  …\n  "));
     let error: String = error.collect();
-    format!("; last on stderr:\n  {error}{}\n", words.tail.join("\n  "))
+    format!("; last on stderr:\n  {error}{}\n", stderr.tail.join("\n  "))
 }
 
-/// Replaces this process by the program `argv`, which the kernel then kills when the thread that
-/// started this process ends. Returns only on failure.
+/// Replaces this process by the program `argv`, which the kernel then kills when the thread that started this process
+/// exits. Returns only on failure.
 ///
-/// `expected_parent` is the process id of the process that started this one. If that is already
-/// gone, nothing is executed.
+/// `expected_parent` is the pid of the process that started this one. If that has already exited, nothing is executed.
 ///
-/// The kernel ties this to the **thread** that called [`Process::spawn`], not to its process: spawn
-/// from a thread that lives as long as the nodes are needed. It applies to the program alone. Its
-/// own children do not inherit it (the guardian ends them, see [`run_guardian`]), and a program with
-/// set-user-id or file capabilities loses it.
+/// The kernel ties this to the **thread** that called [`Process::spawn`], not to its process: spawn from a thread that
+/// lives as long as the nodes are needed. It applies to the program alone. Its own children do not inherit it (the
+/// guardian kills them, see [`run_guardian`]), and a program with set-user-id or file capabilities loses it.
 pub fn exec_guarded(expected_parent: u32, argv: &[OsString]) -> io::Error {
     let Some((program, arguments)) = argv.split_first() else {
         return io::Error::new(io::ErrorKind::InvalidInput, "no program to execute");
@@ -288,7 +284,7 @@ pub fn exec_guarded(expected_parent: u32, argv: &[OsString]) -> io::Error {
     Command::new(program).args(arguments).exec()
 }
 
-/// The real time. Only for timeouts and waiting, never for anything that is recorded.
+/// Returns the real time. Only for timeouts and waiting, never for anything that is recorded.
 #[expect(clippy::disallowed_methods, reason = "patience is real time")]
 pub fn now() -> Instant {
     Instant::now()

@@ -10,18 +10,17 @@ use std::mem;
 /// one line.
 pub const MAX_LINE_BYTES: usize = 64 << 20;
 
-/// The number of lines a program may write in its life. Legitimate gossip of 669,000 lines has been
-/// seen.
+/// The maximum number of lines over a program's lifetime. Legitimate gossip of 669,000 lines has been seen.
 pub const MAX_LINES_PER_RUN: u64 = 5_000_000;
 
-/// The number of bytes a program may write in its life.
+/// The maximum number of bytes over a program's lifetime.
 pub const MAX_BYTES_PER_RUN: u64 = 1 << 30;
 
-/// The number of lines a program may write for one message. Legitimate bursts of 10,000 have been
-/// seen; they are all held in memory.
+/// The maximum number of lines in response to one message. Legitimate bursts of 10,000 have been seen; they are all
+/// held in memory.
 pub const MAX_LINES_PER_BURST: u64 = 250_000;
 
-/// The number of bytes a program may write for one message.
+/// The maximum number of bytes in response to one message.
 pub const MAX_BYTES_PER_BURST: u64 = 128 << 20;
 
 /// One line of a program's stdout.
@@ -38,7 +37,7 @@ pub struct Line {
 /// Limits for the output of a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The longest line, in bytes.
+    /// The maximum length of a line, in bytes.
     pub line_bytes: usize,
     /// Total number of lines.
     pub lines: u64,
@@ -62,7 +61,7 @@ impl Default for Limits {
     }
 }
 
-/// A limit was exceeded. The lines before that were returned.
+/// An output limit was exceeded. The lines before that were returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Storm {
     /// A line is too long.
@@ -70,7 +69,7 @@ pub enum Storm {
         "line {number} of its stdout is longer than {limit} bytes; end every message with a line feed"
     )]
     LongLine {
-        /// Which line, from 1.
+        /// The line number, from 1.
         number: u64,
         /// The limit.
         limit: usize,
@@ -93,7 +92,7 @@ pub enum Storm {
         /// Lines so far.
         lines: u64,
     },
-    /// Too much at once.
+    /// Too much output in response to one message.
     #[error(
         "wrote {lines} lines and {bytes} bytes for one message; look for a loop that writes, or for messages that a node sends to itself"
     )]
@@ -107,49 +106,49 @@ pub enum Storm {
 
 /// Splits bytes into lines.
 #[derive(Debug, Default)]
-pub(super) struct Lines {
+pub(super) struct LineSplitter {
     limits: Limits,
     /// The incomplete last line.
-    open: Vec<u8>,
+    partial: Vec<u8>,
     /// The number of lines so far.
     count: u64,
     /// The number of bytes so far.
     bytes: u64,
     /// The numbers of lines and bytes before the current delivery.
-    before: (u64, u64),
-    /// The last line was returned before its line ending came.
-    end_is_due: bool,
+    burst_start: (u64, u64),
+    /// The last line was returned before its line ending arrived.
+    expects_line_ending: bool,
 }
 
-impl Lines {
+impl LineSplitter {
     pub(super) fn set_limits(&mut self, limits: Limits) {
         self.limits = limits;
     }
 
     /// Starts counting the output for another message.
     pub(super) fn begin_burst(&mut self) {
-        self.before = (self.count, self.bytes);
+        self.burst_start = (self.count, self.bytes);
     }
 
-    /// The text after the last line ending.
+    /// Returns the text after the last line ending.
     pub(super) fn unfinished(&self) -> &[u8] {
-        &self.open
+        &self.partial
     }
 
-    /// Adds output that was read. On an error the current line and the rest of the chunk are
-    /// dropped, since the program will be ended.
+    /// Adds output that was read. On an error the current line and the rest of the chunk are dropped, since the program
+    /// will be killed.
     pub(super) fn push(&mut self, chunk: &[u8], out: &mut Vec<Line>) -> Result<(), Storm> {
-        let result = self.cut(chunk, out);
+        let result = self.split(chunk, out);
         if result.is_err() {
-            self.open = Vec::new();
+            self.partial = Vec::new();
         }
         result
     }
 
-    fn cut(&mut self, mut chunk: &[u8], out: &mut Vec<Line>) -> Result<(), Storm> {
+    fn split(&mut self, mut chunk: &[u8], out: &mut Vec<Line>) -> Result<(), Storm> {
         self.bytes += chunk.len() as u64;
-        if self.end_is_due && !chunk.is_empty() {
-            self.end_is_due = false;
+        if self.expects_line_ending && !chunk.is_empty() {
+            self.expects_line_ending = false;
             let rest = chunk.strip_prefix(b"\r").unwrap_or(chunk);
             chunk = rest.strip_prefix(b"\n").unwrap_or(chunk);
         }
@@ -161,11 +160,11 @@ impl Lines {
                     limit: self.limits.lines,
                 });
             }
-            let mut bytes = mem::take(&mut self.open);
+            let mut bytes = mem::take(&mut self.partial);
             if bytes.last() == Some(&b'\r') {
                 bytes.pop();
             }
-            self.hand_over(bytes, true, out);
+            self.emit(bytes, true, out);
         }
         self.extend(chunk)?;
         if self.bytes > self.limits.bytes {
@@ -174,7 +173,10 @@ impl Lines {
                 lines: self.count,
             });
         }
-        let (lines, bytes) = (self.count - self.before.0, self.bytes - self.before.1);
+        let (lines, bytes) = (
+            self.count - self.burst_start.0,
+            self.bytes - self.burst_start.1,
+        );
         if lines > self.limits.burst_lines || bytes > self.limits.burst_bytes {
             return Err(Storm::Burst { lines, bytes });
         }
@@ -184,19 +186,19 @@ impl Lines {
     /// Returns the incomplete line as a line. A line ending that comes later does not start another
     /// line.
     pub(super) fn take_unfinished(&mut self, out: &mut Vec<Line>) {
-        self.end_is_due = !self.open.is_empty();
+        self.expects_line_ending = !self.partial.is_empty();
         self.finish(out);
     }
 
     /// Returns the incomplete line as the last one, since the output has ended.
     pub(super) fn finish(&mut self, out: &mut Vec<Line>) {
-        if !self.open.is_empty() {
-            let bytes = mem::take(&mut self.open);
-            self.hand_over(bytes, false, out);
+        if !self.partial.is_empty() {
+            let bytes = mem::take(&mut self.partial);
+            self.emit(bytes, false, out);
         }
     }
 
-    fn hand_over(&mut self, bytes: Vec<u8>, ended: bool, out: &mut Vec<Line>) {
+    fn emit(&mut self, bytes: Vec<u8>, ended: bool, out: &mut Vec<Line>) {
         self.count += 1;
         out.push(Line {
             number: self.count,
@@ -206,13 +208,13 @@ impl Lines {
     }
 
     fn extend(&mut self, part: &[u8]) -> Result<(), Storm> {
-        if self.open.len() + part.len() > self.limits.line_bytes {
+        if self.partial.len() + part.len() > self.limits.line_bytes {
             return Err(Storm::LongLine {
                 number: self.count + 1,
                 limit: self.limits.line_bytes,
             });
         }
-        self.open.extend_from_slice(part);
+        self.partial.extend_from_slice(part);
         Ok(())
     }
 }
@@ -221,22 +223,22 @@ impl Lines {
 mod tests {
     use super::*;
 
-    fn cut(chunks: &[&str], limits: Limits) -> (Vec<(u64, String, bool)>, Option<Storm>) {
-        let mut lines = Lines::default();
+    fn split(chunks: &[&str], limits: Limits) -> (Vec<(u64, String, bool)>, Option<Storm>) {
+        let mut lines = LineSplitter::default();
         lines.set_limits(limits);
         let mut out = Vec::new();
         let storm = chunks
             .iter()
             .find_map(|chunk| lines.push(chunk.as_bytes(), &mut out).err());
         lines.finish(&mut out);
-        let shown = out
+        let actual = out
             .into_iter()
             .map(|line| {
                 let text = String::from_utf8(line.bytes).expect("text");
                 (line.number, text, line.ended)
             })
             .collect();
-        (shown, storm)
+        (actual, storm)
     }
 
     fn line(number: u64, text: &str, ended: bool) -> (u64, String, bool) {
@@ -244,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_the_same_however_they_are_cut() {
+    fn lines_do_not_depend_on_chunk_boundaries() {
         let text = "a\r\n\nbc\r\r\nlast\r";
         let expected = vec![
             line(1, "a", true),
@@ -256,7 +258,7 @@ mod tests {
             for second in first..=text.len() {
                 let chunks = [&text[..first], &text[first..second], &text[second..]];
                 assert_eq!(
-                    cut(&chunks, Limits::default()),
+                    split(&chunks, Limits::default()),
                     (expected.clone(), None),
                     "{chunks:?}"
                 );
@@ -265,14 +267,14 @@ mod tests {
     }
 
     #[test]
-    fn storms_are_named() {
+    fn each_limit_has_its_own_error() {
         let limits = Limits {
             line_bytes: 4,
             lines: 3,
             bytes: 20,
             ..Limits::default()
         };
-        let (lines, storm) = cut(&["1234\n12", "345"], limits);
+        let (lines, storm) = split(&["1234\n12", "345"], limits);
         assert_eq!(lines[0], line(1, "1234", true));
         assert_eq!(
             storm,
@@ -281,13 +283,13 @@ mod tests {
                 limit: 4
             })
         );
-        let (lines, storm) = cut(&["1\n2\n3\n4\n"], limits);
+        let (lines, storm) = split(&["1\n2\n3\n4\n"], limits);
         assert_eq!((lines.len(), storm), (3, Some(Storm::Lines { limit: 3 })));
         let many = Limits {
             lines: 99,
             ..limits
         };
-        let (lines, storm) = cut(&["1\n2\n3\n4\n", "1\n2\n3\n4\n", "1\n2\n3\n"], many);
+        let (lines, storm) = split(&["1\n2\n3\n4\n", "1\n2\n3\n4\n", "1\n2\n3\n"], many);
         assert_eq!(lines.len(), 11);
         assert_eq!(
             storm,
@@ -299,8 +301,8 @@ mod tests {
     }
 
     #[test]
-    fn a_burst_is_what_comes_for_one_message() {
-        let mut lines = Lines::default();
+    fn burst_limits_apply_per_message() {
+        let mut lines = LineSplitter::default();
         lines.set_limits(Limits {
             burst_lines: 2,
             burst_bytes: 9,
@@ -323,9 +325,9 @@ mod tests {
     }
 
     #[test]
-    fn a_line_taken_before_its_end_is_one_line() {
+    fn a_line_taken_before_its_line_ending_counts_once() {
         for end in ["\n", "\r\n", ""] {
-            let mut lines = Lines::default();
+            let mut lines = LineSplitter::default();
             let mut out = Vec::new();
             lines.push(b"a\nb", &mut out).expect("no storm");
             assert_eq!(lines.unfinished(), b"b");

@@ -1,4 +1,4 @@
-//! One outside program: starting it, its pipes, waiting for it, and ending it.
+//! One external program: spawning it, its pipes, waiting for it, and terminating it.
 
 use std::{
     collections::VecDeque,
@@ -20,11 +20,11 @@ use sibcheck_base::{interrupt::Interrupt, node_clock::NodeClock, time::nanos};
 use super::{
     DATA_DIR_VARIABLE, DEFAULT_IDLE_TIMEOUT, ExternalError, Idle, Launch, Limits, Line, Unsettled,
     WaitOutcome,
-    crowd::{self, Crowd},
-    files::{last_words, locate},
+    contention::{self, Contention},
+    files::{locate, read_stderr_tail},
     guardian::Guardian,
-    idle::{self, Activity, Before, Watch},
-    lines::{Lines, Storm},
+    idle::{self, Activity, IdleDetector, PidBaseline},
+    lines::{LineSplitter, Storm},
     now,
     tracer::{Leaks, Tracer},
 };
@@ -32,40 +32,40 @@ use super::{
 /// The bytes read at once: as much as a pipe holds by default.
 const CHUNK_BYTES: usize = 64 << 10;
 /// The number of chunks read before the deadline and the input are checked again.
-const CHUNKS_PER_TURN: usize = 16;
-/// How long the program is checked without sleeping in between: most programs are idle by then.
-const EAGER: Duration = Duration::from_micros(200);
-/// The bounds of a sleep between checks, see [`nap_after`]. Output or the end of the program interrupts it.
-const SHORTEST_NAP: Duration = Duration::from_micros(20);
-const LONGEST_NAP: Duration = Duration::from_millis(1);
-/// The longest sleep while output or the end of a traced program is awaited, since its stops do not interrupt it.
-const LONGEST_TRACED_NAP: Duration = Duration::from_micros(40);
-/// If a traced program computes for this long without reading the clock, virtual time advances: it may depend
-/// on other threads that wait for a time.
-const COMPUTING: Duration = Duration::from_millis(100);
+const MAX_CHUNKS_PER_READ: usize = 16;
+/// How long to busy-wait, checking the program without sleeping: most programs are idle by then.
+const SPIN_DURATION: Duration = Duration::from_micros(200);
+/// The bounds of a sleep between checks, see [`backoff`]. Output or the program's exit interrupts it.
+const MIN_SLEEP: Duration = Duration::from_micros(20);
+const MAX_SLEEP: Duration = Duration::from_millis(1);
+/// The maximum sleep while waiting for a traced program's output or exit, since ptrace-stops do not interrupt it.
+const MAX_TRACED_SLEEP: Duration = Duration::from_micros(40);
+/// If a traced program computes for this long without reading the clock, virtual time advances: it may depend on other
+/// threads that are in a timed wait.
+const CPU_BOUND_THRESHOLD: Duration = Duration::from_millis(100);
 /// How much virtual time a traced program may take to exit when its input is closed.
-const TIME_TO_END: Duration = Duration::from_mins(1);
-/// The longest sleep, so that an interrupt, or an end that cannot wake us, is noticed.
-const LONGEST_DEAFNESS: Duration = Duration::from_millis(50);
-/// The longest time between two checks that counts as patience. If there is more, this process could not run
-/// either, and the program most likely neither.
-const LONGEST_CHECK: Duration = Duration::from_millis(5);
-/// The same if stops of a traced program were handled in between, which may take long.
-const LONGEST_PUMP: Duration = Duration::from_secs(2);
-/// By how many times its patience a program's time is extended at most when others kept it from running.
-const MOST_HELD_UP: u32 = 9;
-/// The maximum time from a closed pipe to the end of the process that closed it.
-const DEATH_NOTICE: Duration = Duration::from_millis(500);
-/// The maximum time from SIGKILL to the end. A process that takes longer hangs in a system call.
-const KILL_NOTICE: Duration = Duration::from_secs(5);
+const VIRTUAL_EXIT_TIMEOUT: Duration = Duration::from_mins(1);
+/// The maximum timeout of one `poll`, so that an interrupt, or an exit that cannot wake us, is noticed.
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The maximum time between two checks that counts towards the timeout. In a longer gap this process was not scheduled,
+/// and most likely neither was the program.
+const MAX_CHECK_GAP: Duration = Duration::from_millis(5);
+/// Like [`MAX_CHECK_GAP`], if ptrace-stops were handled in between, which may take long.
+const MAX_CHECK_GAP_AFTER_STOPS: Duration = Duration::from_secs(2);
+/// The maximum extension of a timeout for CPU contention, as a multiple of the timeout.
+const MAX_EXTENSION_FACTOR: u32 = 9;
+/// The maximum time from a closed pipe to the exit of the process that closed it.
+const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
+/// The maximum time from SIGKILL to the exit. A process that takes longer hangs in a system call.
+const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum time from SIGSTOP until all threads are stopped.
-const STOP_NOTICE: Duration = Duration::from_secs(1);
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of rounds of killing descendants that were started meanwhile.
-const KILL_ROUNDS: usize = 8;
+const MAX_KILL_ROUNDS: usize = 8;
 const TRACE_REMEDY: &str = "it needs ptrace and seccomp (in a container: `--cap-add SYS_PTRACE`, and a profile that allows both); without them: `--time lockstep` or `--time real`";
 const READ_REMEDY: &str = "this is the machine's fault; raise `ulimit -n` if files ran out, else run again with `--time real`";
 
-/// How a program was ended.
+/// How a program terminated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ended {
     /// Its exit status, if known.
@@ -80,27 +80,27 @@ pub struct Process {
     stderr_file: PathBuf,
     child: Child,
     group: Pid,
-    /// Ends the process group if this process dies.
+    /// Kills the process group if this process dies.
     guardian: Option<&'static Guardian>,
-    /// A pidfd, which becomes readable when the process ends; `None` on kernels before 5.3.
-    end: Option<OwnedFd>,
+    /// Becomes readable when the process exits; `None` on kernels before 5.3.
+    pidfd: Option<OwnedFd>,
     stdin: Option<ChildStdin>,
     stdout: ChildStdout,
-    stdout_ended: bool,
+    stdout_closed: bool,
     /// Input for which the pipe had no room.
     unsent: VecDeque<Unsent>,
-    lines: Lines,
+    lines: LineSplitter,
     line: Vec<u8>,
     chunk: Box<[u8]>,
-    watch: Option<Watch>,
+    detector: Option<IdleDetector>,
     /// The tracer, if the program is on a simulated clock.
     tracer: Option<Tracer>,
-    patience: Duration,
+    idle_timeout: Duration,
     started: Instant,
-    crowd: Crowd,
+    contention: Contention,
     paused: bool,
-    /// It has ended and was waited for, so its process id may belong to another process by now.
-    gone: bool,
+    /// The process has exited and was reaped, so its pid may have been reused.
+    reaped: bool,
     status: Option<ExitStatus>,
     /// Aborts every wait for the program once it is raised.
     interrupt: Interrupt,
@@ -112,7 +112,7 @@ impl fmt::Debug for Process {
             .debug_struct("Process")
             .field("name", &self.name)
             .field("id", &self.child.id())
-            .field("gone", &self.gone)
+            .field("gone", &self.reaped)
             .finish_non_exhaustive()
     }
 }
@@ -123,29 +123,29 @@ struct Unsent {
     written: usize,
 }
 
-/// Tracks whether a traced program computes without reading the clock.
-struct Computing {
+/// A sample of CPU time, to detect a traced program that computes without reading the clock.
+struct CpuSample {
     /// The time of the last check.
-    looked: Instant,
-    /// Its processor time at that check; `None` before the first.
-    computed: Option<Duration>,
+    sampled_at: Instant,
+    /// The program's CPU time at that check; `None` before the first.
+    cpu_time: Option<Duration>,
 }
 
-impl Computing {
-    fn since(moment: Instant) -> Self {
+impl CpuSample {
+    fn since(instant: Instant) -> Self {
         Self {
-            looked: moment,
-            computed: None,
+            sampled_at: instant,
+            cpu_time: None,
         }
     }
 }
 
-/// The result of one turn of reading and writing.
-enum Turn {
+/// The result of one round of non-blocking writes and reads.
+enum Transfer {
     /// Nothing was read.
-    Quiet,
-    /// Output came.
-    Read,
+    NoOutput,
+    /// Output was read.
+    Output,
     /// The program closed a pipe.
     Closed(&'static str),
 }
@@ -169,68 +169,68 @@ impl Process {
             .argv
             .split_first()
             .ok_or_else(|| ExternalError::NoProgram { name: name.clone() })?;
-        let found = locate(name, program)?;
+        let executable = locate(name, program)?;
         let (folder, stderr) = launch.create_files()?;
-        let mut command = launch.command(&found, &folder);
+        let mut command = launch.command(&executable, &folder);
         command.args(arguments).stderr(stderr);
         let guardian = launch.guard.as_deref().and_then(Guardian::of_this_process);
         if let Some(guardian) = guardian {
-            let (name, token) = guardian.variable();
+            let (name, token) = guardian.env_variable();
             command.env(name, token);
         }
-        let before = Before::now();
-        let failed = |source| ExternalError::Spawn {
+        let baseline = PidBaseline::now();
+        let spawn_error = |source| ExternalError::Spawn {
             name: name.clone(),
             program: program.clone(),
             source,
         };
-        let mut child = command.spawn().map_err(failed)?;
+        let mut child = command.spawn().map_err(spawn_error)?;
         let (Some(stdin), Some(stdout)) = (child.stdin.take(), child.stdout.take()) else {
-            return Err(failed(io::ErrorKind::BrokenPipe.into()));
+            return Err(spawn_error(io::ErrorKind::BrokenPipe.into()));
         };
         let group = Pid::from_child(&child);
         if let Some(guardian) = guardian {
-            guardian.begin(child.id());
+            guardian.register_group(child.id());
         }
         let mut process = Self {
             name: name.clone(),
             stderr_file: launch.stderr_file.clone(),
-            end: end_of(group),
+            pidfd: open_pidfd(group),
             group,
             guardian,
             child,
             stdin: Some(stdin),
             stdout,
-            stdout_ended: false,
+            stdout_closed: false,
             unsent: VecDeque::new(),
-            lines: Lines::default(),
+            lines: LineSplitter::default(),
             line: Vec::new(),
             chunk: vec![0; CHUNK_BYTES].into_boxed_slice(),
-            watch: None,
+            detector: None,
             tracer: None,
-            patience: DEFAULT_IDLE_TIMEOUT,
+            idle_timeout: DEFAULT_IDLE_TIMEOUT,
             started: now(),
-            crowd: Crowd::default(),
+            contention: Contention::default(),
             paused: false,
-            gone: false,
+            reaped: false,
             status: None,
             interrupt: launch.interrupt.clone(),
         };
-        // From here on an error drops the process, which ends it.
+        // From here on an error drops the process, which kills it.
         if let Some(tracing) = launch.tracing {
-            let files = launch.stderr_file.as_path();
-            process.tracer = match Tracer::seize(process.id(), tracing, files, &folder) {
+            let path_prefix = launch.stderr_file.as_path();
+            process.tracer = match Tracer::seize(process.id(), tracing, path_prefix, &folder) {
                 Ok(tracer) => Some(tracer),
-                Err(source) => return Err(process.system(Self::TRACE, source)),
+                Err(source) => return Err(process.system_error(Self::TRACE, source)),
             };
         }
         process
-            .prepare(&folder, before)
-            .map_err(|source| process.system("watch the process", source))?;
+            .prepare(&folder, baseline)
+            .map_err(|source| process.system_error("watch the process", source))?;
         Ok(process)
     }
 
-    fn prepare(&mut self, folder: &Path, before: Before) -> io::Result<()> {
+    fn prepare(&mut self, folder: &Path, baseline: PidBaseline) -> io::Result<()> {
         if let Some(stdin) = &self.stdin {
             ioctl_fionbio(stdin, true)?;
         }
@@ -238,61 +238,59 @@ impl Process {
         if idle::supported() {
             let mut variable = format!("{DATA_DIR_VARIABLE}=").into_bytes();
             variable.extend_from_slice(folder.as_os_str().as_encoded_bytes());
-            let before = self.tracer.is_none().then_some(before);
-            self.watch = Some(Watch::new(self.child.id(), variable, before)?);
+            let baseline = self.tracer.is_none().then_some(baseline);
+            self.detector = Some(IdleDetector::new(self.child.id(), variable, baseline)?);
         }
         Ok(())
     }
 
-    /// Whether it is traced, that is on a simulated clock.
+    /// Whether the program is traced, that is on a simulated clock.
     pub fn is_traced(&self) -> bool {
         self.tracer.is_some()
     }
 
-    /// The current time since the start of the run, for a program on a simulated clock. It can be later than
-    /// the time last set, if the program polled its clock or computed for long.
+    /// Returns the virtual time since the start of the run, for a traced program. It can be later than the time last
+    /// set, if the program polled its clock or computed for long.
     pub fn time(&self) -> Option<Duration> {
         let tracer = self.tracer.as_ref()?;
         Some(Duration::from_nanos(tracer.now()))
     }
 
-    /// Sets the current time of the run, which never goes back.
+    /// Advances virtual time to `time`; it never goes back.
     pub fn pass_to(&mut self, time: Duration) {
         if let Some(tracer) = &mut self.tracer {
-            tracer.pass_to(nanos(time));
+            tracer.advance_to(nanos(time));
         }
     }
 
-    /// Replaces its clock, if it is on a simulated clock.
+    /// Replaces the clock of a traced program.
     pub fn set_clock(&mut self, clock: NodeClock) {
         if let Some(tracer) = &mut self.tracer {
             tracer.set_clock(clock);
         }
     }
 
-    /// Whether a program on a simulated clock has used it since the last call in a way that a wrong clock
-    /// affects: it read the wall clock, or a wait for a time of the wall clock ended; or, while the clock
-    /// runs at a wrong rate, it read any clock, or any wait for a time ended. Readings without further effect
-    /// count too.
+    /// Whether a traced program has used its clock since the last call in a way that a clock fault affects: it read the
+    /// wall clock, or a wait with a wall-clock deadline timed out; or, while the clock drifts, it read any clock, or
+    /// any wait timed out. Reads without further effect count too.
     pub fn clock_was_used(&mut self) -> bool {
         self.tracer.as_mut().is_some_and(Tracer::clock_was_used)
     }
 
-    /// When the first of its timers and waits is due, if it is on a simulated clock; `None` while it is
-    /// paused.
+    /// Returns when the next timer or timed wait of a traced program expires; `None` while it is paused.
     pub fn due(&self) -> Option<Duration> {
         let tracer = self
             .tracer
             .as_ref()
-            .filter(|_| !self.paused && !self.gone)?;
+            .filter(|_| !self.paused && !self.reaped)?;
         tracer.due().map(Duration::from_nanos)
     }
 
-    /// Lets the first of its timers and waits that is due now go off. Call [`Process::settle`] next.
+    /// Fires the first timer or timed wait that is due now. Call [`Process::settle`] next.
     ///
     /// # Errors
     ///
-    /// When the program is gone.
+    /// When the program has exited.
     pub fn fire(&mut self) -> Result<(), ExternalError> {
         self.check_alive()?;
         let Some(tracer) = &mut self.tracer else {
@@ -301,11 +299,11 @@ impl Process {
         let fired = tracer.fire();
         fired
             .map(drop)
-            .map_err(|source| self.system("wake the program", source))
+            .map_err(|source| self.system_error("wake the program", source))
     }
 
-    /// Makes the program crash just before its n-th write, sync, rename or removal of a file from now; `None`
-    /// cancels that. Returns false where this is not supported.
+    /// Sets a crash point: the program crashes just before its n-th write, sync, rename or removal of a file from now;
+    /// `None` clears it. Returns false where this is not supported.
     pub fn doom(&mut self, nth: Option<u32>) -> bool {
         match &mut self.tracer {
             Some(tracer) => {
@@ -316,20 +314,19 @@ impl Process {
         }
     }
 
-    /// Whether it polls for input all the time, so that only a simulated clock lets it become idle.
+    /// Whether the program busy-polls for input, so that only a simulated clock lets it become idle.
     #[doc(hidden)]
     pub fn polls_constantly(&self) -> bool {
         self.tracer.as_ref().is_some_and(Tracer::polls_constantly)
     }
 
-    /// Whether it died because of [`Process::doom`].
+    /// Whether the program crashed at the crash point set by [`Process::doom`].
     pub fn fell(&self) -> bool {
         self.tracer.as_ref().is_some_and(Tracer::has_crashed)
     }
 
-    /// Simulates a loss of power after it was killed: resets its folder to what is guaranteed to be on
-    /// storage. Returns how many files were set back; `None` where that cannot be known and nothing was
-    /// changed.
+    /// Simulates a power loss after the program was killed: reverts its folder to the durable state. Returns how many
+    /// files were reverted; `None` if the durable state is unknown and nothing was changed.
     ///
     /// # Errors
     ///
@@ -339,30 +336,30 @@ impl Process {
             return Ok(None);
         };
         let lost = tracer.lose_power(keeps_names);
-        lost.map_err(|source| self.system("set back the node's files", source))
+        lost.map_err(|source| self.system_error("set back the node's files", source))
     }
 
-    /// What the program did that could not be bound to virtual time.
+    /// Returns what the program did that could not be bound to virtual time.
     pub fn leaks(&self) -> Option<&Leaks> {
         self.tracer.as_ref().map(Tracer::leaks)
     }
 
-    /// Handles the stops of a traced program, and resumes its threads. Returns whether there were any.
-    fn pump(&mut self) -> Result<bool, ExternalError> {
+    /// Handles the ptrace-stops of a traced program, and resumes its threads. Returns whether there were any.
+    fn handle_stops(&mut self) -> Result<bool, ExternalError> {
         let Some(tracer) = &mut self.tracer else {
             return Ok(false);
         };
-        let pumped = tracer.pump();
-        let births = tracer.take_births();
-        let any = match pumped {
+        let handled = tracer.handle_stops();
+        let spawned = tracer.take_spawned_threads();
+        let any = match handled {
             Ok(any) => any,
-            Err(source) => return Err(self.system(Self::TRACE, source)),
+            Err(source) => return Err(self.system_error(Self::TRACE, source)),
         };
-        if any && let Some(watch) = &mut self.watch {
-            watch.stir();
-            for (process, thread) in births {
-                if let Err(source) = watch.learn(process, thread) {
-                    return Err(self.system("read /proc", source));
+        if any && let Some(detector) = &mut self.detector {
+            detector.invalidate();
+            for (process, thread) in spawned {
+                if let Err(source) = detector.add_spawned(process, thread) {
+                    return Err(self.system_error("read /proc", source));
                 }
             }
         }
@@ -374,39 +371,41 @@ impl Process {
         &self.name
     }
 
-    /// Its process id, which is also the id of its process group.
+    /// The program's pid, which is also the id of its process group.
     pub fn id(&self) -> u32 {
         self.child.id()
     }
 
-    /// How long to wait for the program to become idle before [`Idle::Never`]. Allow more for a first
-    /// request: some languages take seconds to start.
-    pub fn set_patience(&mut self, patience: Duration) {
-        self.patience = patience;
+    /// Sets the idle timeout: how long to wait for the program to become idle before [`Idle::Never`]. Allow more for a
+    /// first request: some languages take seconds to start.
+    pub fn set_patience(&mut self, timeout: Duration) {
+        self.idle_timeout = timeout;
     }
 
-    /// Whether it could not run for most of its life although it wanted to, because others kept all processors
-    /// busy. False if that is not known.
+    /// Whether the program spent most of its lifetime waiting for a CPU, because others kept all CPUs busy. False if
+    /// unknown.
     pub fn was_held_up(&self) -> bool {
-        let watch = self.watch.as_ref();
-        watch.is_some_and(|watch| watch.held_up_ever() > self.started.elapsed() / 2)
-            || self.crowd.took_most()
+        let detector = self.detector.as_ref();
+        detector.is_some_and(|detector| detector.total_run_delay() > self.started.elapsed() / 2)
+            || self.contention.lost_most()
     }
 
-    /// After [`Idle::Never`]: whether others kept it from running for so long that nothing is known about it.
+    /// After [`Idle::Never`]: whether the program was starved of CPU time for so long that the timeout proves nothing.
     pub fn was_starved(&self) -> bool {
-        self.crowd.starved
+        self.contention.starved
     }
 
-    /// Its processor time so far, without that of threads that have ended. 0 if that is not known.
+    /// Returns the program's CPU time so far, without that of exited threads; 0 if unknown.
     pub fn computed(&self) -> Duration {
-        self.watch.as_ref().map_or(Duration::ZERO, Watch::computed)
+        self.detector
+            .as_ref()
+            .map_or(Duration::ZERO, IdleDetector::cpu_time)
     }
 
-    /// By how much a patience has to be extended, since others kept the program from running while it was waited
-    /// for.
-    pub fn extension(&self, patience: Duration) -> Duration {
-        self.crowd.lacked().min(patience * MOST_HELD_UP)
+    /// Returns by how much a timeout has to be extended for the time that the program lost to CPU contention while it
+    /// was waited for.
+    pub fn extension(&self, timeout: Duration) -> Duration {
+        self.contention.lost().min(timeout * MAX_EXTENSION_FACTOR)
     }
 
     /// Sets the limits for the program's output.
@@ -414,7 +413,7 @@ impl Process {
         self.lines.set_limits(limits);
     }
 
-    /// The program's output after the last line ending.
+    /// Returns the program's output after the last line ending.
     pub fn unfinished(&self) -> &[u8] {
         self.lines.unfinished()
     }
@@ -445,7 +444,7 @@ impl Process {
     ///
     /// As [`Process::deliver`].
     pub fn settle(&mut self, out: &mut Vec<Line>) -> Result<Idle, ExternalError> {
-        let deadline = now() + self.patience;
+        let deadline = now() + self.idle_timeout;
         self.settle_until(deadline, out)
     }
 
@@ -475,9 +474,9 @@ impl Process {
                 Ok(())
             }
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
-                Err(self.closed("stdin", out))
+                Err(self.on_pipe_closed("stdin", out))
             }
-            Err(error) => Err(self.system("write to stdin", error)),
+            Err(error) => Err(self.system_error("write to stdin", error)),
         };
         self.line = bytes;
         result
@@ -490,16 +489,16 @@ impl Process {
     /// As [`Process::deliver`].
     pub fn collect(&mut self, out: &mut Vec<Line>) -> Result<(), ExternalError> {
         self.check_alive()?;
-        match self.turn(out)? {
-            Turn::Closed(stream) => Err(self.closed(stream, out)),
-            Turn::Quiet if self.has_ended() => Err(self.died(out)),
-            Turn::Read | Turn::Quiet => Ok(()),
+        match self.transfer(out)? {
+            Transfer::Closed(stream) => Err(self.on_pipe_closed(stream, out)),
+            Transfer::NoOutput if self.has_exited() => Err(self.on_exit(out)),
+            Transfer::Output | Transfer::NoOutput => Ok(()),
         }
     }
 
-    /// Lets real time pass until the program has written a line and is idle again, `up_to` is over, or it is
-    /// clear that waiting is in vain: for programs with timers of their own. A program that writes but does not
-    /// become idle is given its patience.
+    /// Lets real time pass until the program has written a line and is idle again, `up_to` has elapsed, or it is clear
+    /// that no output can come: for programs with timers of their own. A program that writes but does not become idle
+    /// is given the idle timeout.
     ///
     /// # Errors
     ///
@@ -511,76 +510,83 @@ impl Process {
     ) -> Result<WaitOutcome, ExternalError> {
         self.check_alive()?;
         self.lines.begin_burst();
-        if let Some(watch) = &mut self.watch {
-            watch.begin();
+        if let Some(detector) = &mut self.detector {
+            detector.begin_wait();
         }
         let deadline = now() + up_to;
-        let mut held_up_for = Duration::ZERO;
-        let crowd = self.crowd;
+        let mut extension = Duration::ZERO;
+        let contention = self.contention;
         let before = out.len();
         loop {
-            // What it wrote before is read next.
-            let for_ever = self.rests_for_ever()?;
-            match self.turn(out)? {
-                Turn::Closed(stream) => return Err(self.closed(stream, out)),
-                Turn::Read | Turn::Quiet => {}
+            // Checked first, so that any earlier output is read next.
+            let idle_indefinitely = self.is_idle_indefinitely()?;
+            match self.transfer(out)? {
+                Transfer::Closed(stream) => return Err(self.on_pipe_closed(stream, out)),
+                Transfer::Output | Transfer::NoOutput => {}
             }
             if out.len() > before {
-                let deadline = deadline + held_up_for;
-                let settled = self.settle_until(deadline.min(now() + self.patience), out)?;
+                let deadline = deadline + extension;
+                let settled = self.settle_until(deadline.min(now() + self.idle_timeout), out)?;
                 return Ok(match settled {
                     Idle::Reached | Idle::Paused => WaitOutcome::Wrote,
                     Idle::Never(_) => WaitOutcome::Busy,
                 });
             }
-            if self.has_ended() {
-                return Err(self.died(out));
+            if self.has_exited() {
+                return Err(self.on_exit(out));
             }
             self.check_interrupt()?;
-            if for_ever {
+            if idle_indefinitely {
                 return Ok(WaitOutcome::ForEver);
             }
-            let mut left = (deadline + held_up_for).saturating_duration_since(now());
-            if left.is_zero() && !up_to.is_zero() {
-                held_up_for = self.held_up(crowd).min(up_to * MOST_HELD_UP);
-                left = (deadline + held_up_for).saturating_duration_since(now());
+            let mut remaining = (deadline + extension).saturating_duration_since(now());
+            if remaining.is_zero() && !up_to.is_zero() {
+                extension = self.run_delay(contention).min(up_to * MAX_EXTENSION_FACTOR);
+                remaining = (deadline + extension).saturating_duration_since(now());
             }
-            if left.is_zero() {
-                let rests = matches!(self.look_anew(), Ok(None | Some(Activity::Asleep)));
-                return Ok(if rests {
+            if remaining.is_zero() {
+                let idle = matches!(self.recheck_activity(), Ok(None | Some(Activity::Idle)));
+                return Ok(if idle {
                     WaitOutcome::Silent
                 } else {
                     WaitOutcome::Busy
                 });
             }
-            let moment = now();
-            self.nap(left);
-            self.crowd
-                .add(moment.elapsed(), crowd::running(), crowd::processors());
+            let sleep_start = now();
+            self.sleep(remaining);
+            self.contention.add(
+                sleep_start.elapsed(),
+                contention::runnable_threads(),
+                contention::cpu_count(),
+            );
         }
     }
 
-    /// Whether the program is paused, or idle until it gets new input. False if that is not known.
+    /// Whether the program is paused, or idle until it gets new input. False if unknown.
     ///
     /// # Errors
     ///
     /// When `/proc` cannot be read.
-    fn rests_for_ever(&mut self) -> Result<bool, ExternalError> {
+    fn is_idle_indefinitely(&mut self) -> Result<bool, ExternalError> {
         if self.paused {
             return Ok(true);
         }
         if !self.unsent.is_empty() || self.is_traced() {
             return Ok(false);
         }
-        let rests = self.look_anew()? == Some(Activity::Asleep);
-        Ok(rests && self.watch.as_ref().is_some_and(Watch::waits_for_ever))
+        let idle = self.recheck_activity()? == Some(Activity::Idle);
+        Ok(idle
+            && self
+                .detector
+                .as_ref()
+                .is_some_and(IdleDetector::blocks_indefinitely))
     }
 
     /// Stops the process group (SIGSTOP), and returns once all its threads are stopped.
     ///
     /// # Errors
     ///
-    /// When the program is gone.
+    /// When the program has exited.
     pub fn pause(&mut self) -> Result<(), ExternalError> {
         self.check_alive()?;
         if self.is_traced() {
@@ -590,24 +596,24 @@ impl Process {
         }
         self.signal(Signal::STOP)?;
         self.paused = true;
-        let deadline = now() + STOP_NOTICE;
-        while let Some(watch) = &mut self.watch
+        let deadline = now() + STOP_TIMEOUT;
+        while let Some(detector) = &mut self.detector
             && now() < deadline
         {
-            match watch.is_stopped() {
-                Ok(false) => std::thread::sleep(SHORTEST_NAP),
+            match detector.is_stopped() {
+                Ok(false) => std::thread::sleep(MIN_SLEEP),
                 Ok(true) => break,
-                Err(source) => return Err(self.system("read /proc", source)),
+                Err(source) => return Err(self.system_error("read /proc", source)),
             }
         }
         Ok(())
     }
 
-    /// Lets it continue (SIGCONT). Call [`Process::settle`] next.
+    /// Resumes the program (SIGCONT). Call [`Process::settle`] next.
     ///
     /// # Errors
     ///
-    /// When the program is gone.
+    /// When the program has exited.
     pub fn resume(&mut self) -> Result<(), ExternalError> {
         self.check_alive()?;
         self.paused = false;
@@ -617,9 +623,9 @@ impl Process {
         self.signal(Signal::CONT)
     }
 
-    /// Kills the process group and the known descendants immediately (SIGKILL), and waits for the end.
+    /// Kills the process group and the known descendants immediately (SIGKILL), and waits for the exit.
     pub fn kill(&mut self) -> Ended {
-        let killed = !self.has_ended();
+        let killed = !self.has_exited();
         self.kill_all();
         Ended {
             status: self.status,
@@ -627,49 +633,49 @@ impl Process {
         }
     }
 
-    /// Closes its stdin, which tells a program to exit. [`Process::stop`] waits for that.
+    /// Closes the program's stdin, which asks it to exit. [`Process::stop`] waits for that.
     pub fn close_input(&mut self) {
         // Unsent input is dropped: waiting for it would keep stdin open for ever.
         self.unsent.clear();
         self.stdin = None;
     }
 
-    /// Ends it gracefully: closes stdin, waits up to `grace` for its end, then kills what is left of the
-    /// group. Returns its remaining output, as far as the limits allow.
+    /// Shuts the program down gracefully: closes stdin, waits up to `grace` for its exit, then kills what is left of
+    /// the group. Returns its remaining output, as far as the limits allow.
     pub fn stop(&mut self, grace: Duration, out: &mut Vec<Line>) -> Ended {
         if self.paused {
-            // An error means that it is gone already.
+            // An error means that it has exited already.
             let _ = self.resume();
         }
         let deadline = now() + grace;
         self.close_input();
-        let end = self.time().unwrap_or_default() + TIME_TO_END;
-        while !self.has_ended() && now() < deadline && !self.interrupt.is_raised() {
+        let exit_deadline = self.time().unwrap_or_default() + VIRTUAL_EXIT_TIMEOUT;
+        while !self.has_exited() && now() < deadline && !self.interrupt.is_raised() {
             if self.is_traced() {
                 // Virtual time passes, since it may wait for a timer before it exits.
-                let rests = self.settle_until(deadline, out).is_ok();
-                let due = self.due().filter(|due| *due <= end);
+                let idle = self.settle_until(deadline, out).is_ok();
+                let due = self.due().filter(|due| *due <= exit_deadline);
                 match due {
-                    Some(due) if rests => {
+                    Some(due) if idle => {
                         self.pass_to(due);
                         let _ = self.fire();
                         continue;
                     }
-                    _ if !self.has_ended() && rests => break,
+                    _ if !self.has_exited() && idle => break,
                     _ => {}
                 }
             }
             if self.read(out).is_err() {
                 break;
             }
-            self.nap(
+            self.sleep(
                 deadline
                     .saturating_duration_since(now())
-                    .min(LONGEST_NAP * 10),
+                    .min(MAX_SLEEP * 10),
             );
         }
-        if !self.gone && self.has_ended() {
-            self.read_rest(out);
+        if !self.reaped && self.has_exited() {
+            self.drain_stdout(out);
         }
         self.kill()
     }
@@ -680,152 +686,169 @@ impl Process {
         out: &mut Vec<Line>,
     ) -> Result<Idle, ExternalError> {
         self.check_alive()?;
-        if let Some(watch) = &mut self.watch {
-            watch.begin();
+        if let Some(detector) = &mut self.detector {
+            detector.begin_wait();
         }
         let mut was_unread = false;
-        let mut held_up_for = Duration::ZERO;
-        let crowd = self.crowd;
-        let (mut checked, mut unseen) = (now(), Duration::ZERO);
-        let mut eager_until = deadline.min(now() + EAGER);
-        let mut eager = true;
-        let mut active = now();
-        let mut computing = Computing::since(now());
+        let mut extension = Duration::ZERO;
+        let contention = self.contention;
+        let (mut last_check, mut stalled) = (now(), Duration::ZERO);
+        let mut spin_until = deadline.min(now() + SPIN_DURATION);
+        let mut spinning = true;
+        let mut last_active = now();
+        let mut cpu_sample = CpuSample::since(now());
         loop {
-            let mut longest = LONGEST_CHECK;
-            if self.pump()? {
-                (active, longest) = (now(), LONGEST_PUMP);
-                computing = Computing::since(active);
-                eager_until = active + EAGER;
+            let mut max_gap = MAX_CHECK_GAP;
+            if self.handle_stops()? {
+                (last_active, max_gap) = (now(), MAX_CHECK_GAP_AFTER_STOPS);
+                cpu_sample = CpuSample::since(last_active);
+                spin_until = last_active + SPIN_DURATION;
             }
-            match self.turn(out)? {
-                Turn::Closed(stream) => return Err(self.closed(stream, out)),
-                Turn::Read => active = now(),
-                Turn::Quiet => {}
+            match self.transfer(out)? {
+                Transfer::Closed(stream) => return Err(self.on_pipe_closed(stream, out)),
+                Transfer::Output => last_active = now(),
+                Transfer::NoOutput => {}
             }
             if self.paused {
                 return Ok(Idle::Paused);
             }
             let unread = self
                 .has_unread_input()
-                .map_err(|source| self.system("ask for unread input", source))?;
+                .map_err(|source| self.system_error("ask for unread input", source))?;
             // Checks made while there was unread input prove nothing about the time after it was read.
             if std::mem::replace(&mut was_unread, unread)
-                && let Some(watch) = &mut self.watch
+                && let Some(detector) = &mut self.detector
             {
-                watch.stir();
+                detector.invalidate();
             }
             let is_due = unread && self.due().is_some();
-            // In the first phase without sleeps, a program with unread input need not be checked: it is busy.
-            let looked = if unread && eager && self.watch.is_some() {
+            // While spinning, a program with unread input need not be checked: it is busy.
+            let activity = if unread && spinning && self.detector.is_some() {
                 Some(Activity::Busy)
             } else {
-                self.look()?
+                self.check_activity()?
             };
-            let unsettled = match looked {
+            let unsettled = match activity {
                 None => return Ok(Idle::Never(Unsettled::Unobservable)),
-                Some(Activity::Dead) => return Err(self.died(out)),
-                // A program on a simulated clock may wait for a time before it reads.
-                Some(Activity::Asleep) if unread && !is_due => Unsettled::InputUnread,
+                Some(Activity::Dead) => return Err(self.on_exit(out)),
+                // A traced program may be in a timed wait before it reads.
+                Some(Activity::Idle) if unread && !is_due => Unsettled::InputUnread,
                 // Everything written before it became idle is in the pipe.
-                Some(Activity::Asleep) => match self.turn(out)? {
+                Some(Activity::Idle) => match self.transfer(out)? {
                     // A thread that was stopped may just have been resumed.
-                    Turn::Quiet if self.pump()? => continue,
-                    Turn::Quiet => {
+                    Transfer::NoOutput if self.handle_stops()? => continue,
+                    Transfer::NoOutput => {
                         if let Some(tracer) = &mut self.tracer {
-                            tracer.rested();
+                            tracer.on_idle();
                         }
                         return Ok(Idle::Reached);
                     }
-                    Turn::Closed(stream) => return Err(self.closed(stream, out)),
-                    Turn::Read => continue,
+                    Transfer::Closed(stream) => return Err(self.on_pipe_closed(stream, out)),
+                    Transfer::Output => continue,
                 },
-                Some(Activity::Busy) if unread && eager => Unsettled::InputUnread,
+                Some(Activity::Busy) if unread && spinning => Unsettled::InputUnread,
                 Some(Activity::Busy) => Unsettled::Running,
             };
-            let moment = now();
-            unseen += (moment - checked).saturating_sub(longest);
-            if !eager {
-                self.crowd
-                    .add(moment - checked, crowd::running(), crowd::processors());
+            let instant = now();
+            stalled += (instant - last_check).saturating_sub(max_gap);
+            if !spinning {
+                self.contention.add(
+                    instant - last_check,
+                    contention::runnable_threads(),
+                    contention::cpu_count(),
+                );
             }
-            checked = moment;
+            last_check = instant;
             if unsettled == Unsettled::Running && self.is_traced() {
-                self.creep(&mut computing, moment)?;
+                self.advance_for_cpu_time(&mut cpu_sample, instant)?;
             }
-            eager = moment < eager_until;
-            // Endless stops keep this phase going for ever, but the patience still ends.
-            let mut left = (deadline + held_up_for + unseen).saturating_duration_since(moment);
-            if left.is_zero() {
-                // On a busy machine the program could not run all that time.
-                held_up_for = self.held_up(crowd).min(self.patience * MOST_HELD_UP);
-                left = (deadline + held_up_for + unseen).saturating_duration_since(moment);
+            spinning = instant < spin_until;
+            // Endless ptrace-stops keep this loop spinning, but the timeout still applies.
+            let mut remaining = (deadline + extension + stalled).saturating_duration_since(instant);
+            if remaining.is_zero() {
+                // On a busy machine the program may have waited for a CPU all that time.
+                extension = self
+                    .run_delay(contention)
+                    .min(self.idle_timeout * MAX_EXTENSION_FACTOR);
+                remaining = (deadline + extension + stalled).saturating_duration_since(instant);
             }
-            if left.is_zero() {
-                self.crowd.starved =
-                    !held_up_for.is_zero() && held_up_for == self.patience * MOST_HELD_UP;
+            if remaining.is_zero() {
+                self.contention.starved =
+                    !extension.is_zero() && extension == self.idle_timeout * MAX_EXTENSION_FACTOR;
                 return Ok(Idle::Never(unsettled));
             }
             self.check_interrupt()?;
-            if eager {
+            if spinning {
                 std::thread::yield_now();
             } else {
-                if self.has_ended() {
-                    return Err(self.died(out));
+                if self.has_exited() {
+                    return Err(self.on_exit(out));
                 }
-                await_any(&[self], nap_after(moment - active).min(left));
+                await_any(&[self], backoff(instant - last_active).min(remaining));
             }
         }
     }
 
-    /// How long others kept it from running since the present wait for it began, when the crowd was `before`.
-    fn held_up(&self, before: Crowd) -> Duration {
-        let waited = self.watch.as_ref().map_or(Duration::ZERO, Watch::held_up);
-        waited.max(self.crowd.lacked().saturating_sub(before.lacked()))
+    /// Returns how long the program has waited for a CPU since the current wait began, at contention `before`.
+    fn run_delay(&self, before: Contention) -> Duration {
+        let waited = self
+            .detector
+            .as_ref()
+            .map_or(Duration::ZERO, IdleDetector::run_delay);
+        waited.max(self.contention.lost().saturating_sub(before.lost()))
     }
 
-    /// Checks whether it is idle from now on, whatever was seen before.
-    fn look_anew(&mut self) -> Result<Option<Activity>, ExternalError> {
-        if let Some(watch) = &mut self.watch {
-            watch.stir();
+    /// Checks whether the program is idle, discarding the results of earlier checks.
+    fn recheck_activity(&mut self) -> Result<Option<Activity>, ExternalError> {
+        if let Some(detector) = &mut self.detector {
+            detector.invalidate();
         }
-        self.look()
+        self.check_activity()
     }
 
-    /// Checks whether it is idle; `None` if this system does not show that.
-    fn look(&mut self) -> Result<Option<Activity>, ExternalError> {
+    /// Checks whether the program is idle; `None` if this system does not expose that.
+    fn check_activity(&mut self) -> Result<Option<Activity>, ExternalError> {
         let tracer = self.tracer.as_ref();
-        let held = |thread| tracer.is_some_and(|tracer| tracer.is_held(thread));
-        let looked = self.watch.as_mut().map(|watch| watch.look(&held));
-        looked
+        let is_suspended = |thread| tracer.is_some_and(|tracer| tracer.is_suspended(thread));
+        let activity = self
+            .detector
+            .as_mut()
+            .map(|detector| detector.check(&is_suspended));
+        activity
             .transpose()
-            .map_err(|source| self.system("read /proc", source))
+            .map_err(|source| self.system_error("read /proc", source))
     }
 
-    /// Advances virtual time for a program that computes without reading the clock, by the processor time it
-    /// has used.
-    fn creep(&mut self, computing: &mut Computing, moment: Instant) -> Result<(), ExternalError> {
-        if moment - computing.looked < COMPUTING {
+    /// Advances virtual time for a program that computes without reading the clock, by the CPU time it has used.
+    fn advance_for_cpu_time(
+        &mut self,
+        cpu_sample: &mut CpuSample,
+        instant: Instant,
+    ) -> Result<(), ExternalError> {
+        if instant - cpu_sample.sampled_at < CPU_BOUND_THRESHOLD {
             return Ok(());
         }
-        computing.looked = moment;
-        let computed = self.computed();
-        let before = *computing.computed.get_or_insert(computed);
-        let by = computed.saturating_sub(before);
-        if by < COMPUTING / 2 {
+        cpu_sample.sampled_at = instant;
+        let cpu_time = self.computed();
+        let before = *cpu_sample.cpu_time.get_or_insert(cpu_time);
+        let used = cpu_time.saturating_sub(before);
+        if used < CPU_BOUND_THRESHOLD / 2 {
             return Ok(());
         }
-        computing.computed = Some(computed);
-        let crept = self.tracer.as_mut().map(|tracer| tracer.creep(nanos(by)));
-        crept
+        cpu_sample.cpu_time = Some(cpu_time);
+        let advanced = self
+            .tracer
+            .as_mut()
+            .map(|tracer| tracer.advance_for_cpu_time(nanos(used)));
+        advanced
             .transpose()
             .map(drop)
-            .map_err(|source| self.system("wake the program", source))
+            .map_err(|source| self.system_error("wake the program", source))
     }
 
     /// Writes unsent input and reads available output, both without waiting. Reading makes room in a full
     /// pipe, which may wake the program, so it invalidates earlier checks for idleness.
-    fn turn(&mut self, out: &mut Vec<Line>) -> Result<Turn, ExternalError> {
+    fn transfer(&mut self, out: &mut Vec<Line>) -> Result<Transfer, ExternalError> {
         while let Some(mut next) = self.unsent.pop_front() {
             match self.write(&next.bytes[next.written..]) {
                 Ok(written) => {
@@ -836,21 +859,21 @@ impl Process {
                     }
                 }
                 Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
-                    return Ok(Turn::Closed("stdin"));
+                    return Ok(Transfer::Closed("stdin"));
                 }
-                Err(error) => return Err(self.system("write to stdin", error)),
+                Err(error) => return Err(self.system_error("write to stdin", error)),
             }
         }
         let read = self.read(out)?;
-        if read && let Some(watch) = &mut self.watch {
-            watch.stir();
+        if read && let Some(detector) = &mut self.detector {
+            detector.invalidate();
         }
-        Ok(if self.stdout_ended {
-            Turn::Closed("stdout")
+        Ok(if self.stdout_closed {
+            Transfer::Closed("stdout")
         } else if read {
-            Turn::Read
+            Transfer::Output
         } else {
-            Turn::Quiet
+            Transfer::NoOutput
         })
     }
 
@@ -871,43 +894,42 @@ impl Process {
         Ok(written)
     }
 
-    /// Reads until no output is left, or up to the limit of one turn. Returns whether anything came.
+    /// Reads until no output is left, or up to [`MAX_CHUNKS_PER_READ`] chunks. Returns whether anything was read.
     fn read(&mut self, out: &mut Vec<Line>) -> Result<bool, ExternalError> {
         let mut any = false;
-        for _ in 0..CHUNKS_PER_TURN {
-            if self.stdout_ended {
+        for _ in 0..MAX_CHUNKS_PER_READ {
+            if self.stdout_closed {
                 break;
             }
             match self.stdout.read(&mut self.chunk) {
                 Ok(0) => {
-                    self.stdout_ended = true;
+                    self.stdout_closed = true;
                     self.lines.finish(out);
                 }
                 Ok(count) => {
                     any = true;
                     self.lines
                         .push(&self.chunk[..count], out)
-                        .map_err(|storm| self.storm(storm))?;
+                        .map_err(|storm| self.storm_error(storm))?;
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(self.system("read stdout", error)),
+                Err(error) => return Err(self.system_error("read stdout", error)),
             }
         }
         Ok(any)
     }
 
-    /// Reads, after the program's end, all that is still in the pipe, and the last line without a line
-    /// ending.
-    fn read_rest(&mut self, out: &mut Vec<Line>) {
+    /// Reads, after the program's exit, all that is still in the pipe, and the last line without a line ending.
+    fn drain_stdout(&mut self, out: &mut Vec<Line>) {
         // Too much output or a broken pipe does not matter for a dead program.
         while let Ok(true) = self.read(out) {}
         self.lines.finish(out);
     }
 
-    /// Whether it has not read all of its input yet. False if that is not known.
+    /// Whether the program has not read all of its input yet. False if unknown.
     pub fn leaves_input_unread(&self) -> bool {
-        !self.gone && self.has_unread_input().unwrap_or(false)
+        !self.reaped && self.has_unread_input().unwrap_or(false)
     }
 
     fn has_unread_input(&self) -> io::Result<bool> {
@@ -918,41 +940,41 @@ impl Process {
             })
     }
 
-    /// Sleeps until output comes, the process ends, unsent input finds room, or `span` is over.
-    fn nap(&self, span: Duration) {
-        let longest = if self.is_traced() {
-            LONGEST_TRACED_NAP
+    /// Sleeps until output arrives, the process exits, stdin has room for unsent input, or the timeout expires.
+    fn sleep(&self, timeout: Duration) {
+        let max_sleep = if self.is_traced() {
+            MAX_TRACED_SLEEP
         } else {
-            span
+            timeout
         };
-        await_any(&[self], span.min(longest));
+        await_any(&[self], timeout.min(max_sleep));
     }
 
-    /// Adds the events that interrupt a sleep. Returns false when the end of the process is not one of them.
-    fn wakers<'p>(&'p self, sources: &mut Vec<PollFd<'p>>) -> bool {
-        if !self.stdout_ended {
-            sources.push(PollFd::new(&self.stdout, PollFlags::IN));
+    /// Adds the descriptors that interrupt a sleep. Returns false if there is none for the exit of the process.
+    fn add_poll_fds<'p>(&'p self, poll_fds: &mut Vec<PollFd<'p>>) -> bool {
+        if !self.stdout_closed {
+            poll_fds.push(PollFd::new(&self.stdout, PollFlags::IN));
         }
-        if let Some(end) = &self.end {
-            sources.push(PollFd::new(end, PollFlags::IN));
+        if let Some(pidfd) = &self.pidfd {
+            poll_fds.push(PollFd::new(pidfd, PollFlags::IN));
         }
         if let Some(stdin) = &self.stdin
             && !self.unsent.is_empty()
         {
-            sources.push(PollFd::new(stdin, PollFlags::OUT));
+            poll_fds.push(PollFd::new(stdin, PollFlags::OUT));
         }
-        self.end.is_some()
+        self.pidfd.is_some()
     }
 
-    /// Whether the process has ended. It is not reaped here, so that its process id is not reused.
-    fn has_ended(&mut self) -> bool {
-        if self.tracer.is_some() && !self.gone {
-            // The tracer reports its end like other stops.
-            let failed = self.pump().is_err();
+    /// Whether the process has exited. It is not reaped here, so that its pid is not reused.
+    fn has_exited(&mut self) -> bool {
+        if self.tracer.is_some() && !self.reaped {
+            // The exit is reported to the tracer like a ptrace-stop.
+            let failed = self.handle_stops().is_err();
             let tracer = self.tracer.as_ref();
             return failed || tracer.is_some_and(|tracer| tracer.status().is_some());
         }
-        self.gone
+        self.reaped
             || !matches!(
                 waitid(
                     WaitId::Pid(self.group),
@@ -962,44 +984,48 @@ impl Process {
             )
     }
 
-    fn await_end(&mut self, span: Duration) -> bool {
-        let deadline = now() + span;
+    fn await_exit(&mut self, timeout: Duration) -> bool {
+        let deadline = now() + timeout;
         loop {
-            if self.has_ended() {
+            if self.has_exited() {
                 return true;
             }
-            let left = deadline.saturating_duration_since(now());
-            if left.is_zero() {
+            let remaining = deadline.saturating_duration_since(now());
+            if remaining.is_zero() {
                 return false;
             }
-            let longest = if self.is_traced() {
-                LONGEST_TRACED_NAP
+            let max_sleep = if self.is_traced() {
+                MAX_TRACED_SLEEP
             } else {
-                LONGEST_NAP * 10
+                MAX_SLEEP * 10
             };
-            let span = Timespec::try_from(left.min(longest)).unwrap_or_default();
-            let mut end: Vec<_> = self
-                .end
+            let timeout = Timespec::try_from(remaining.min(max_sleep)).unwrap_or_default();
+            let mut poll_fds: Vec<_> = self
+                .pidfd
                 .iter()
-                .map(|end| PollFd::new(end, PollFlags::IN))
+                .map(|pidfd| PollFd::new(pidfd, PollFlags::IN))
                 .collect();
-            let _ = poll(&mut end, Some(&span));
+            let _ = poll(&mut poll_fds, Some(&timeout));
         }
     }
 
-    /// Waits for the ends of all killed processes of a traced program: each is reported to the tracer, and
-    /// stays a zombie until then.
-    fn await_end_of_all(&mut self, span: Duration) {
-        let deadline = now() + span;
-        while self.tracer.as_ref().is_some_and(|tracer| !tracer.is_over()) && now() < deadline {
-            match self.pump() {
+    /// Reaps all killed processes of a traced program: each stays a zombie until its exit is reported to the tracer.
+    fn reap_tracees(&mut self, timeout: Duration) {
+        let deadline = now() + timeout;
+        while self
+            .tracer
+            .as_ref()
+            .is_some_and(|tracer| !tracer.all_reaped())
+            && now() < deadline
+        {
+            match self.handle_stops() {
                 Ok(true) => {
                     // There may be new ones, started while the others were killed.
                     if let Some(tracer) = &self.tracer {
                         tracer.kill();
                     }
                 }
-                Ok(false) => std::thread::sleep(SHORTEST_NAP),
+                Ok(false) => std::thread::sleep(MIN_SLEEP),
                 Err(_) => break,
             }
         }
@@ -1007,48 +1033,54 @@ impl Process {
 
     fn signal(&self, signal: Signal) -> Result<(), ExternalError> {
         kill_process_group(self.group, signal)
-            .map_err(|source| self.system("signal the process group", source.into()))
+            .map_err(|source| self.system_error("signal the process group", source.into()))
     }
 
     fn kill_all(&mut self) {
-        for _ in 0..KILL_ROUNDS {
-            if !self.gone {
+        for _ in 0..MAX_KILL_ROUNDS {
+            if !self.reaped {
                 // It was not reaped yet, so the id still belongs to this group. An error means that the group
                 // is empty.
                 let _ = kill_process_group(self.group, Signal::KILL);
             }
-            let Some(watch) = &mut self.watch else { break };
-            let born = watch.refresh().unwrap_or(false);
-            for thread in watch.descendants() {
+            let Some(detector) = &mut self.detector else {
+                break;
+            };
+            let found_new = detector.refresh().unwrap_or(false);
+            for thread in detector.descendants() {
                 kill_process(thread);
             }
             if let Some(tracer) = &self.tracer {
                 tracer.kill();
             }
-            if !born {
+            if !found_new {
                 break;
             }
         }
         self.stdin = None;
-        if !self.gone {
-            // A process that hangs in the kernel is left alone: nothing can end it.
-            let ended = self.await_end(KILL_NOTICE);
-            self.await_end_of_all(KILL_NOTICE);
+        if !self.reaped {
+            // A process that hangs in the kernel is left alone: nothing can kill it.
+            let exited = self.await_exit(KILL_TIMEOUT);
+            self.reap_tracees(KILL_TIMEOUT);
             if let Some(guardian) = self.guardian {
-                guardian.end(self.child.id());
+                guardian.unregister_group(self.child.id());
             }
             self.status = match &self.tracer {
                 // The tracer has reaped it already.
                 Some(tracer) => tracer.status().map(ExitStatus::from_raw),
-                None => ended.then(|| self.child.wait().ok()).flatten(),
+                None => exited.then(|| self.child.wait().ok()).flatten(),
             };
-            self.gone = true;
+            self.reaped = true;
         }
     }
 
     fn check_alive(&self) -> Result<(), ExternalError> {
         self.check_interrupt()?;
-        if self.gone { Err(self.dead()) } else { Ok(()) }
+        if self.reaped {
+            Err(self.died_error())
+        } else {
+            Ok(())
+        }
     }
 
     fn check_interrupt(&self) -> Result<(), ExternalError> {
@@ -1059,10 +1091,10 @@ impl Process {
         Ok(())
     }
 
-    /// A pipe was closed, most likely by the end of the process.
-    fn closed(&mut self, stream: &'static str, out: &mut Vec<Line>) -> ExternalError {
-        let deadline = now() + DEATH_NOTICE;
-        while !self.has_ended() {
+    /// Handles a closed pipe, which most likely means that the process is exiting.
+    fn on_pipe_closed(&mut self, stream: &'static str, out: &mut Vec<Line>) -> ExternalError {
+        let deadline = now() + EXIT_TIMEOUT;
+        while !self.has_exited() {
             // It may be unable to exit before its last output is read.
             if now() > deadline || self.read(out).is_err() {
                 return ExternalError::Closed {
@@ -1070,35 +1102,35 @@ impl Process {
                     stream,
                 };
             }
-            self.await_end(LONGEST_NAP);
+            self.await_exit(MAX_SLEEP);
         }
-        self.died(out)
+        self.on_exit(out)
     }
 
-    /// Handles the end of the process: returns its last output, and ends what is left of its group.
-    fn died(&mut self, out: &mut Vec<Line>) -> ExternalError {
-        self.read_rest(out);
+    /// Handles the exit of the process: returns its last output, and kills what is left of its group.
+    fn on_exit(&mut self, out: &mut Vec<Line>) -> ExternalError {
+        self.drain_stdout(out);
         self.kill_all();
-        self.dead()
+        self.died_error()
     }
 
-    fn dead(&self) -> ExternalError {
+    fn died_error(&self) -> ExternalError {
         ExternalError::Died {
             name: self.name.clone(),
             status: self.status,
-            last_words: last_words(&self.stderr_file),
+            last_words: read_stderr_tail(&self.stderr_file),
             stderr_file: self.stderr_file.clone(),
         }
     }
 
-    fn storm(&self, storm: Storm) -> ExternalError {
+    fn storm_error(&self, storm: Storm) -> ExternalError {
         ExternalError::Storm {
             name: self.name.clone(),
             storm,
         }
     }
 
-    fn system(&self, action: &'static str, source: io::Error) -> ExternalError {
+    fn system_error(&self, action: &'static str, source: io::Error) -> ExternalError {
         ExternalError::System {
             name: self.name.clone(),
             action,
@@ -1112,61 +1144,61 @@ impl Process {
     }
 }
 
-/// How long to sleep before the next check of a program that has been busy for so long without a stop or output.
-/// Checks take processor time from the programs, so they get rarer; the end of the work is seen a quarter late at most.
-fn nap_after(busy: Duration) -> Duration {
-    (busy / 4).clamp(SHORTEST_NAP, LONGEST_NAP)
+/// Returns how long to sleep before the next check of a program that has been `busy` without a ptrace-stop or output.
+/// Checks take CPU time from the programs, so they back off; idleness is detected at most a quarter of `busy` late.
+fn backoff(busy: Duration) -> Duration {
+    (busy / 4).clamp(MIN_SLEEP, MAX_SLEEP)
 }
 
-/// Sleeps until one of the processes writes output, ends, or has room for unsent input, or `span` is over. It
-/// may return early, so check again.
-pub fn await_any(processes: &[&Process], span: Duration) {
-    let mut sources = Vec::with_capacity(3 * processes.len());
-    let mut span = span.min(LONGEST_DEAFNESS);
+/// Sleeps until one of the processes writes output, exits, or has room for unsent input, or the timeout expires. It may
+/// return early, so check again.
+pub fn await_any(processes: &[&Process], timeout: Duration) {
+    let mut poll_fds = Vec::with_capacity(3 * processes.len());
+    let mut timeout = timeout.min(MAX_POLL_INTERVAL);
     for process in processes {
-        if !process.wakers(&mut sources) {
-            span = span.min(LONGEST_NAP);
+        if !process.add_poll_fds(&mut poll_fds) {
+            timeout = timeout.min(MAX_SLEEP);
         }
     }
-    let span = Timespec::try_from(span).unwrap_or_default();
+    let timeout = Timespec::try_from(timeout).unwrap_or_default();
     // An interruption only shortens the sleep.
-    let _ = poll(&mut sources, Some(&span));
+    let _ = poll(&mut poll_fds, Some(&timeout));
 }
 
-/// Lets newly started traced programs run in parallel until each is idle for the first time. This takes
-/// `patience` at most; a program that is still busy then is dealt with at its first message.
+/// Lets newly started traced programs run in parallel until each is idle for the first time, or the timeout expires. A
+/// program that is still busy then is dealt with at its first message.
 ///
 /// # Errors
 ///
 /// When a program can no longer be traced.
 pub fn await_startup<'p>(
     processes: impl IntoIterator<Item = &'p mut Process>,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<(), ExternalError> {
-    /// If no thread was stopped for so long, the programs compute, and need not be waited for together.
-    const COMPUTES: Duration = Duration::from_secs(1);
-    let mut stopped = now();
-    let deadline = stopped + patience;
+    /// After this long without a ptrace-stop, the programs are CPU-bound and need not be waited for together.
+    const MAX_TIME_WITHOUT_STOPS: Duration = Duration::from_secs(1);
+    let mut last_stop = now();
+    let deadline = last_stop + timeout;
     let mut starting: Vec<&mut Process> = processes.into_iter().collect();
-    while !starting.is_empty() && now() < deadline && (now() - stopped) < COMPUTES {
+    while !starting.is_empty() && now() < deadline && (now() - last_stop) < MAX_TIME_WITHOUT_STOPS {
         let mut stops = false;
         let mut position = 0;
         while position < starting.len() {
             let process = &mut *starting[position];
             process.check_interrupt()?;
-            if process.pump()? {
+            if process.handle_stops()? {
                 stops = true;
                 position += 1;
-            } else if process.look()? != Some(Activity::Busy) {
+            } else if process.check_activity()? != Some(Activity::Busy) {
                 starting.swap_remove(position);
             } else {
                 position += 1;
             }
         }
         if stops {
-            stopped = now();
+            last_stop = now();
         } else {
-            std::thread::sleep(nap_after(now() - stopped));
+            std::thread::sleep(backoff(now() - last_stop));
         }
     }
     Ok(())
@@ -1179,27 +1211,27 @@ impl Drop for Process {
 }
 
 #[cfg(any(target_os = "linux", target_os = "android"))]
-fn end_of(process: Pid) -> Option<OwnedFd> {
+fn open_pidfd(process: Pid) -> Option<OwnedFd> {
     use rustix::process::{PidfdFlags, pidfd_open};
     pidfd_open(process, PidfdFlags::empty()).ok()
 }
 
 #[cfg(not(any(target_os = "linux", target_os = "android")))]
-fn end_of(_process: Pid) -> Option<OwnedFd> {
+fn open_pidfd(_process: Pid) -> Option<OwnedFd> {
     None
 }
 
-/// Kills the process of this thread, but never another one that has reused its number.
+/// Kills the process of this thread, but never another one that has reused its pid.
 #[cfg(any(target_os = "linux", target_os = "android"))]
 fn kill_process(thread: &super::threads::Thread) {
     use rustix::process::pidfd_send_signal;
     let process = i32::try_from(thread.process).ok().and_then(Pid::from_raw);
-    let Some(handle) = process.and_then(end_of) else {
+    let Some(pidfd) = process.and_then(open_pidfd) else {
         return;
     };
-    // The thread still exists, so the handle opened before refers to its process.
+    // The thread still exists, so the pidfd opened before refers to its process.
     if let Ok(Some(_)) = thread.state() {
-        let _ = pidfd_send_signal(&handle, Signal::KILL);
+        let _ = pidfd_send_signal(&pidfd, Signal::KILL);
     }
 }
 

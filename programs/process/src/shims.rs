@@ -1,9 +1,9 @@
-//! Finds the program behind a start script of a version manager.
+//! Resolves the shim of a version manager to the program that it starts.
 //!
-//! pyenv, asdf and others put a folder `shims` into `PATH`. What is there are scripts, which look for the chosen
-//! version at each start. That takes longer than most programs do, and a check starts hundreds of nodes. So the manager is
-//! asked once which program it would start. It is asked in the user's own folder, for which another version may have been
-//! chosen than for those in which nodes run.
+//! pyenv, asdf and others put a folder `shims` into `PATH`. It holds scripts that look up the selected version at each
+//! start. That takes longer than most programs do, and a check starts hundreds of nodes. So the manager is queried once
+//! for the program that it would start. The query runs in the user's working folder, which may select another version
+//! than the folders in which nodes run.
 
 use std::{
     collections::BTreeMap,
@@ -13,24 +13,24 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-/// The program that a start script would start; `path` itself if it is no such script.
-pub(super) fn behind(path: PathBuf) -> PathBuf {
-    static KNOWN: Mutex<BTreeMap<PathBuf, PathBuf>> = Mutex::new(BTreeMap::new());
+/// Returns the program that a shim would start; `path` itself if it is not a shim.
+pub(super) fn resolve(path: PathBuf) -> PathBuf {
+    static CACHE: Mutex<BTreeMap<PathBuf, PathBuf>> = Mutex::new(BTreeMap::new());
     if path.parent().and_then(Path::file_name) != Some("shims".as_ref()) {
         return path;
     }
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(found) = known.get(&path) {
+    let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(found) = cache.get(&path) {
         return found.clone();
     }
-    let found = ask(&path).unwrap_or_else(|| path.clone());
-    known.insert(path, found.clone());
+    let found = query_manager(&path).unwrap_or_else(|| path.clone());
+    cache.insert(path, found.clone());
     found
 }
 
-/// Asks the manager that a script calls, unless the script looks through its arguments first: that of rbenv lets the folder
-/// of a Ruby program choose the version.
-fn ask(script: &Path) -> Option<PathBuf> {
+/// Queries the manager that a shim calls, unless the shim inspects its arguments first: that of rbenv lets the folder
+/// of a Ruby program select the version.
+fn query_manager(script: &Path) -> Option<PathBuf> {
     let text = fs::read_to_string(script).ok()?;
     if text.contains("for arg") {
         return None;
@@ -38,15 +38,17 @@ fn ask(script: &Path) -> Option<PathBuf> {
     let manager = text.lines().find_map(|line| {
         let words = shell_words::split(line).ok()?;
         match words.as_slice() {
-            [exec, manager, how, ..] if exec == "exec" && how == "exec" => Some(manager.clone()),
+            [exec, manager, subcommand, ..] if exec == "exec" && subcommand == "exec" => {
+                Some(manager.clone())
+            }
             _ => None,
         }
     })?;
     let mut which = Command::new(manager);
     which.arg("which").arg(script.file_name()?);
-    let told = which.stdin(Stdio::null()).output().ok()?;
-    let path = PathBuf::from(String::from_utf8(told.stdout).ok()?.trim_end());
-    (told.status.success() && path.is_absolute() && path.is_file()).then_some(path)
+    let output = which.stdin(Stdio::null()).output().ok()?;
+    let path = PathBuf::from(String::from_utf8(output.stdout).ok()?.trim_end());
+    (output.status.success() && path.is_absolute() && path.is_file()).then_some(path)
 }
 
 #[cfg(test)]
@@ -56,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_manager_is_asked_for_its_program_and_other_programs_stay() {
+    fn shims_are_resolved_and_other_programs_are_unchanged() {
         let folder = std::env::temp_dir().join(format!("sibcheck-shims-{}", std::process::id()));
         let write = |name: &str, text: &str| {
             let path = folder.join(name);
@@ -66,10 +68,10 @@ mod tests {
             path
         };
         let real = write("versions/python3", "");
-        let told = real.display();
+        let real_path = real.display();
         let manager = write(
             "bin/manager",
-            &format!("#!/bin/sh\ntest \"$*\" = 'which python3' && echo '{told}'\n"),
+            &format!("#!/bin/sh\ntest \"$*\" = 'which python3' && echo '{real_path}'\n"),
         );
         let exec = format!(
             "#!/bin/sh\nexec \"{}\" exec \"$program\" \"$@\"\n",
@@ -83,10 +85,10 @@ mod tests {
         );
         let plain = write("shims/plain", "#!/bin/sh\nexec other \"$@\"\n");
         let elsewhere = write("other/python3", &exec);
-        assert_eq!(behind(known.clone()), real);
-        assert_eq!(behind(known), real, "the second time");
+        assert_eq!(resolve(known.clone()), real);
+        assert_eq!(resolve(known), real, "the second time");
         for path in [unknown, chooses, plain, elsewhere] {
-            assert_eq!(behind(path.clone()), path);
+            assert_eq!(resolve(path.clone()), path);
         }
         fs::remove_dir_all(folder).unwrap();
     }

@@ -1,4 +1,4 @@
-//! Reads from `/proc` the state, run counts and parentage of threads.
+//! Reads the state, scheduler statistics and parentage of threads from `/proc`.
 
 use std::{
     fmt::Display,
@@ -16,73 +16,72 @@ const SCHEDSTAT_BYTES: usize = 64;
 /// `syscall` is `running` or at most nine numbers of at most 18 digits.
 const SYSCALL_BYTES: usize = 256;
 
-const NO_SUCH_PROCESS: i32 = 3;
+const ESRCH: i32 = 3;
 
-/// What a thread is doing.
+/// The scheduling state of a thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
-    /// It waits for something other than a disk.
-    Asleep,
-    /// It is stopped by SIGSTOP or a tracer.
+    /// In an interruptible sleep: it waits for something other than a disk.
+    Sleeping,
+    /// Stopped by SIGSTOP or a tracer.
     Stopped,
-    /// It has ended, and its process is a zombie that nobody has waited for.
-    Dead,
-    /// It is in an uninterruptible wait: for a disk, or for a `vfork` child that uses its memory.
-    Stuck,
-    /// It runs, or is about to.
-    Busy,
+    /// Exited, and its process has not been reaped yet.
+    Zombie,
+    /// In an uninterruptible sleep: it waits for a disk, or for a `vfork` child that uses its memory.
+    Uninterruptible,
+    /// Running, or ready to run.
+    Runnable,
 }
 
 impl State {
-    /// Reads a `stat` line: `pid (name) S …`. The name may hold anything, also `)`.
+    /// Parses a `stat` line: `pid (name) S …`. The name may hold anything, also `)`.
     fn parse(stat: &[u8]) -> Option<Self> {
         /// Position of the number of threads after the name: field 20 of `proc_pid_stat(5)`.
-        const THREADS: usize = 17;
+        const NUM_THREADS_FIELD: usize = 17;
         let name_end = memchr::memrchr(b')', stat)?;
         let rest = stat.get(name_end + 2..)?;
         Some(match rest.first()? {
             // `I` and `P` are idle kernel threads.
-            b'S' | b'I' | b'P' => Self::Asleep,
+            b'S' | b'I' | b'P' => Self::Sleeping,
             b'T' | b't' => Self::Stopped,
-            b'D' => Self::Stuck,
-            // The first thread of a process may end before the others: it then stays a zombie,
-            // and a later `exec` by another thread revives its number.
-            b'Z' => match rest.split(|byte| *byte == b' ').nth(THREADS)? {
-                b"0" | b"1" => Self::Dead,
-                _ => Self::Asleep,
+            b'D' => Self::Uninterruptible,
+            // The main thread of a process may exit before the others: it then stays a zombie, and a later `exec` by
+            // another thread takes over its tid.
+            b'Z' => match rest.split(|byte| *byte == b' ').nth(NUM_THREADS_FIELD)? {
+                b"0" | b"1" => Self::Zombie,
+                _ => Self::Sleeping,
             },
-            _ => Self::Busy,
+            _ => Self::Runnable,
         })
     }
 }
 
-/// Whether a thread is off its processor until something wakes it.
+/// Whether a thread is blocked, that is off the CPU until something wakes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Place {
-    /// It is blocked, or has ended.
-    Off,
-    /// It runs or waits for a processor.
-    On,
+pub(super) enum Blocking {
+    /// Blocked, or exited.
+    Blocked,
+    /// Running, or waiting for a CPU.
+    Runnable,
     /// Not visible: it belongs to another user, or protects its memory.
     Hidden,
 }
 
-/// A thread's time on a processor, time waiting for one, and number of times it got one. They are
-/// compared as a whole: after the thread has left the processor the first differs, and after it has
-/// come back the third.
+/// A thread's CPU time, run delay (time waiting for a CPU) and number of timeslices. They are compared as a whole: the
+/// first changes when the thread leaves the CPU, and the third when it is scheduled again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Runs {
+pub(super) struct SchedStat {
     text: [u8; SCHEDSTAT_BYTES],
 }
 
-impl Runs {
-    /// The total time it has waited for a processor.
-    pub(super) fn waited(&self) -> Duration {
+impl SchedStat {
+    /// Returns the total time spent waiting for a CPU.
+    pub(super) fn run_delay(&self) -> Duration {
         self.nanos(1)
     }
 
-    /// The total time it has been on a processor.
-    pub(super) fn computed(&self) -> Duration {
+    /// Returns the total time spent on a CPU.
+    pub(super) fn cpu_time(&self) -> Duration {
         self.nanos(0)
     }
 
@@ -93,11 +92,11 @@ impl Runs {
     }
 }
 
-/// A thread with its `/proc` files kept open. They stay bound to this thread: once it is gone,
-/// reading them fails, even when another thread gets its number.
+/// A thread with its `/proc` files kept open. They stay bound to this thread: once it is gone, reading them fails, even
+/// when another thread reuses its tid.
 #[derive(Debug)]
 pub(super) struct Thread {
-    pub(super) number: u32,
+    pub(super) tid: u32,
     pub(super) process: u32,
     stat: File,
     schedstat: File,
@@ -105,9 +104,9 @@ pub(super) struct Thread {
 }
 
 impl Thread {
-    /// Opens the files of a thread; `None` when it has already ended.
-    pub(super) fn open(process: u32, number: u32) -> io::Result<Option<Self>> {
-        let open = |file| gone_is_none(File::open(format!("/proc/{process}/task/{number}/{file}")));
+    /// Opens the files of a thread; `None` if it has already exited.
+    pub(super) fn open(process: u32, tid: u32) -> io::Result<Option<Self>> {
+        let open = |file| none_if_gone(File::open(format!("/proc/{process}/task/{tid}/{file}")));
         let (Some(stat), Some(schedstat)) = (open("stat")?, open("schedstat")?) else {
             return Ok(None);
         };
@@ -117,7 +116,7 @@ impl Thread {
             Err(error) => return Err(error),
         };
         Ok(Some(Self {
-            number,
+            tid,
             process,
             stat,
             schedstat,
@@ -127,14 +126,14 @@ impl Thread {
 
     /// Hides its `syscall` file, as if it belonged to another user.
     #[cfg(test)]
-    pub(super) fn hide(&mut self) {
+    pub(super) fn hide_syscall(&mut self) {
         self.syscall = None;
     }
 
-    /// `None` when it has ended.
+    /// Reads the thread's state; `None` if it is gone.
     pub(super) fn state(&self) -> io::Result<Option<State>> {
         let mut buffer = [0; STAT_BYTES];
-        let Some(length) = gone_is_none(self.stat.read_at(&mut buffer, 0))? else {
+        let Some(length) = none_if_gone(self.stat.read_at(&mut buffer, 0))? else {
             return Ok(None);
         };
         match State::parse(&buffer[..length]) {
@@ -146,57 +145,55 @@ impl Thread {
         }
     }
 
-    /// Whether it is blocked. The state `S` does not prove that: the kernel sets it before checking
-    /// once more whether there is a reason to sleep, and `wait4` keeps it set while it collects
-    /// children, even when told not to wait.
-    pub(super) fn place(&self) -> Place {
+    /// Reads whether the thread is blocked. The state `S` does not prove that: the kernel sets it before it rechecks
+    /// the wait condition, and `wait4` keeps it set while it reaps children, even with `WNOHANG`.
+    pub(super) fn blocking(&self) -> Blocking {
         let mut buffer = [0; SYSCALL_BYTES];
         match self
             .syscall
             .as_ref()
             .map(|file| file.read_at(&mut buffer, 0))
         {
-            // The content is `running`, or the call in which it is blocked, or `-1 …` when it is
-            // blocked outside of a call.
+            // The content is `running`, or the syscall in which it is blocked, or `-1 …` when it is blocked outside of
+            // a syscall.
             Some(Ok(length)) if length > 0 => {
                 if buffer[0] == b'r' {
-                    Place::On
+                    Blocking::Runnable
                 } else {
-                    Place::Off
+                    Blocking::Blocked
                 }
             }
-            Some(Err(error)) if error.raw_os_error() == Some(NO_SUCH_PROCESS) => Place::Off,
-            Some(Ok(_) | Err(_)) | None => Place::Hidden,
+            Some(Err(error)) if error.raw_os_error() == Some(ESRCH) => Blocking::Blocked,
+            Some(Ok(_) | Err(_)) | None => Blocking::Hidden,
         }
     }
 
-    /// The system call in which it is blocked, by number, with its arguments. `None` if it is not blocked in
+    /// Returns the number and arguments of the syscall in which the thread is blocked. `None` if it is not blocked in
     /// one, or this is not visible.
-    pub(super) fn call(&self) -> Option<(u32, [u64; 6])> {
+    pub(super) fn blocking_syscall(&self) -> Option<(u32, [u64; 6])> {
         let mut buffer = [0; SYSCALL_BYTES];
         let length = self.syscall.as_ref()?.read_at(&mut buffer, 0).ok()?;
-        let mut words = str::from_utf8(&buffer[..length]).ok()?.split_whitespace();
-        let call = words.next()?.parse().ok()?;
+        let mut fields = str::from_utf8(&buffer[..length]).ok()?.split_whitespace();
+        let syscall = fields.next()?.parse().ok()?;
         let mut arguments = [0; 6];
         for argument in &mut arguments {
-            *argument = u64::from_str_radix(words.next()?.strip_prefix("0x")?, 16).ok()?;
+            *argument = u64::from_str_radix(fields.next()?.strip_prefix("0x")?, 16).ok()?;
         }
-        Some((call, arguments))
+        Some((syscall, arguments))
     }
 
-    /// `None` when it has ended.
-    pub(super) fn runs(&self) -> io::Result<Option<Runs>> {
+    /// Reads the thread's scheduler statistics; `None` if it is gone.
+    pub(super) fn schedstat(&self) -> io::Result<Option<SchedStat>> {
         let mut text = [0; SCHEDSTAT_BYTES];
-        Ok(gone_is_none(self.schedstat.read_at(&mut text, 0))?.map(|_| Runs { text }))
+        Ok(none_if_gone(self.schedstat.read_at(&mut text, 0))?.map(|_| SchedStat { text }))
     }
 }
 
-fn gone_is_none<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+fn none_if_gone<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Ok(value) => Ok(Some(value)),
         Err(error)
-            if error.kind() == io::ErrorKind::NotFound
-                || error.raw_os_error() == Some(NO_SUCH_PROCESS) =>
+            if error.kind() == io::ErrorKind::NotFound || error.raw_os_error() == Some(ESRCH) =>
         {
             Ok(None)
         }
@@ -204,42 +201,42 @@ fn gone_is_none<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     }
 }
 
-/// The process, parent and group of a thread.
+/// The process, parent and process group of a thread, from its `status` file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Kinship {
+pub(super) struct TaskStatus {
     pub(super) process: u32,
     pub(super) parent: u32,
-    /// 0 when the kernel does not say.
+    /// 0 if the kernel does not report it.
     pub(super) group: u32,
-    /// It has ended, and nobody has waited for it yet.
+    /// It has exited and has not been reaped yet.
     pub(super) zombie: bool,
 }
 
-impl Kinship {
-    /// Looks up a thread or process. `None` when the number does not exist or is not visible.
-    pub(super) fn of(number: u32) -> Option<Self> {
-        Self::parse(&fs::read(format!("/proc/{number}/status")).ok()?)
+impl TaskStatus {
+    /// Looks up a thread or process. `None` if the id does not exist or is not visible.
+    pub(super) fn of(tid: u32) -> Option<Self> {
+        Self::parse(&fs::read(format!("/proc/{tid}/status")).ok()?)
     }
 
     fn parse(status: &[u8]) -> Option<Self> {
-        let word = |name: &[u8]| {
+        let field = |name: &[u8]| {
             let line = status
                 .split(|byte| *byte == b'\n')
                 .find_map(|line| line.strip_prefix(name))?;
             str::from_utf8(line).ok()?.split_whitespace().next()
         };
-        let number = |name| word(name)?.parse().ok();
+        let number = |name| field(name)?.parse().ok();
         Some(Self {
             process: number(b"Tgid:")?,
             parent: number(b"PPid:")?,
             group: number(b"NSpgid:").unwrap_or(0),
-            zombie: word(b"State:") == Some("Z"),
+            zombie: field(b"State:") == Some("Z"),
         })
     }
 }
 
 /// Whether a program has a handler for a signal.
-pub(super) fn is_caught(process: impl Display, signal: i32) -> bool {
+pub(super) fn has_signal_handler(process: impl Display, signal: i32) -> bool {
     let status = fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
     let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
     let caught = caught.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
@@ -247,7 +244,7 @@ pub(super) fn is_caught(process: impl Display, signal: i32) -> bool {
 }
 
 /// Whether a process was started with this `NAME=value` in its environment.
-pub(super) fn has_variable(process: u32, variable: &[u8]) -> bool {
+pub(super) fn has_env_variable(process: u32, variable: &[u8]) -> bool {
     fs::read(format!("/proc/{process}/environ")).is_ok_and(|environ| {
         environ
             .split(|byte| *byte == 0)
@@ -255,37 +252,36 @@ pub(super) fn has_variable(process: u32, variable: &[u8]) -> bool {
     })
 }
 
-/// The numbers among the entries of a folder in `/proc`.
-pub(super) fn numbers(folder: &str) -> io::Result<Vec<u32>> {
-    let Some(entries) = gone_is_none(fs::read_dir(folder))? else {
+/// Lists the numeric entries of a folder in `/proc`.
+pub(super) fn numeric_entries(folder: &str) -> io::Result<Vec<u32>> {
+    let Some(entries) = none_if_gone(fs::read_dir(folder))? else {
         return Ok(Vec::new());
     };
-    let mut numbers = Vec::new();
+    let mut numeric_entries = Vec::new();
     for entry in entries {
-        let Some(entry) = gone_is_none(entry)? else {
+        let Some(entry) = none_if_gone(entry)? else {
             break;
         };
-        numbers.extend(
+        numeric_entries.extend(
             entry
                 .file_name()
                 .to_str()
                 .and_then(|name| name.parse::<u32>().ok()),
         );
     }
-    Ok(numbers)
+    Ok(numeric_entries)
 }
 
-/// The number that was last given to a process or thread in our process namespace.
+/// The id most recently assigned to a process or thread in our PID namespace.
 ///
-/// It is the last word of `/proc/loadavg`. Every new thread takes the next free number, so while
-/// this one does not change, there is no new thread: one short read replaces listing all
-/// directories.
+/// It is the last field of `/proc/loadavg`. Every new thread gets the next free id, so while this one does not change,
+/// there is no new thread: one short read replaces listing all directories.
 #[derive(Debug)]
-pub(super) struct LastNumber {
+pub(super) struct LastPid {
     file: File,
 }
 
-impl LastNumber {
+impl LastPid {
     pub(super) fn open() -> Option<Self> {
         let file = File::open("/proc/loadavg").ok()?;
         Some(Self { file })
@@ -303,16 +299,16 @@ impl LastNumber {
     }
 }
 
-/// Whether the kernel shows thread states and run counts, checked once with our own thread.
-pub(super) fn are_shown() -> bool {
-    let runs = fs::read_to_string("/proc/thread-self/schedstat").ok();
-    let counts = runs
+/// Whether the kernel exposes thread states and scheduler statistics, checked with the calling thread.
+pub(super) fn schedstat_is_available() -> bool {
+    let schedstat = fs::read_to_string("/proc/thread-self/schedstat").ok();
+    let counts = schedstat
         .as_deref()
-        .and_then(|runs| runs.split_whitespace().nth(2));
+        .and_then(|schedstat| schedstat.split_whitespace().nth(2));
     let state = fs::read("/proc/thread-self/stat").ok();
     // Kernels without `CONFIG_SCHED_INFO` print zeros.
     counts.is_some_and(|count| count != "0")
-        && state.is_some_and(|stat| State::parse(&stat) == Some(State::Busy))
+        && state.is_some_and(|stat| State::parse(&stat) == Some(State::Runnable))
 }
 
 #[cfg(test)]
@@ -324,17 +320,17 @@ mod tests {
     }
 
     #[test]
-    fn states_are_read_behind_any_name() {
+    fn state_is_parsed_after_any_name() {
         for name in ["sh", "a) R 1 (b", "x y", "", ")"] {
             for (letter, threads, expected) in [
-                ('S', 1, State::Asleep),
-                ('R', 1, State::Busy),
-                ('D', 3, State::Stuck),
+                ('S', 1, State::Sleeping),
+                ('R', 1, State::Runnable),
+                ('D', 3, State::Uninterruptible),
                 ('T', 1, State::Stopped),
                 ('t', 1, State::Stopped),
-                ('Z', 1, State::Dead),
-                ('Z', 2, State::Asleep),
-                ('X', 1, State::Busy),
+                ('Z', 1, State::Zombie),
+                ('Z', 2, State::Sleeping),
+                ('X', 1, State::Runnable),
             ] {
                 let line = stat(name, letter, threads);
                 assert_eq!(State::parse(line.as_bytes()), Some(expected), "{line}");
@@ -345,39 +341,39 @@ mod tests {
     }
 
     #[test]
-    fn kinship_is_read_from_status() {
+    fn task_status_is_parsed() {
         let status =
             b"Name:\tsh\nState:\tS (sleeping)\nTgid:\t12\nPid:\t13\nPPid:\t7\nNSpgid:\t12\t1\n";
-        let expected = Kinship {
+        let expected = TaskStatus {
             process: 12,
             parent: 7,
             group: 12,
             zombie: false,
         };
-        assert_eq!(Kinship::parse(status), Some(expected));
-        assert_eq!(Kinship::parse(b"Name:\tsh\n"), None);
+        assert_eq!(TaskStatus::parse(status), Some(expected));
+        assert_eq!(TaskStatus::parse(b"Name:\tsh\n"), None);
     }
 
     #[test]
-    fn a_new_thread_takes_the_next_number() {
-        if !are_shown() {
+    fn a_new_thread_gets_the_next_id() {
+        if !schedstat_is_available() {
             eprintln!("skipped: no /proc here");
             return;
         }
-        let last = LastNumber::open().expect("open");
+        let last = LastPid::open().expect("open");
         let before = last.read().expect("a number");
-        let of_thread = std::thread::spawn(|| {
+        let spawned = std::thread::spawn(|| {
             let link = fs::read_link("/proc/thread-self").expect("a link");
-            let number = link
+            let tid = link
                 .file_name()
                 .and_then(|name| name.to_str()?.parse::<u32>().ok());
-            number.expect("a number")
+            tid.expect("a number")
         });
-        let number = of_thread.join().expect("join");
+        let tid = spawned.join().expect("join");
         let after = last.read().expect("a number");
         assert!(
-            after < before || (before < number && number <= after),
-            "{before} < {number} <= {after}"
+            after < before || (before < tid && tid <= after),
+            "{before} < {tid} <= {after}"
         );
     }
 }

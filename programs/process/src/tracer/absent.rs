@@ -1,4 +1,4 @@
-//! The replacement for the tracer on other systems and processors.
+//! The stub that replaces the tracer on other systems and architectures.
 
 use std::{io, path::Path, process::Command};
 
@@ -6,17 +6,17 @@ use sibcheck_base::node_clock::NodeClock;
 
 use super::{Leaks, Tracing};
 
-/// A type without values, since no program can be traced here.
+/// An uninhabited type, since no program can be traced here.
 #[derive(Debug)]
 pub(crate) enum Tracer {}
 
-/// The command for the program itself, which is not traced.
+/// Builds the command for the program itself, which is not traced.
 pub(crate) fn command(program: &Path) -> Command {
     Command::new(program)
 }
 
-/// The numbers of calls are not known here.
-pub(crate) const fn waits_for_ever(_: u32, _: [u64; 6]) -> bool {
+/// Always false: syscall numbers are not known here.
+pub(crate) const fn blocks_indefinitely(_: u32, _: [u64; 6]) -> bool {
     false
 }
 
@@ -32,7 +32,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn pass_to(&mut self, _: u64) {
+    pub(crate) fn advance_to(&mut self, _: u64) {
         match *self {}
     }
 
@@ -68,15 +68,15 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn take_births(&mut self) -> Vec<(u32, u32)> {
+    pub(crate) fn take_spawned_threads(&mut self) -> Vec<(u32, u32)> {
         match *self {}
     }
 
-    pub(crate) fn is_held(&self, _: u32) -> bool {
+    pub(crate) fn is_suspended(&self, _: u32) -> bool {
         match *self {}
     }
 
-    pub(crate) fn rested(&mut self) {
+    pub(crate) fn on_idle(&mut self) {
         match *self {}
     }
 
@@ -84,11 +84,11 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn is_over(&self) -> bool {
+    pub(crate) fn all_reaped(&self) -> bool {
         match *self {}
     }
 
-    pub(crate) fn creep(&mut self, _: u64) -> io::Result<()> {
+    pub(crate) fn advance_for_cpu_time(&mut self, _: u64) -> io::Result<()> {
         match *self {}
     }
 
@@ -100,7 +100,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn pump(&mut self) -> io::Result<bool> {
+    pub(crate) fn handle_stops(&mut self) -> io::Result<bool> {
         match *self {}
     }
 }

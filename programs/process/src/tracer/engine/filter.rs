@@ -1,15 +1,14 @@
-//! The filter that stops a traced program only in calls that read the clock, wait for a time, or ask for
+//! The seccomp filter that stops a traced program only in syscalls that read the clock, wait with a timeout, or request
 //! randomness.
 //!
-//! It is a classic BPF program, which the kernel runs at every system call (seccomp(2)). Calls that wait
-//! without a limit, or not at all, are let through: these are the most frequent ones, and then they cost
-//! almost nothing.
+//! It is a classic BPF program, which the kernel runs at every syscall (seccomp(2)). Syscalls that block without a
+//! timeout, or not at all, are allowed: these are the most frequent ones, and then they cost almost nothing.
 //!
-//! It is written by hand, because the library for such filters ends programs that make 32-bit calls.
+//! It is built without a library, because the library for such filters kills programs that make 32-bit syscalls.
 
 use super::{
     syncs::SYNCS,
-    x86_64::{ARCHITECTURE, FILE_OPERATIONS, FUTEX_WAITS, ONLY_SYNC, TRACED, When},
+    x86_64::{ARCHITECTURE, Condition, FILE_OPERATIONS, FUTEX_WAITS, SYNC_ONLY, TRACED},
 };
 
 /// One instruction in the kernel's format.
@@ -31,13 +30,13 @@ const RETURN: u16 = 0x06;
 const ALLOW: u32 = 0x7fff_0000;
 const TRACE: u32 = 0x7ff0_0000;
 
-/// The mark of stops at 32-bit system calls.
-pub(super) const OTHER_CALLS: u16 = 0x3232;
+/// The `SECCOMP_RET_DATA` value that tags stops at 32-bit syscalls.
+pub(super) const COMPAT_SYSCALL_TAG: u16 = 0x3232;
 
-/// The offsets of the call's number, the architecture, and the arguments (`seccomp_data`).
-const NUMBER: u32 = 0;
-const ARCHITECTURE_AT: u32 = 4;
-const ARGUMENTS: u32 = 16;
+/// The offsets of the syscall number, the architecture, and the arguments (`seccomp_data`).
+const NUMBER_OFFSET: u32 = 0;
+const ARCHITECTURE_OFFSET: u32 = 4;
+const ARGUMENTS_OFFSET: u32 = 16;
 
 fn statement(code: u16, operand: u32) -> Instruction {
     jump(code, operand, 0, 0)
@@ -52,55 +51,55 @@ fn jump(code: u16, operand: u32, jump_true: u8, jump_false: u8) -> Instruction {
     }
 }
 
-fn low(argument: u32) -> Instruction {
-    statement(LOAD, ARGUMENTS + 8 * argument)
+fn load_low_half(argument: u32) -> Instruction {
+    statement(LOAD, ARGUMENTS_OFFSET + 8 * argument)
 }
 
-fn high(argument: u32) -> Instruction {
-    statement(LOAD, ARGUMENTS + 8 * argument + 4)
+fn load_high_half(argument: u32) -> Instruction {
+    statement(LOAD, ARGUMENTS_OFFSET + 8 * argument + 4)
 }
 
-/// The last two instructions of a block: allow, and trace. Jumps select one of them.
-fn ends() -> [Instruction; 2] {
+/// Returns the last two instructions of a block: allow, and trace. Jumps select one of them.
+fn allow_or_trace() -> [Instruction; 2] {
     [statement(RETURN, ALLOW), statement(RETURN, TRACE)]
 }
 
-/// The instructions that check the condition of one call, after its number has matched.
-fn block(when: When) -> Vec<Instruction> {
+/// Returns the instructions that check the condition of one syscall, after its number has matched.
+fn condition_block(condition: Condition) -> Vec<Instruction> {
     let mut block = Vec::new();
-    let pointer = |block: &mut Vec<Instruction>, argument| {
+    let check_non_null = |block: &mut Vec<Instruction>, argument| {
         block.extend([
-            low(argument),
+            load_low_half(argument),
             jump(JUMP_EQUAL, 0, 0, 3),
-            high(argument),
+            load_high_half(argument),
             jump(JUMP_EQUAL, 0, 0, 1),
         ]);
-        block.extend(ends());
+        block.extend(allow_or_trace());
     };
-    match when {
-        When::Always => block.push(statement(RETURN, TRACE)),
-        When::Millis(argument) => {
+    match condition {
+        Condition::Always => block.push(statement(RETURN, TRACE)),
+        Condition::PositiveMillis(argument) => {
             block.extend([
-                low(argument),
+                load_low_half(argument),
                 jump(JUMP_EQUAL, 0, 1, 0),
                 jump(JUMP_SET, 1 << 31, 0, 1),
             ]);
-            block.extend(ends());
+            block.extend(allow_or_trace());
         }
-        When::Pointer(argument) => pointer(&mut block, argument),
-        When::AboveStandard(argument) => {
-            block.extend([low(argument), jump(JUMP_GREATER, 2, 1, 0)]);
-            block.extend(ends());
+        Condition::NonNull(argument) => check_non_null(&mut block, argument),
+        Condition::NonStdioFd(argument) => {
+            block.extend([load_low_half(argument), jump(JUMP_GREATER, 2, 1, 0)]);
+            block.extend(allow_or_trace());
         }
-        When::FutexWait(argument) => {
-            block.extend([low(1), statement(AND, 0x7f)]);
+        Condition::FutexWait(argument) => {
+            block.extend([load_low_half(1), statement(AND, 0x7f)]);
             let operations = u8::try_from(FUTEX_WAITS.len()).unwrap_or(u8::MAX);
-            for (left, operation) in (0..operations).rev().zip(FUTEX_WAITS) {
+            for (remaining, operation) in (0..operations).rev().zip(FUTEX_WAITS) {
                 // Jump over the remaining comparisons and the return.
-                block.push(jump(JUMP_EQUAL, operation, left + 1, 0));
+                block.push(jump(JUMP_EQUAL, operation, remaining + 1, 0));
             }
             block.push(statement(RETURN, ALLOW));
-            pointer(&mut block, argument);
+            check_non_null(&mut block, argument);
         }
     }
     block
@@ -108,21 +107,21 @@ fn block(when: When) -> Vec<Instruction> {
 
 fn program(file_operations: bool, syncs: bool) -> Vec<Instruction> {
     let mut program = vec![
-        statement(LOAD, ARCHITECTURE_AT),
-        // 32-bit calls are executed unchanged, but reported.
+        statement(LOAD, ARCHITECTURE_OFFSET),
+        // 32-bit syscalls are executed unchanged, but reported.
         jump(JUMP_EQUAL, ARCHITECTURE, 1, 0),
-        statement(RETURN, TRACE | u32::from(OTHER_CALLS)),
-        statement(LOAD, NUMBER),
+        statement(RETURN, TRACE | u32::from(COMPAT_SYSCALL_TAG)),
+        statement(LOAD, NUMBER_OFFSET),
     ];
-    let always = |number: u32| ONLY_SYNC.contains(&number);
+    let always = |number: u32| SYNC_ONLY.contains(&number);
     let file_operations = FILE_OPERATIONS
         .into_iter()
         .filter(|(number, _)| file_operations || syncs || always(*number));
     let syncs = SYNCS
         .into_iter()
         .filter(|(number, _)| syncs || always(*number));
-    for (number, when) in TRACED.into_iter().chain(file_operations).chain(syncs) {
-        let block = block(when);
+    for (number, condition) in TRACED.into_iter().chain(file_operations).chain(syncs) {
+        let block = condition_block(condition);
         let length = u8::try_from(block.len()).unwrap_or(u8::MAX);
         program.push(jump(JUMP_EQUAL, number, 0, length));
         program.extend(block);
@@ -131,8 +130,8 @@ fn program(file_operations: bool, syncs: bool) -> Vec<Instruction> {
     program
 }
 
-/// The filter in the kernel's format: the number of instructions, and their bytes. With `file_operations` it
-/// also stops the program before each change of a file, with `syncs` in all calls that matter to storage. Calls that
+/// Encodes the filter in the kernel's format: the number of instructions, and their bytes. With `file_operations` it
+/// also stops the program before each change of a file, with `syncs` in all syscalls that affect storage. Syscalls that
 /// only sync always stop it, so that they can be skipped.
 pub(super) fn bytes(file_operations: bool, syncs: bool) -> (u16, Vec<u8>) {
     let program = program(file_operations, syncs);
@@ -158,10 +157,10 @@ mod tests {
 
     /// Runs the filter as the kernel does.
     fn stopped_by(program: &[Instruction], number: u32, arguments: [u64; 6]) -> bool {
-        let (mut at, mut accumulator) = (0, 0_u32);
+        let (mut pc, mut accumulator) = (0, 0_u32);
         loop {
-            let instruction = program[at];
-            at += 1;
+            let instruction = program[pc];
+            pc += 1;
             let jump = |condition: bool| {
                 usize::from(if condition {
                     instruction.jump_true
@@ -172,31 +171,31 @@ mod tests {
             match instruction.code {
                 LOAD => {
                     accumulator = match instruction.operand {
-                        NUMBER => number,
-                        ARCHITECTURE_AT => ARCHITECTURE,
+                        NUMBER_OFFSET => number,
+                        ARCHITECTURE_OFFSET => ARCHITECTURE,
                         offset => {
-                            let argument = arguments[(offset - ARGUMENTS) as usize / 8];
+                            let argument = arguments[(offset - ARGUMENTS_OFFSET) as usize / 8];
                             let half = argument >> (8 * (offset % 8));
                             u32::try_from(half & u64::from(u32::MAX)).unwrap()
                         }
                     }
                 }
                 AND => accumulator &= instruction.operand,
-                JUMP_EQUAL => at += jump(accumulator == instruction.operand),
-                JUMP_GREATER => at += jump(accumulator > instruction.operand),
-                JUMP_SET => at += jump(accumulator & instruction.operand != 0),
+                JUMP_EQUAL => pc += jump(accumulator == instruction.operand),
+                JUMP_GREATER => pc += jump(accumulator > instruction.operand),
+                JUMP_SET => pc += jump(accumulator & instruction.operand != 0),
                 RETURN => return instruction.operand == TRACE,
                 code => panic!("no such instruction: {code:#x}"),
             }
         }
     }
 
-    /// So that they can be skipped.
+    /// The tracer needs the stop in order to skip them.
     #[test]
-    fn calls_that_only_sync_stop_in_every_run() {
+    fn sync_only_syscalls_always_stop() {
         let program = program(false, false);
         let stops = |number| stopped_by(&program, number, [3; 6]);
-        assert!(ONLY_SYNC.into_iter().all(stops));
+        assert!(SYNC_ONLY.into_iter().all(stops));
         assert!(
             ![1, 82].into_iter().any(stops),
             "a write to a file, a rename"
@@ -204,28 +203,40 @@ mod tests {
     }
 
     #[test]
-    fn waits_stop_only_where_they_have_a_limit() {
+    fn waits_stop_only_if_they_have_a_timeout() {
         use super::super::x86_64::*;
-        let at = |argument: usize, value: u64| {
+        let with_argument = |argument: usize, value: u64| {
             let mut arguments = [7; 6];
             arguments[argument] = value;
             arguments
         };
-        for (limit, stops) in [
+        for (timeout, stops) in [
             (0, false),
             (u64::MAX, false),
             (0xffff_ffff, false),
             (1, true),
         ] {
-            assert_eq!(traced(EPOLL_WAIT, at(3, limit)), stops, "{limit}");
-            assert_eq!(traced(POLL, at(2, limit)), stops, "{limit}");
+            assert_eq!(
+                traced(EPOLL_WAIT, with_argument(3, timeout)),
+                stops,
+                "{timeout}"
+            );
+            assert_eq!(traced(POLL, with_argument(2, timeout)), stops, "{timeout}");
         }
         for (pointer, stops) in [(0, false), (1, true), (1 << 32, true), (u64::MAX, true)] {
-            assert_eq!(traced(PPOLL, at(2, pointer)), stops, "{pointer:#x}");
-            assert_eq!(traced(PSELECT6, at(4, pointer)), stops, "{pointer:#x}");
+            assert_eq!(
+                traced(PPOLL, with_argument(2, pointer)),
+                stops,
+                "{pointer:#x}"
+            );
+            assert_eq!(
+                traced(PSELECT6, with_argument(4, pointer)),
+                stops,
+                "{pointer:#x}"
+            );
             for (operation, waits) in [(0, true), (1, false), (9, true), (6, true), (5, false)] {
                 for flags in [0, 128, 256, 384] {
-                    let mut arguments = at(3, pointer);
+                    let mut arguments = with_argument(3, pointer);
                     arguments[1] = operation | flags;
                     assert_eq!(traced(FUTEX, arguments), stops && waits);
                 }

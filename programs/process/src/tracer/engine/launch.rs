@@ -1,14 +1,14 @@
 //! Puts a program under the tracer before it runs.
 //!
-//! A shell is started in place of the program. It stops itself, and later becomes the program. While it is
-//! stopped it is seized, and made to execute four calls with the instruction in which it stopped: they
-//! disable address randomisation, forbid reading the processor's counter, disallow new privileges (which the
-//! kernel demands), and install the filter. All four settings are inherited, also across `exec`, so they need
-//! not be repeated for child processes. With a shell, users of this library need no code of their own in the
-//! child process.
+//! A shell is started in place of the program. It stops itself, and later executes the program. While it is stopped it
+//! is seized, and four syscalls are injected through the instruction in which it stopped: they disable address
+//! randomisation, make reads of the time stamp counter trap, disallow new privileges (which the kernel requires), and
+//! install the seccomp filter. All four settings are inherited, also across `exec`, so they need not be repeated for
+//! child processes. With a shell, users of this library need no code of their own in the child process.
 //!
-//! The program also stays on one processor, although it is shown several. Then only one of its threads runs at a time. Go
-//! is told to use one, which makes its programs repeatable; its scheduler does not starve a task for that.
+//! The program is also pinned to one CPU, although several are reported to it. Then only one of its threads runs at a
+//! time. Go is configured to use one, which makes its programs repeatable; its scheduler does not starve a task for
+//! that.
 
 use std::{ffi::OsStr, io, path::Path, process::Command};
 
@@ -26,43 +26,43 @@ use sibcheck_ptrace::{Resume, resume};
 use super::{
     Stop, filter,
     memory::Memory,
-    wait_for,
-    x86_64::{self as calls, Registers, SYSCALL_INSTRUCTION},
+    wait_for_stop,
+    x86_64::{self as syscalls, Registers, SYSCALL_INSTRUCTION},
 };
 
-/// The shell stops itself; once resumed, it becomes the program.
-const STOP_THEN_BECOME: &str = r#"kill -STOP "$$"; exec "$@""#;
+/// The shell stops itself; once resumed, it executes the program.
+const STOP_THEN_EXEC: &str = r#"kill -STOP "$$"; exec "$@""#;
 
 const SHELL: &str = "/bin/sh";
 
-/// The variable with the number of processors that a Go program uses.
-const GO_PROCESSORS: &str = "GOMAXPROCS";
+/// The environment variable with the number of CPUs that a Go program uses.
+const GOMAXPROCS: &str = "GOMAXPROCS";
 
-/// `ADDR_NO_RANDOMIZE`.
-const FIXED_ADDRESSES: u64 = 0x0004_0000;
+/// The `personality` flag that disables address randomisation.
+const ADDR_NO_RANDOMIZE: u64 = 0x0004_0000;
 /// `PR_SET_TSC`, `PR_TSC_SIGSEGV`.
-const SET_COUNTER: [u64; 2] = [26, 2];
+const TRAP_TSC_READS: [u64; 2] = [26, 2];
 /// `PR_SET_NO_NEW_PRIVS`.
 const SET_NO_NEW_PRIVILEGES: [u64; 2] = [38, 1];
-/// `SECCOMP_SET_MODE_FILTER`.
-const SET_FILTER: u64 = 1;
+/// The `seccomp` operation that installs a filter.
+const SECCOMP_SET_MODE_FILTER: u64 = 1;
 
 /// The distance below the stack pointer at which data is written: far below the part that the shell uses.
-const BELOW_THE_STACK: u64 = 16 << 10;
+const SCRATCH_OFFSET: u64 = 16 << 10;
 
-/// The command that starts the shell in place of a program.
+/// Builds the command that starts the shell in place of a program.
 pub(crate) fn command(program: &Path) -> Command {
     let mut command = Command::new(SHELL);
-    let words = ["-c", STOP_THEN_BECOME, "sh"].map(OsStr::new);
-    command.args(words).arg(program);
-    if std::env::var_os(GO_PROCESSORS).is_none() {
-        command.env(GO_PROCESSORS, "1");
+    let arguments = ["-c", STOP_THEN_EXEC, "sh"].map(OsStr::new);
+    command.args(arguments).arg(program);
+    if std::env::var_os(GOMAXPROCS).is_none() {
+        command.env(GOMAXPROCS, "1");
     }
     command
 }
 
-/// Seizes the shell once it has stopped, prepares it, and resumes it. With `file_operations` it will stop
-/// before each change of a file, with `syncs` also in all other calls that matter to storage.
+/// Seizes the shell once it has stopped, prepares it, and resumes it. With `file_operations` it will stop before each
+/// change of a file, with `syncs` also in all other syscalls that affect storage.
 pub(super) fn seize(root: Pid, file_operations: bool, syncs: bool) -> io::Result<()> {
     let Some(process) = ProcessId::from_raw(root.as_raw()) else {
         return Err(io::ErrorKind::InvalidInput.into());
@@ -83,11 +83,11 @@ pub(super) fn seize(root: Pid, file_operations: bool, syncs: bool) -> io::Result
         | Options::PTRACE_O_TRACESYSGOOD
         | Options::PTRACE_O_EXITKILL;
     ptrace::seize(root, options)?;
-    stay_on_one_processor(process);
+    pin_to_current_cpu(process);
     loop {
-        match wait_for(root)? {
+        match wait_for_stop(root)? {
             Stop::Group(_) => break,
-            Stop::Ended(_) => return Err(io::ErrorKind::UnexpectedEof.into()),
+            Stop::Exited(_) => return Err(io::ErrorKind::UnexpectedEof.into()),
             _ => resume(root.as_raw(), Resume::Run, 0)?,
         }
     }
@@ -96,83 +96,88 @@ pub(super) fn seize(root: Pid, file_operations: bool, syncs: bool) -> io::Result
     resume(root.as_raw(), Resume::Run, 0)
 }
 
-/// Pins the program and all its children to our current processor: then only one thread runs at a time, and
-/// stops are handled without delay between processors. If this is not allowed, it is skipped.
-fn stay_on_one_processor(process: ProcessId) {
-    let mut here = CpuSet::new();
-    here.set(sched_getcpu());
-    let _ = sched_setaffinity(Some(process), &here);
+/// Pins the program and all its children to our current CPU: then only one thread runs at a time, and stops are handled
+/// without cross-CPU latency. If this is not allowed, it is skipped.
+fn pin_to_current_cpu(process: ProcessId) {
+    let mut cpu_set = CpuSet::new();
+    cpu_set.set(sched_getcpu());
+    let _ = sched_setaffinity(Some(process), &cpu_set);
 }
 
-/// Executes the four calls, and restores the registers.
+/// Injects the four syscalls, and restores the registers.
 fn prepare(root: Pid, file_operations: bool, syncs: bool) -> io::Result<()> {
-    let before = Registers(ptrace::getregs(root)?);
+    let saved = Registers(ptrace::getregs(root)?);
     let memory = Memory(root);
-    if memory.read(before.place())? != SYSCALL_INSTRUCTION {
+    if memory.read(saved.syscall_address())? != SYSCALL_INSTRUCTION {
         return Err(io::Error::other("the shell did not stop in a system call"));
     }
     let (count, program) = filter::bytes(file_operations, syncs);
-    let header = (before.stack() - BELOW_THE_STACK) & !15;
+    let header = (saved.stack_pointer() - SCRATCH_OFFSET) & !15;
     let filter = header + 16;
     memory.write_words(header, &[count.into(), filter])?;
     memory.write(filter, &program)?;
-    let [counter, forbidden] = SET_COUNTER;
-    let [privileges, none] = SET_NO_NEW_PRIVILEGES;
-    for (call, arguments) in [
-        (calls::PERSONALITY, [FIXED_ADDRESSES, 0, 0, 0, 0, 0]),
-        (calls::PRCTL, [counter, forbidden, 0, 0, 0, 0]),
-        (calls::PRCTL, [privileges, none, 0, 0, 0, 0]),
-        (calls::SECCOMP, [SET_FILTER, 0, header, 0, 0, 0]),
+    let [set_tsc, sigsegv] = TRAP_TSC_READS;
+    let [no_new_privs, enable] = SET_NO_NEW_PRIVILEGES;
+    for (syscall, arguments) in [
+        (syscalls::PERSONALITY, [ADDR_NO_RANDOMIZE, 0, 0, 0, 0, 0]),
+        (syscalls::PRCTL, [set_tsc, sigsegv, 0, 0, 0, 0]),
+        (syscalls::PRCTL, [no_new_privs, enable, 0, 0, 0, 0]),
+        (
+            syscalls::SECCOMP,
+            [SECCOMP_SET_MODE_FILTER, 0, header, 0, 0, 0],
+        ),
     ] {
-        let Made::Result(result) = make(root, before, before.place(), (call, arguments))?.0 else {
+        let InjectionOutcome::Result(result) =
+            inject_syscall(root, saved, saved.syscall_address(), (syscall, arguments))?.0
+        else {
             return Err(io::ErrorKind::UnexpectedEof.into());
         };
-        // This call may fail where the counter is not accessible anyway, as on some virtual machines.
-        if result < 0 && (call, arguments[0]) != (calls::PRCTL, counter) {
+        // `PR_SET_TSC` may fail where the counter is not accessible anyway, as on some virtual machines.
+        if result < 0 && (syscall, arguments[0]) != (syscalls::PRCTL, set_tsc) {
             let code = i32::try_from(-result).unwrap_or(Errno::EINVAL as i32);
             return Err(io::Error::from_raw_os_error(code));
         }
     }
-    ptrace::setregs(root, before.0)?;
+    ptrace::setregs(root, saved.0)?;
     Ok(())
 }
 
-/// The outcome of an injected call.
-pub(super) enum Made {
+/// The outcome of an injected syscall.
+pub(super) enum InjectionOutcome {
     Result(i64),
-    /// The thread ended, with this status.
-    Ended(i32),
+    /// The thread exited, with this status.
+    Exited(i32),
 }
 
-/// Makes a stopped thread execute one call with the `syscall` instruction at `place`. Its registers are left
-/// as they are after the call. Also returns the last signal that came meanwhile, or 0.
-pub(super) fn make(
+/// Makes a stopped thread execute one syscall with the `syscall` instruction at `address`. Its registers are left as
+/// they are after the syscall. Also returns the last signal that arrived meanwhile, or 0.
+pub(super) fn inject_syscall(
     thread: Pid,
-    before: Registers,
-    place: u64,
-    (call, arguments): (u32, [u64; 6]),
-) -> io::Result<(Made, i32)> {
-    let mut registers = before;
-    registers.inject(place, call, arguments);
+    saved: Registers,
+    address: u64,
+    (syscall, arguments): (u32, [u64; 6]),
+) -> io::Result<(InjectionOutcome, i32)> {
+    let mut registers = saved;
+    registers.inject(address, syscall, arguments);
     ptrace::setregs(thread, registers.0)?;
     let mut signal = 0;
-    // Once for entering the call, and once for leaving it.
+    // Once for syscall entry, and once for syscall exit.
     for _ in 0..2 {
-        if let Some(status) = go_to_call(thread, &mut signal)? {
-            return Ok((Made::Ended(status), signal));
+        if let Some(status) = run_to_syscall_stop(thread, &mut signal)? {
+            return Ok((InjectionOutcome::Exited(status), signal));
         }
     }
     let result = Registers(ptrace::getregs(thread)?).result();
-    Ok((Made::Result(result), signal))
+    Ok((InjectionOutcome::Result(result), signal))
 }
 
-/// Resumes a stopped thread until it enters or leaves a call. Returns its status if it ended instead.
-pub(super) fn go_to_call(thread: Pid, signal: &mut i32) -> io::Result<Option<i32>> {
+/// Resumes a stopped thread until it enters or exits a syscall. Returns its status if it exited instead.
+pub(super) fn run_to_syscall_stop(thread: Pid, signal: &mut i32) -> io::Result<Option<i32>> {
     loop {
         resume(thread.as_raw(), Resume::ToSyscall, 0)?;
-        match wait_for(thread)? {
-            Stop::Call => return Ok(None),
-            Stop::Ended(status) => return Ok(Some(status)),
+        match wait_for_stop(thread)? {
+            Stop::Syscall => return Ok(None),
+            Stop::Exited(status) => return Ok(Some(status)),
             Stop::Signal(other) => *signal = other,
             _ => {}
         }

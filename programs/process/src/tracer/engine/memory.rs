@@ -12,7 +12,7 @@ use nix::{
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Memory(pub(super) Pid);
 
-fn place(base: u64, len: usize) -> Result<RemoteIoVec, Errno> {
+fn remote_iovec(base: u64, len: usize) -> Result<RemoteIoVec, Errno> {
     let base = usize::try_from(base).map_err(|_| Errno::EFAULT)?;
     Ok(RemoteIoVec { base, len })
 }
@@ -20,8 +20,8 @@ fn place(base: u64, len: usize) -> Result<RemoteIoVec, Errno> {
 impl Memory {
     /// Fills the buffer from address `base` as far as it can be read; returns the number of bytes.
     pub(super) fn read_some(self, base: u64, buffer: &mut [u8]) -> Result<usize, Errno> {
-        let place = place(base, buffer.len())?;
-        process_vm_readv(self.0, &mut [IoSliceMut::new(buffer)], &[place])
+        let remote = remote_iovec(base, buffer.len())?;
+        process_vm_readv(self.0, &mut [IoSliceMut::new(buffer)], &[remote])
     }
 
     pub(super) fn read<const N: usize>(self, base: u64) -> Result<[u8; N], Errno> {
@@ -33,15 +33,15 @@ impl Memory {
     }
 
     pub(super) fn write(self, base: u64, bytes: &[u8]) -> Result<(), Errno> {
-        let place = place(base, bytes.len())?;
-        match process_vm_writev(self.0, &[IoSlice::new(bytes)], &[place])? {
+        let remote = remote_iovec(base, bytes.len())?;
+        match process_vm_writev(self.0, &[IoSlice::new(bytes)], &[remote])? {
             written if written == bytes.len() => Ok(()),
             _ => Err(Errno::EFAULT),
         }
     }
 
     /// Reads two words, the format of time values.
-    pub(super) fn pair(self, base: u64) -> Result<[i64; 2], Errno> {
+    pub(super) fn read_word_pair(self, base: u64) -> Result<[i64; 2], Errno> {
         let bytes: [u8; 16] = self.read(base)?;
         let (first, second) = bytes.split_at(8);
         let word = |half: &[u8]| i64::from_le_bytes(half.try_into().unwrap_or_default());
@@ -54,24 +54,24 @@ impl Memory {
         self.write(base, &bytes)
     }
 
-    /// Writes words to an optional result: does nothing if the program passed a null pointer.
-    pub(super) fn offer_words(self, base: u64, words: &[u64]) -> Result<(), Errno> {
+    /// Writes words to an optional output parameter: does nothing if the program passed a null pointer.
+    pub(super) fn write_words_if_non_null(self, base: u64, words: &[u64]) -> Result<(), Errno> {
         if base == 0 {
             return Ok(());
         }
         self.write_words(base, words)
     }
 
-    /// Reads text that ends with a zero byte, up to `most` bytes.
-    pub(super) fn text(self, base: u64, most: usize) -> Result<Vec<u8>, Errno> {
+    /// Reads a NUL-terminated string, stopping once it has at least `max_bytes` bytes.
+    pub(super) fn read_c_string(self, base: u64, max_bytes: usize) -> Result<Vec<u8>, Errno> {
         let mut text = Vec::new();
-        while text.len() < most {
+        while text.len() < max_bytes {
             // Read only up to the end of the page: the next one may not be mapped.
-            let at = base + text.len() as u64;
+            let address = base + text.len() as u64;
             let mut chunk = [0; 256];
-            let left = usize::try_from(4096 - at % 4096).unwrap_or(chunk.len());
-            let length = left.min(chunk.len());
-            let read = self.read_some(at, &mut chunk[..length])?;
+            let page_remainder = usize::try_from(4096 - address % 4096).unwrap_or(chunk.len());
+            let length = page_remainder.min(chunk.len());
+            let read = self.read_some(address, &mut chunk[..length])?;
             if read == 0 {
                 return Err(Errno::EFAULT);
             }

@@ -1,4 +1,4 @@
-//! The tracer itself: the traced threads, their stops, and the pending waits and timers.
+//! The tracer itself: the traced threads, their ptrace-stops, and the pending waits and timers.
 
 mod filter;
 mod launch;
@@ -31,79 +31,79 @@ use rustix::process::{
 };
 
 use super::{
-    super::threads::{Kinship, is_caught},
+    super::threads::{TaskStatus, has_signal_handler},
     Leaks, Tracing,
 };
 pub(crate) use launch::command;
-use launch::{Made, go_to_call, make};
+use launch::{InjectionOutcome, inject_syscall, run_to_syscall_stop};
 use memory::Memory;
 use randomness::{RandomFiles, Randomness};
 use storage::Storage;
-use timers::{Due, Notice, Timers};
-use vdso::Page;
-use waits::{BrokenOff, Invocation, Wait};
-pub(crate) use x86_64::waits_for_ever;
-use x86_64::{self as calls, Registers};
+use timers::{SigEvent, TimerId, Timers};
+use vdso::ClockPage;
+use waits::{InterruptedWait, Wait, WaitAction};
+pub(crate) use x86_64::blocks_indefinitely;
+use x86_64::{self as syscalls, Registers};
 
 /// `__WALL`: children of every kind.
-const ALL_KINDS: WaitOptions = WaitOptions::from_bits_retain(0x4000_0000);
+const WAIT_ALL: WaitOptions = WaitOptions::from_bits_retain(0x4000_0000);
 
 /// `__WALL | __WNOTHREAD`: children of every kind, but only those of this thread.
-const OF_THIS_THREAD: WaitIdOptions = WaitIdOptions::from_bits_retain(0x6000_0000);
+const WAIT_ALL_OF_THIS_THREAD: WaitIdOptions = WaitIdOptions::from_bits_retain(0x6000_0000);
 
-/// The number of stops handled before the caller can check whether it still wants to wait.
-const MOST_STOPS: u32 = 10_000;
+/// The maximum number of stops handled before the caller can check whether it still wants to wait.
+const MAX_STOPS_PER_BATCH: u32 = 10_000;
 
-/// How often a thread may read the clock from one place before the program is idle. Each further reading
-/// advances time, so that a loop that polls the clock comes to an end.
-const MOST_READINGS: u32 = 1_000;
+/// How often a thread may read the clock from one call site before the program is idle. Each further read advances
+/// time, so that a loop that polls the clock terminates.
+const MAX_CLOCK_READS: u32 = 1_000;
 
-/// The same limit for all threads of a process that reads the clock without stops, and the limit after each
-/// further advance of time.
-const MOST_CHEAP_READINGS: u32 = 20_000;
-const FURTHER_CHEAP_READINGS: u32 = 20;
+/// The same limit for all threads of a process that reads the clock through the vDSO, without stops, and the limit
+/// after each further advance of time.
+const VDSO_READ_BUDGET: u32 = 20_000;
+const VDSO_READ_REFILL: u32 = 20;
 
-/// How often a thread may look for input without waiting before the program is idle. If it does so more often, it
-/// polls all the time, and from then on each of its polls waits for a moment.
-const MOST_POLLS: u32 = 200;
+/// How often a thread may poll with a zero timeout before the program is idle. Beyond that it counts as busy-polling,
+/// and from then on each of its polls blocks briefly.
+const MAX_POLLS: u32 = 200;
 
-/// The name for 32-bit system calls in reports: none of them is simulated.
-const CALLS_OF_32_BITS: &str = "calls of 32 bits";
+/// The name for 32-bit syscalls in reports: none of them is simulated.
+const COMPAT_SYSCALLS: &str = "calls of 32 bits";
 
-/// How far such a reading advances time, in nanoseconds.
-const STEP: Run = 20_000;
+/// How far a clock read beyond these limits advances time, in nanoseconds.
+const CLOCK_READ_STEP: Run = 20_000;
 
-/// How long after its deadline a wait ends or a timer fires, in nanoseconds. A real clock has always passed the deadline by
-/// then, and some runtimes wait again until it has.
+/// How long after its deadline a wait times out or a timer fires, in nanoseconds. A real clock has always passed the
+/// deadline by then, and some runtimes wait again until it has.
 const TIMER_SLACK: Run = 1_000;
 
-/// The set of processors that a program is shown: four, on every machine. Runtimes start a worker for each, and a single
-/// worker starves as soon as one task blocks.
-const VISIBLE_PROCESSORS: u64 = 0b1111;
+/// The CPU affinity mask reported to a program: four CPUs, on every machine. Runtimes start a worker for each, and a
+/// single worker starves as soon as one task blocks.
+const VISIBLE_CPU_MASK: u64 = 0b1111;
 
 const SIGTRAP: i32 = 5;
 const SIGSEGV: i32 = 11;
-/// The signal number that marks a stop at a system call.
-const AT_CALL: i32 = SIGTRAP | 0x80;
+/// The signal number that marks a syscall-stop.
+const SYSCALL_STOP_SIGNAL: i32 = SIGTRAP | 0x80;
 
 const AT_IGNORE: u64 = 1;
 const AT_RANDOM: u64 = 25;
-/// The entry with the address of the vDSO, the kernel's code for reading clocks without a call.
+/// The auxiliary vector entry with the address of the vDSO, the kernel's code for reading clocks without a syscall.
 const AT_SYSINFO_EHDR: u64 = 33;
 
 /// Why a thread is stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stop {
-    /// The process, or this thread of it, has ended with this status.
-    Ended(i32),
-    /// It is about to make a call that the filter selects.
-    Filtered,
-    /// It enters or leaves a call.
-    Call,
-    /// It has started a thread or process; `borrowed` for one that uses its memory (`vfork`).
-    Birth { borrowed: bool },
+    /// The process, or this thread of it, has exited with this status.
+    Exited(i32),
+    /// It is about to make a syscall that the seccomp filter selects.
+    Seccomp,
+    /// It enters or exits a syscall.
+    Syscall,
+    /// It has spawned a thread or process; `vfork` for a child that borrows its memory.
+    Spawn { vfork: bool },
     /// Its `vfork` child no longer uses its memory.
-    Returned,
+    VforkDone,
     /// It has executed another program.
     Exec,
     /// It was interrupted by the tracer, or has just been started.
@@ -115,54 +115,54 @@ pub(super) enum Stop {
 }
 
 impl Stop {
-    fn of(status: WaitStatus) -> Self {
+    fn from_status(status: WaitStatus) -> Self {
         let raw = status.as_raw();
         if !status.stopped() {
-            return Self::Ended(raw);
+            return Self::Exited(raw);
         }
         let (signal, event) = (raw >> 8 & 0xff, raw >> 16);
         match event {
-            1 | 3 => Self::Birth { borrowed: false },
-            2 => Self::Birth { borrowed: true },
+            1 | 3 => Self::Spawn { vfork: false },
+            2 => Self::Spawn { vfork: true },
             4 => Self::Exec,
-            5 => Self::Returned,
-            7 => Self::Filtered,
+            5 => Self::VforkDone,
+            7 => Self::Seccomp,
             128 if signal == SIGTRAP => Self::Interrupt,
             128 => Self::Group(signal),
-            _ if signal == AT_CALL => Self::Call,
+            _ if signal == SYSCALL_STOP_SIGNAL => Self::Syscall,
             _ => Self::Signal(signal),
         }
     }
 }
 
 /// Waits until a thread stops.
-pub(super) fn wait_for(thread: Pid) -> io::Result<Stop> {
-    match waitpid(ProcessId::from_raw(thread.as_raw()), ALL_KINDS)? {
-        Some((_, status)) => Ok(Stop::of(status)),
+pub(super) fn wait_for_stop(thread: Pid) -> io::Result<Stop> {
+    match waitpid(ProcessId::from_raw(thread.as_raw()), WAIT_ALL)? {
+        Some((_, status)) => Ok(Stop::from_status(status)),
         None => Err(io::ErrorKind::NotFound.into()),
     }
 }
 
-/// What a thread is doing, as far as the tracer is concerned.
+/// The state of a thread, as far as the tracer is concerned.
 #[derive(Debug)]
-enum Doing {
-    /// Something else.
-    Else,
-    /// It waits for a time.
+enum ThreadState {
+    /// No wait or fixup is pending.
+    Other,
+    /// It is in a timed wait.
     Waiting(Wait),
-    /// Its wait has ended because its time has come.
-    WakingUp(Wait),
-    /// It is in a call that needs a correction at its end.
-    Calling(Afterwards),
+    /// Its wait has reached the deadline, and it is being interrupted.
+    TimedOut(Wait),
+    /// It is in a syscall that needs a fixup at its exit.
+    InSyscall(ExitFixup),
 }
 
-/// The correction after a call.
+/// The fixup to apply at syscall exit.
 #[derive(Debug)]
-enum Afterwards {
+enum ExitFixup {
     /// Replace the uptime in the first word at this address.
     Uptime(u64),
-    /// Read the new timer's number from this address.
-    Timer(u64, Notice),
+    /// Read the new timer's id from this address.
+    Timer(u64, SigEvent),
     /// Record that this file was synced.
     Synced(File),
     /// Restore the arguments of `open`, of which one was replaced, and remove the temporary file.
@@ -173,31 +173,31 @@ enum Afterwards {
 struct Thread {
     /// The id of its process.
     process: i32,
-    /// Its place in the order of creation of all threads and timers of the node.
+    /// Its position in the creation order of all threads and timers of the node.
     order: u64,
-    doing: Doing,
-    broken_off: Option<BrokenOff>,
-    /// It is stopped together with its process.
-    stopped: bool,
+    state: ThreadState,
+    interrupted_wait: Option<InterruptedWait>,
+    /// It is in a group-stop.
+    group_stopped: bool,
     /// It is suspended until its `vfork` child releases its memory.
-    lends: bool,
+    in_vfork: bool,
     /// How often it has read the clock since the program was last idle, by stack pointer: a loop that polls
     /// the clock always has the same one.
-    readings: BTreeMap<u64, u32>,
-    /// How often it has looked for input without waiting since then.
+    clock_reads: BTreeMap<u64, u32>,
+    /// How often it has polled with a zero timeout since the program was last idle.
     polls: u32,
-    /// If it polls all the time: the number of its last polls without input.
-    in_vain: Option<u32>,
+    /// If it is busy-polling: the number of its latest consecutive polls that found no input.
+    empty_polls: Option<u32>,
 }
 
-/// Whether a program is to crash.
+/// Where a program is to crash.
 #[derive(Clone, Copy, Debug)]
-enum PlannedCrash {
+enum CrashPoint {
     None,
     /// At which of its next file operations; 1 is the next one.
     AtFileOperation(u32),
-    /// It was made to crash.
-    Happened,
+    /// It has reached its crash point and was killed.
+    Crashed,
 }
 
 /// A traced program with all its descendants.
@@ -205,42 +205,42 @@ enum PlannedCrash {
 pub(crate) struct Tracer {
     root: i32,
     tracing_file_operations: bool,
-    /// The state of its files on storage, if its machine can lose power.
+    /// The durable state of its files, if its machine can lose power.
     storage: Option<Storage>,
     threads: BTreeMap<i32, Thread>,
-    /// The last place given in the order of creation.
+    /// The last position assigned in the creation order.
     order: u64,
     timers: Timers,
     clock: NodeClock,
     now: Run,
-    /// A thread has used the clock since the last query, apart from readings through the pages.
+    /// A thread has used the clock since the last query, apart from reads through the clock pages.
     clock_used: bool,
     randomness: Randomness,
     /// The pages from which processes read the clock without a stop.
-    pages: BTreeMap<i32, Page>,
-    /// A process has used up its readings since the program was last idle.
-    used_up: bool,
+    pages: BTreeMap<i32, ClockPage>,
+    /// A process has exhausted its budget of vDSO reads since the program was last idle.
+    vdso_budget_exhausted: bool,
     random_files: RandomFiles,
-    /// New threads since [`Tracer::take_births`], each with its process.
-    births: Vec<(u32, u32)>,
-    /// How the program ended.
+    /// The pid and tid of each thread spawned since [`Tracer::take_spawned_threads`].
+    spawned: Vec<(u32, u32)>,
+    /// The wait status of the root process, once it has exited.
     status: Option<i32>,
-    planned_crash: PlannedCrash,
+    crash_point: CrashPoint,
     leaks: Leaks,
 }
 
 impl Tracer {
-    /// Seizes a program that was started by [`command`]; from now on only this thread may use the tracer.
-    /// `files` is the path prefix for the tracer's own files; `folder` holds the program's files.
+    /// Seizes a program that was started by [`command`]; from now on only this thread may use the tracer. `path_prefix`
+    /// is for the tracer's own files; `folder` holds the program's files.
     pub(crate) fn seize(
         root: u32,
         tracing: Tracing,
-        files: &Path,
+        path_prefix: &Path,
         folder: &Path,
     ) -> io::Result<Self> {
         let root = i32::try_from(root).map_err(|_| io::ErrorKind::InvalidInput)?;
         let begin = || {
-            let mut copies = files.to_owned().into_os_string();
+            let mut copies = path_prefix.to_owned().into_os_string();
             copies.push(".synced");
             Storage::begin(folder, copies.into())
         };
@@ -262,80 +262,82 @@ impl Tracer {
             clock_used: false,
             randomness: Randomness::new(tracing.seed, tracing.stream),
             pages: BTreeMap::new(),
-            used_up: false,
-            random_files: RandomFiles::new(files),
-            births: Vec::new(),
+            vdso_budget_exhausted: false,
+            random_files: RandomFiles::new(path_prefix),
+            spawned: Vec::new(),
             status: None,
-            planned_crash: PlannedCrash::None,
+            crash_point: CrashPoint::None,
             leaks: Leaks::default(),
         };
-        tracer.adopt(root, root);
+        tracer.add_thread(root, root);
         Ok(tracer)
     }
 
-    /// The current time of the run, as the node knows it.
+    /// Returns the current virtual time of this node.
     pub(crate) fn now(&self) -> Run {
         self.now
     }
 
     /// Advances the time to `now`, unless that is earlier.
-    pub(crate) fn pass_to(&mut self, now: Run) {
+    pub(crate) fn advance_to(&mut self, now: Run) {
         if now > self.now {
             self.now = now;
-            self.show(MOST_CHEAP_READINGS);
+            self.update_pages(VDSO_READ_BUDGET);
         }
     }
 
-    /// Updates all pages.
-    fn show(&mut self, readings: u32) {
+    /// Writes the current time and this budget of reads to all clock pages.
+    fn update_pages(&mut self, read_budget: u32) {
         let (clock, now) = (&self.clock, self.now);
         // Pages of processes that are gone are dropped.
         self.pages
-            .retain(|_, page| page.show(clock, now, readings).is_ok());
+            .retain(|_, page| page.update(clock, now, read_budget).is_ok());
     }
 
     /// Replaces the node's clock.
     pub(crate) fn set_clock(&mut self, clock: NodeClock) {
         self.clock = clock;
-        self.show(MOST_CHEAP_READINGS);
+        self.update_pages(VDSO_READ_BUDGET);
     }
 
     /// Whether the program has used its clock since the last call.
     pub(crate) fn clock_was_used(&mut self) -> bool {
         let drifts = self.clock.drifts();
         // All pages are queried, so that all counters are reset.
-        let read = self.pages.values().map(|page| page.take_uses(drifts));
+        let read = self.pages.values().map(|page| page.take_was_read(drifts));
         let read = read.fold(false, |any, read| any | read);
         std::mem::take(&mut self.clock_used) | read
     }
 
-    /// Notes that the program uses one of the node's clocks.
-    fn use_clock(&mut self, kind: ClockKind) {
+    /// Records that the program uses one of the node's clocks.
+    fn record_clock_use(&mut self, kind: ClockKind) {
         self.clock_used |= kind == ClockKind::Wall || self.clock.drifts();
     }
 
-    /// The program's wait status (wait(2)), once it has ended.
+    /// Returns the program's wait status (wait(2)), once it has exited.
     pub(crate) fn status(&self) -> Option<i32> {
         self.status
     }
 
-    /// Makes the program crash just before its n-th file operation from now; `None` cancels that.
+    /// Sets the crash point just before the program's n-th file operation from now; `None` clears it.
     pub(crate) fn crash_at_file_operation(&mut self, nth: Option<u32>) {
-        self.planned_crash = nth.map_or(PlannedCrash::None, PlannedCrash::AtFileOperation);
+        self.crash_point = nth.map_or(CrashPoint::None, CrashPoint::AtFileOperation);
     }
 
-    /// Whether one of its threads polls all the time.
+    /// Whether one of the program's threads is busy-polling.
     pub(crate) fn polls_constantly(&self) -> bool {
-        self.threads.values().any(|thread| thread.in_vain.is_some())
+        self.threads
+            .values()
+            .any(|thread| thread.empty_polls.is_some())
     }
 
-    /// Whether it was made to crash.
+    /// Whether the program crashed at its crash point.
     pub(crate) fn has_crashed(&self) -> bool {
-        matches!(self.planned_crash, PlannedCrash::Happened)
+        matches!(self.crash_point, CrashPoint::Crashed)
     }
 
-    /// Simulates a loss of power for a program that is already dead. Returns how many of its files were set
-    /// back; `None` where that cannot be known and nothing was changed.
+    /// Simulates a power loss for a program that is already dead. Returns how many of its files were reverted; `None`
+    /// if the durable state is unknown and nothing was changed.
     pub(crate) fn lose_power(&mut self, keeps_names: bool) -> io::Result<Option<u64>> {
         match &mut self.storage {
             Some(storage) => storage.lose_power(keeps_names),
@@ -347,81 +349,84 @@ impl Tracer {
         &self.leaks
     }
 
-    /// Takes the new threads since the last call, with their processes.
-    pub(crate) fn take_births(&mut self) -> Vec<(u32, u32)> {
-        std::mem::take(&mut self.births)
+    /// Takes the pid and tid of each thread spawned since the last call.
+    pub(crate) fn take_spawned_threads(&mut self) -> Vec<(u32, u32)> {
+        std::mem::take(&mut self.spawned)
     }
 
-    /// Whether a thread counts as idle although it is not asleep: it is stopped with its process, or waits
-    /// for a `vfork` child.
-    pub(crate) fn is_held(&self, thread: u32) -> bool {
+    /// Whether a thread counts as idle although it is not sleeping: it is in a group-stop, or waits for a `vfork`
+    /// child.
+    pub(crate) fn is_suspended(&self, thread: u32) -> bool {
         let thread = i32::try_from(thread).ok();
         let thread = thread.and_then(|thread| self.threads.get(&thread));
-        thread.is_some_and(|thread| thread.stopped || thread.lends)
+        thread.is_some_and(|thread| thread.group_stopped || thread.in_vfork)
     }
 
-    /// Called when the program is idle: resets the limits for reading the clock.
-    pub(crate) fn rested(&mut self) {
+    /// Called when the program is idle: resets the limits on clock reads and polls.
+    pub(crate) fn on_idle(&mut self) {
         for thread in self.threads.values_mut() {
-            thread.readings.clear();
-            // A loop that naps between its polls still polls all the time.
-            if !matches!(&thread.doing, Doing::Waiting(wait) if wait.is_nap(&self.clock)) {
+            thread.clock_reads.clear();
+            // A loop that sleeps briefly between its polls is still busy-polling.
+            if !matches!(&thread.state, ThreadState::Waiting(wait) if wait.is_short_sleep(&self.clock))
+            {
                 thread.polls = 0;
             }
         }
-        if std::mem::take(&mut self.used_up) {
-            self.show(MOST_CHEAP_READINGS);
+        if std::mem::take(&mut self.vdso_budget_exhausted) {
+            self.update_pages(VDSO_READ_BUDGET);
         }
     }
 
-    /// Advances the time because a thread is computing.
-    pub(crate) fn creep(&mut self, by: Run) -> io::Result<()> {
+    /// Advances the time because a thread is CPU-bound.
+    pub(crate) fn advance_for_cpu_time(&mut self, by: Run) -> io::Result<()> {
         self.leaks.crept += by;
-        self.move_on(by)
+        self.advance_and_fire(by)
     }
 
-    /// When the first timer or wait is due, but not before the current time. O(threads + timers).
+    /// Returns when the next timer or wait expires, but not before the current time. O(threads + timers).
     pub(crate) fn due(&self) -> Option<Run> {
-        self.first().map(|(when, _, _)| when.max(self.now))
+        self.next_expiry().map(|(when, _, _)| when.max(self.now))
     }
 
-    fn first(&self) -> Option<(Run, u64, Either)> {
-        let threads = self.threads.iter().filter_map(|(number, thread)| {
-            let Doing::Waiting(wait) = &thread.doing else {
+    fn next_expiry(&self) -> Option<(Run, u64, Expiry)> {
+        let threads = self.threads.iter().filter_map(|(tid, thread)| {
+            let ThreadState::Waiting(wait) = &thread.state else {
                 return None;
             };
-            let when = self.clock.when(wait.until).max(wait.began);
-            Some((when, thread.order, Either::Thread(*number)))
+            let when = self.clock.when(wait.deadline).max(wait.started);
+            Some((when, thread.order, Expiry::Thread(*tid)))
         });
-        let timer = self.timers.first(&self.clock);
-        let timer = timer.map(|(when, order, due)| (when, order, Either::Timer(due)));
+        let timer = self.timers.next_expiry(&self.clock);
+        let timer = timer.map(|(when, order, id)| (when, order, Expiry::Timer(id)));
         let all = threads.chain(timer);
-        let (when, order, which) = all.min_by_key(|(when, order, _)| (*when, *order))?;
-        Some((when.saturating_add(TIMER_SLACK), order, which))
+        let (when, order, expiry) = all.min_by_key(|(when, order, _)| (*when, *order))?;
+        Some((when.saturating_add(TIMER_SLACK), order, expiry))
     }
 
-    /// Lets the first timer or wait that is due now go off. Returns false if there is none.
+    /// Fires the first timer or wait that is due now. Returns false if there is none.
     pub(crate) fn fire(&mut self) -> io::Result<bool> {
-        let Some((_, _, which)) = self.first().filter(|(when, _, _)| *when <= self.now) else {
+        let Some((_, _, expiry)) = self.next_expiry().filter(|(when, _, _)| *when <= self.now)
+        else {
             return Ok(false);
         };
-        match which {
-            Either::Timer(due) => {
-                let processes = in_order_of_birth(&self.threads);
-                if let Some(kind) = self.timers.clock_kind(due) {
-                    self.use_clock(kind);
+        match expiry {
+            Expiry::Timer(id) => {
+                let processes = processes_in_creation_order(&self.threads);
+                if let Some(kind) = self.timers.clock_kind(id) {
+                    self.record_clock_use(kind);
                 }
                 self.timers
-                    .fire(due, processes.into_iter(), &self.clock, self.now);
+                    .fire(id, processes.into_iter(), &self.clock, self.now);
             }
-            Either::Thread(number) => {
-                if let Some(thread) = self.threads.get_mut(&number)
-                    && let Doing::Waiting(wait) = std::mem::replace(&mut thread.doing, Doing::Else)
+            Expiry::Thread(tid) => {
+                if let Some(thread) = self.threads.get_mut(&tid)
+                    && let ThreadState::Waiting(wait) =
+                        std::mem::replace(&mut thread.state, ThreadState::Other)
                 {
-                    let kind = wait.until.kind;
-                    thread.doing = Doing::WakingUp(wait);
-                    self.use_clock(kind);
-                    unless_gone(ptrace::interrupt(Pid::from_raw(number)))?;
+                    let kind = wait.deadline.kind;
+                    thread.state = ThreadState::TimedOut(wait);
+                    self.record_clock_use(kind);
+                    ignore_esrch(ptrace::interrupt(Pid::from_raw(tid)))?;
                 }
             }
         }
@@ -432,36 +437,36 @@ impl Tracer {
     pub(crate) fn kill(&self) {
         let processes: BTreeSet<i32> = self.threads.values().map(|thread| thread.process).collect();
         for process in processes.into_iter().filter_map(ProcessId::from_raw) {
-            // The id is not reused before the process's end was reported to this thread.
+            // The pid is not reused before the process's exit was reported to this thread.
             let _ = kill_process(process, Signal::KILL);
         }
     }
 
-    /// Whether no thread of the program is left. Those whose end was not reported here yet are zombies.
-    pub(crate) fn is_over(&self) -> bool {
+    /// Whether no thread of the program is left. Those whose exit was not reported here yet are zombies.
+    pub(crate) fn all_reaped(&self) -> bool {
         self.threads.is_empty()
     }
 
-    /// Advances the time while the program runs, and lets everything go off that is due.
-    fn move_on(&mut self, by: Run) -> io::Result<()> {
+    /// Advances the time while the program runs, and fires everything that is due.
+    fn advance_and_fire(&mut self, by: Run) -> io::Result<()> {
         self.now += by;
-        self.show(MOST_CHEAP_READINGS);
+        self.update_pages(VDSO_READ_BUDGET);
         while self.fire()? {}
         Ok(())
     }
 
-    /// Handles all present stops and resumes the threads. Returns whether there were any.
-    pub(crate) fn pump(&mut self) -> io::Result<bool> {
+    /// Handles all pending stops and resumes the threads. Returns whether there were any.
+    pub(crate) fn handle_stops(&mut self) -> io::Result<bool> {
         self.random_files.grow();
         let mut stops = 0;
-        while has_stopped() {
+        while has_pending_stop() {
             let before = stops;
             let threads: Vec<i32> = self.threads.keys().copied().collect();
             for thread in threads {
                 while let Some(stop) = self.next_stop(thread)? {
                     stops += 1;
-                    self.handle(thread, stop)?;
-                    if stops == MOST_STOPS {
+                    self.handle_stop(thread, stop)?;
+                    if stops == MAX_STOPS_PER_BATCH {
                         return Ok(true);
                     }
                 }
@@ -474,10 +479,9 @@ impl Tracer {
     }
 
     fn next_stop(&mut self, thread: i32) -> io::Result<Option<Stop>> {
-        match waitpid(ProcessId::from_raw(thread), ALL_KINDS | WaitOptions::NOHANG) {
-            Ok(status) => Ok(status.map(|(_, status)| Stop::of(status))),
-            // Another thread of its process has executed another program, or took over its number by doing
-            // so.
+        match waitpid(ProcessId::from_raw(thread), WAIT_ALL | WaitOptions::NOHANG) {
+            Ok(status) => Ok(status.map(|(_, status)| Stop::from_status(status))),
+            // Another thread of its process has called `exec`, or took over its tid by doing so.
             Err(rustix::io::Errno::CHILD) => {
                 self.threads.remove(&thread);
                 Ok(None)
@@ -487,595 +491,606 @@ impl Tracer {
         }
     }
 
-    fn handle(&mut self, number: i32, stop: Stop) -> io::Result<()> {
-        let pid = Pid::from_raw(number);
+    fn handle_stop(&mut self, tid: i32, stop: Stop) -> io::Result<()> {
+        let pid = Pid::from_raw(tid);
         match stop {
-            Stop::Ended(status) => {
-                self.threads.remove(&number);
-                self.timers.forget(number);
-                self.pages.remove(&number);
-                if number == self.root {
+            Stop::Exited(status) => {
+                self.threads.remove(&tid);
+                self.timers.remove_process(tid);
+                self.pages.remove(&tid);
+                if tid == self.root {
                     self.status = Some(status);
                 }
                 Ok(())
             }
-            Stop::Filtered => unless_gone(self.enter(number)),
-            Stop::Call => unless_gone(self.leave(number)),
-            Stop::Birth { borrowed } => {
+            Stop::Seccomp => ignore_esrch(self.on_syscall_entry(tid)),
+            Stop::Syscall => ignore_esrch(self.on_syscall_exit(tid)),
+            Stop::Spawn { vfork } => {
                 if let Ok(child) = ptrace::getevent(pid)
                     && let Ok(child) = i32::try_from(child)
                 {
-                    self.welcome(child, number);
+                    self.on_spawn(child, tid);
                 }
-                if let Some(thread) = self.threads.get_mut(&number) {
-                    thread.lends = borrowed;
+                if let Some(thread) = self.threads.get_mut(&tid) {
+                    thread.in_vfork = vfork;
                 }
-                go_on(number, Resume::Run, 0)
+                resume_thread(tid, Resume::Run, 0)
             }
-            Stop::Returned => {
-                if let Some(thread) = self.threads.get_mut(&number) {
-                    thread.lends = false;
+            Stop::VforkDone => {
+                if let Some(thread) = self.threads.get_mut(&tid) {
+                    thread.in_vfork = false;
                 }
-                go_on(number, Resume::Run, 0)
+                resume_thread(tid, Resume::Run, 0)
             }
             Stop::Exec => {
-                self.become_another(number);
-                match self.furnish(number) {
-                    Ok(signal) => go_on(number, Resume::Run, signal),
+                self.on_exec(tid);
+                match self.set_up_after_exec(tid) {
+                    Ok(signal) => resume_thread(tid, Resume::Run, signal),
                     // It was killed meanwhile, which was handled already.
                     Err(Errno::ESRCH) => Ok(()),
                     // A 32-bit program, whose memory is laid out differently.
                     Err(_) => {
                         self.leaks.calls.insert("a program that is not for x86-64");
-                        go_on(number, Resume::Run, 0)
+                        resume_thread(tid, Resume::Run, 0)
                     }
                 }
             }
             Stop::Interrupt => {
-                if let Some(thread) = self.threads.get_mut(&number) {
-                    thread.stopped = false;
+                if let Some(thread) = self.threads.get_mut(&tid) {
+                    thread.group_stopped = false;
                 }
-                go_on(number, Resume::Run, 0)
+                resume_thread(tid, Resume::Run, 0)
             }
             Stop::Group(_) => {
-                if let Some(thread) = self.threads.get_mut(&number) {
-                    thread.stopped = true;
+                if let Some(thread) = self.threads.get_mut(&tid) {
+                    thread.group_stopped = true;
                 }
-                go_on(number, Resume::Listen, 0)
+                resume_thread(tid, Resume::Listen, 0)
             }
-            Stop::Signal(SIGSEGV) if self.read_counter(pid).unwrap_or(false) => {
-                go_on(number, Resume::Run, 0)
+            Stop::Signal(SIGSEGV) if self.emulate_tsc_read(pid).unwrap_or(false) => {
+                resume_thread(tid, Resume::Run, 0)
             }
             Stop::Signal(signal) => {
-                if let Some(thread) = self.threads.get_mut(&number)
-                    && thread.broken_off.is_some()
-                    && is_caught(number, signal)
+                if let Some(thread) = self.threads.get_mut(&tid)
+                    && thread.interrupted_wait.is_some()
+                    && has_signal_handler(tid, signal)
                 {
-                    thread.broken_off = None;
+                    thread.interrupted_wait = None;
                 }
-                go_on(number, Resume::Run, signal)
+                resume_thread(tid, Resume::Run, signal)
             }
         }
     }
 
-    /// Takes charge of a new thread or process, `child`, which the thread `parent` has made.
-    fn welcome(&mut self, child: i32, parent: i32) {
-        let process = u32::try_from(child).ok().and_then(Kinship::of);
-        let process = process.and_then(|kinship| i32::try_from(kinship.process).ok());
+    /// Starts tracking a thread or process, `child`, which the thread `parent` has spawned.
+    fn on_spawn(&mut self, child: i32, parent: i32) {
+        let process = u32::try_from(child).ok().and_then(TaskStatus::of);
+        let process = process.and_then(|task| i32::try_from(task.process).ok());
         let process = process.unwrap_or(child);
-        self.adopt(process, child);
+        self.add_thread(process, child);
         if process == child {
             self.inherit_page(parent, child);
         }
     }
 
-    fn adopt(&mut self, process: i32, number: i32) {
+    fn add_thread(&mut self, process: i32, tid: i32) {
         self.order += 1;
         let thread = Thread {
             process,
             order: self.order,
-            doing: Doing::Else,
-            broken_off: None,
-            stopped: false,
-            lends: false,
-            readings: BTreeMap::new(),
+            state: ThreadState::Other,
+            interrupted_wait: None,
+            group_stopped: false,
+            in_vfork: false,
+            clock_reads: BTreeMap::new(),
             polls: 0,
-            in_vain: None,
+            empty_polls: None,
         };
-        self.threads.insert(number, thread);
-        if let (Ok(process), Ok(number)) = (u32::try_from(process), u32::try_from(number)) {
-            self.births.push((process, number));
+        self.threads.insert(tid, thread);
+        if let (Ok(process), Ok(tid)) = (u32::try_from(process), u32::try_from(tid)) {
+            self.spawned.push((process, tid));
         }
     }
 
-    /// Gives a new process its inherited copy of the parent's page.
+    /// Registers the copy of the parent's clock page that a new process has inherited.
     fn inherit_page(&mut self, parent: i32, child: i32) {
         let parent = self.threads.get(&parent).map(|thread| thread.process);
         let page = parent.and_then(|parent| self.pages.get(&parent));
-        let page = page.and_then(|page| Page::of(child, page.at()).ok());
+        let page = page.and_then(|page| ClockPage::open(child, page.address()).ok());
         if let Some(page) = page {
             self.pages.insert(child, page);
         }
     }
 
     /// Handles `exec`: the process runs another program, with this thread only.
-    fn become_another(&mut self, number: i32) {
-        self.pages.remove(&number);
+    fn on_exec(&mut self, tid: i32) {
+        self.pages.remove(&tid);
         self.threads
-            .retain(|other, thread| *other == number || thread.process != number);
-        if let Some(thread) = self.threads.get_mut(&number) {
-            thread.doing = Doing::Else;
-            thread.broken_off = None;
+            .retain(|other, thread| *other == tid || thread.process != tid);
+        if let Some(thread) = self.threads.get_mut(&tid) {
+            thread.state = ThreadState::Other;
+            thread.interrupted_wait = None;
         }
     }
 
-    /// Gives a starting program simulated random bytes, and code to read the simulated clock without a
-    /// stop; if the latter fails, hides the kernel's code for reading clocks. Returns a signal that came
-    /// meanwhile.
-    fn furnish(&mut self, number: i32) -> Result<i32, Errno> {
-        let pid = Pid::from_raw(number);
-        if Registers(ptrace::getregs(pid)?).is_of_32_bits() {
+    /// Gives a starting program simulated random bytes, and code to read the simulated clock without a stop; if the
+    /// latter fails, hides the vDSO. Returns a signal that arrived meanwhile, or 0.
+    fn set_up_after_exec(&mut self, tid: i32) -> Result<i32, Errno> {
+        let pid = Pid::from_raw(tid);
+        if Registers(ptrace::getregs(pid)?).is_32_bit() {
             // Its memory is laid out differently.
-            self.leaks.calls.insert(CALLS_OF_32_BITS);
+            self.leaks.calls.insert(COMPAT_SYSCALLS);
             return Ok(0);
         }
         let memory = Memory(pid);
-        let word = |at: u64| memory.read::<8>(at).map(u64::from_le_bytes);
-        let mut at = Registers(ptrace::getregs(pid)?).stack();
+        let word = |address: u64| memory.read::<8>(address).map(u64::from_le_bytes);
+        let mut address = Registers(ptrace::getregs(pid)?).stack_pointer();
         // The stack holds the number of arguments, the arguments, a zero, the environment, a zero, and the
         // auxiliary vector.
-        at += 8 * (word(at)? + 2);
-        while word(at)? != 0 {
-            at += 8;
+        address += 8 * (word(address)? + 2);
+        while word(address)? != 0 {
+            address += 8;
         }
-        at += 8;
+        address += 8;
         let mut vdso = None;
         loop {
-            match word(at)? {
+            match word(address)? {
                 0 => break,
-                AT_SYSINFO_EHDR => vdso = Some((at, word(at + 8)?)),
-                AT_RANDOM => memory.write(word(at + 8)?, &self.randomness.bytes(16))?,
+                AT_SYSINFO_EHDR => vdso = Some((address, word(address + 8)?)),
+                AT_RANDOM => memory.write(word(address + 8)?, &self.randomness.bytes(16))?,
                 _ => {}
             }
-            at += 16;
+            address += 16;
         }
         let Some((entry, vdso)) = vdso else {
             return Ok(0);
         };
         let mut signal = 0;
-        if !self.replace_vdso(number, vdso, &mut signal)? {
+        if !self.replace_vdso(tid, vdso, &mut signal)? {
             memory.write_words(entry, &[AT_IGNORE])?;
         }
         Ok(signal)
     }
 
     /// Replaces the vDSO. Returns false if that is not possible.
-    fn replace_vdso(&mut self, number: i32, vdso: u64, signal: &mut i32) -> Result<bool, Errno> {
+    fn replace_vdso(&mut self, tid: i32, vdso: u64, signal: &mut i32) -> Result<bool, Errno> {
         const READ_WRITE_EXECUTE: u64 = 7;
         const PRIVATE_ANONYMOUS: u64 = 0x22;
-        let pid = Pid::from_raw(number);
-        let Some(offsets) = vdso::image(number, vdso)
+        let pid = Pid::from_raw(tid);
+        let Some(offsets) = vdso::image(tid, vdso)
             .ok()
             .and_then(|image| vdso::offsets(&image))
         else {
             return Ok(false);
         };
-        // First leave the `exec` call.
-        if let Some(status) = go_to_call(pid, signal).map_err(errno)? {
-            return self.ended_meanwhile(number, status);
+        // First complete the `exec` syscall.
+        if let Some(status) = run_to_syscall_stop(pid, signal).map_err(errno)? {
+            return self.on_exit_during_injection(tid, status);
         }
-        let before = Registers(ptrace::getregs(pid)?);
+        let saved_registers = Registers(ptrace::getregs(pid)?);
         let arguments = [
             0,
-            vdso::PAGES_BYTES,
+            vdso::MAPPING_BYTES,
             READ_WRITE_EXECUTE,
             PRIVATE_ANONYMOUS,
             u64::MAX,
             0,
         ];
-        let map = (calls::MMAP, arguments);
-        let (made, other) = make(pid, before, vdso + offsets.call, map).map_err(errno)?;
+        let map = (syscalls::MMAP, arguments);
+        let (outcome, other) =
+            inject_syscall(pid, saved_registers, vdso + offsets.syscall, map).map_err(errno)?;
         if other != 0 {
             *signal = other;
         }
-        let at = match made {
-            Made::Result(at) => at,
-            Made::Ended(status) => return self.ended_meanwhile(number, status),
+        let address = match outcome {
+            InjectionOutcome::Result(address) => address,
+            InjectionOutcome::Exited(status) => return self.on_exit_during_injection(tid, status),
         };
-        ptrace::setregs(pid, before.0)?;
-        let Ok(at) = u64::try_from(at) else {
+        ptrace::setregs(pid, saved_registers.0)?;
+        let Ok(address) = u64::try_from(address) else {
             return Ok(false);
         };
-        let page = Page::install(number, at, vdso, offsets);
-        let shown = page.and_then(|page| {
-            page.show(&self.clock, self.now, MOST_CHEAP_READINGS)?;
+        let page = ClockPage::install(tid, address, vdso, offsets);
+        let updated = page.and_then(|page| {
+            page.update(&self.clock, self.now, VDSO_READ_BUDGET)?;
             Ok(page)
         });
-        let installed = shown.is_ok();
-        self.pages.extend(shown.ok().map(|page| (number, page)));
+        let installed = updated.is_ok();
+        self.pages.extend(updated.ok().map(|page| (tid, page)));
         Ok(installed)
     }
 
-    fn ended_meanwhile<T>(&mut self, number: i32, status: i32) -> Result<T, Errno> {
-        self.handle(number, Stop::Ended(status)).map_err(errno)?;
+    fn on_exit_during_injection<T>(&mut self, tid: i32, status: i32) -> Result<T, Errno> {
+        self.handle_stop(tid, Stop::Exited(status)).map_err(errno)?;
         Err(Errno::ESRCH)
     }
 
-    /// Emulates the instruction of a thread that reads the processor's counter. Returns false if that is
-    /// not why it was stopped.
-    fn read_counter(&mut self, pid: Pid) -> Result<bool, Errno> {
+    /// Emulates an instruction that reads the time stamp counter. Returns false if that is not why the thread was
+    /// stopped.
+    fn emulate_tsc_read(&mut self, pid: Pid) -> Result<bool, Errno> {
         let mut registers = Registers(ptrace::getregs(pid)?);
         let mut code = [0; 3];
         // The last byte may lie on a page that is not mapped.
-        Memory(pid).read_some(registers.instruction(), &mut code)?;
-        let counter = self.clock.shows(ClockKind::Steady, self.now);
-        let answered = registers.answer_counter(code, counter);
-        if answered {
-            self.use_clock(ClockKind::Steady);
+        Memory(pid).read_some(registers.instruction_pointer(), &mut code)?;
+        let tsc = self.clock.shows(ClockKind::Steady, self.now);
+        let emulated = registers.emulate_rdtsc(code, tsc);
+        if emulated {
+            self.record_clock_use(ClockKind::Steady);
             ptrace::setregs(pid, registers.0)?;
         }
-        Ok(answered)
+        Ok(emulated)
     }
 
-    /// Handles a thread that is about to make a call that the filter selects.
-    fn enter(&mut self, number: i32) -> Result<(), Errno> {
-        let pid = Pid::from_raw(number);
+    /// Handles a thread that is about to make a syscall that the filter selects.
+    fn on_syscall_entry(&mut self, tid: i32) -> Result<(), Errno> {
+        let pid = Pid::from_raw(tid);
         let (memory, mut registers) = (Memory(pid), Registers(ptrace::getregs(pid)?));
-        if ptrace::getevent(pid)? == i64::from(filter::OTHER_CALLS) {
-            self.leaks.calls.insert(CALLS_OF_32_BITS);
-            self.look_at_storage(|storage| storage.lose_sight(CALLS_OF_32_BITS.to_owned()));
-            return resumed(resume(number, Resume::Run, 0));
+        if ptrace::getevent(pid)? == i64::from(filter::COMPAT_SYSCALL_TAG) {
+            self.leaks.calls.insert(COMPAT_SYSCALLS);
+            self.with_storage(|storage| storage.mark_unknown(COMPAT_SYSCALLS.to_owned()));
+            return with_errno(resume(tid, Resume::Run, 0));
         }
-        let Some(thread) = self.threads.get_mut(&number) else {
-            return resumed(resume(number, Resume::Run, 0));
+        let Some(thread) = self.threads.get_mut(&tid) else {
+            return with_errno(resume(tid, Resume::Run, 0));
         };
         let process = thread.process;
-        let broken_off = thread.broken_off.take();
+        let interrupted_wait = thread.interrupted_wait.take();
         let [first, second, ..] = registers.arguments();
-        let answer = match registers.call() {
-            calls::CLOCK_GETTIME | calls::GETTIMEOFDAY | calls::TIME | calls::TIMES => {
-                Some(self.tell_time(number, &registers, memory))
+        let result = match registers.syscall() {
+            syscalls::CLOCK_GETTIME | syscalls::GETTIMEOFDAY | syscalls::TIME | syscalls::TIMES => {
+                Some(self.emulate_time_syscall(tid, &registers, memory))
             }
-            calls::GETRANDOM => {
+            syscalls::GETRANDOM => {
                 let bytes = self.randomness.bytes(second);
                 let count = i64::try_from(bytes.len()).unwrap_or(0);
                 Some(memory.write(first, &bytes).map(|()| count))
             }
-            calls::SCHED_GETAFFINITY if second < 8 => Some(Err(Errno::EINVAL)),
-            calls::SCHED_GETAFFINITY => {
+            syscalls::SCHED_GETAFFINITY if second < 8 => Some(Err(Errno::EINVAL)),
+            syscalls::SCHED_GETAFFINITY => {
                 let [_, _, mask, ..] = registers.arguments();
-                Some(memory.write_words(mask, &[VISIBLE_PROCESSORS]).map(|()| 8))
+                Some(memory.write_words(mask, &[VISIBLE_CPU_MASK]).map(|()| 8))
             }
-            // Runtimes then fall back to other calls.
-            calls::IO_URING_SETUP => Some(Err(Errno::ENOSYS)),
-            calls::SYSINFO => return self.call_and(number, Afterwards::Uptime(first)),
-            calls::TIMER_CREATE => match Notice::asked(&registers, memory) {
-                Ok(notice) => {
-                    let [_, _, at, ..] = registers.arguments();
-                    return self.call_and(number, Afterwards::Timer(at, notice));
+            // Runtimes then fall back to other syscalls.
+            syscalls::IO_URING_SETUP => Some(Err(Errno::ENOSYS)),
+            syscalls::SYSINFO => return self.run_with_fixup(tid, ExitFixup::Uptime(first)),
+            syscalls::TIMER_CREATE => match SigEvent::from_timer_create(&registers, memory) {
+                Ok(sigevent) => {
+                    let [_, _, address, ..] = registers.arguments();
+                    return self.run_with_fixup(tid, ExitFixup::Timer(address, sigevent));
                 }
                 Err(errno) => Some(Err(errno)),
             },
-            calls::OPEN => return self.open(number, registers, 0),
-            calls::OPENAT => return self.open(number, registers, 1),
-            call if calls::ONLY_SYNC.contains(&call)
-                || self.tracing_file_operations && changes_files(call) =>
+            syscalls::OPEN => return self.on_open(tid, registers, 0),
+            syscalls::OPENAT => return self.on_open(tid, registers, 1),
+            syscall
+                if syscalls::SYNC_ONLY.contains(&syscall)
+                    || self.tracing_file_operations && affects_storage(syscall) =>
             {
-                return self.change_file(number, registers);
+                return self.on_file_syscall(tid, registers);
             }
             _ => {
                 let (clock, now) = (&self.clock, self.now);
                 let order = &mut self.order;
                 self.timers
-                    .call(&registers, process, memory, clock, now, order)
+                    .emulate_syscall(&registers, process, memory, clock, now, order)
             }
         };
-        if let Some(answer) = answer {
-            registers.skip(answer.unwrap_or_else(|errno| -i64::from(errno as i32)));
-            return set_and_run(number, registers);
+        if let Some(result) = result {
+            registers.skip(result.unwrap_or_else(|errno| -i64::from(errno as i32)));
+            return set_registers_and_resume(tid, registers);
         }
-        self.wait(number, registers, broken_off)
+        self.on_wait_syscall(tid, registers, interrupted_wait)
     }
 
-    /// Answers a call that asks for the time.
-    fn tell_time(
+    /// Emulates a syscall that reads the time.
+    fn emulate_time_syscall(
         &mut self,
-        number: i32,
+        tid: i32,
         registers: &Registers,
         memory: Memory,
     ) -> Result<i64, Errno> {
         let [first, second, ..] = registers.arguments();
-        match registers.call() {
-            calls::CLOCK_GETTIME => {
-                let shown = self.look_at_clock(number, registers, waits::clock_kind(first));
-                memory.write_words(second, &[shown / SECOND, shown % SECOND])?;
+        match registers.syscall() {
+            syscalls::CLOCK_GETTIME => {
+                let ns = self.read_clock(tid, registers, waits::clock_kind(first));
+                memory.write_words(second, &[ns / SECOND, ns % SECOND])?;
                 Ok(0)
             }
-            calls::TIMES => {
-                // In hundredths of a second. All processor times are reported as 0.
-                let ticks =
-                    self.look_at_clock(number, registers, ClockKind::Steady) / (SECOND / 100);
-                memory.offer_words(first, &[0; 4])?;
+            syscalls::TIMES => {
+                // In hundredths of a second. All CPU times are reported as 0.
+                let ticks = self.read_clock(tid, registers, ClockKind::Steady) / (SECOND / 100);
+                memory.write_words_if_non_null(first, &[0; 4])?;
                 Ok(ticks.cast_signed())
             }
-            calls::TIME => {
-                let seconds = self.look_at_clock(number, registers, ClockKind::Wall) / SECOND;
-                memory.offer_words(first, &[seconds])?;
+            syscalls::TIME => {
+                let seconds = self.read_clock(tid, registers, ClockKind::Wall) / SECOND;
+                memory.write_words_if_non_null(first, &[seconds])?;
                 Ok(seconds.cast_signed())
             }
             _ => {
-                let shown = self.look_at_clock(number, registers, ClockKind::Wall);
-                memory.offer_words(first, &[shown / SECOND, shown % SECOND / 1_000])?;
-                memory.offer_words(second, &[0])?;
+                let ns = self.read_clock(tid, registers, ClockKind::Wall);
+                memory.write_words_if_non_null(first, &[ns / SECOND, ns % SECOND / 1_000])?;
+                memory.write_words_if_non_null(second, &[0])?;
                 Ok(0)
             }
         }
     }
 
-    /// Handles a thread that is about to make a call that may wait.
-    fn wait(
+    /// Handles a thread that is about to make a syscall that may block.
+    fn on_wait_syscall(
         &mut self,
-        number: i32,
+        tid: i32,
         mut registers: Registers,
-        broken_off: Option<BrokenOff>,
+        interrupted_wait: Option<InterruptedWait>,
     ) -> Result<(), Errno> {
-        let (pid, memory) = (Pid::from_raw(number), Memory(Pid::from_raw(number)));
-        let in_vain = self.threads.get_mut(&number).and_then(|thread| {
-            if thread.polls >= MOST_POLLS {
-                thread.in_vain.get_or_insert(0);
+        let (pid, memory) = (Pid::from_raw(tid), Memory(Pid::from_raw(tid)));
+        let empty_polls = self.threads.get_mut(&tid).and_then(|thread| {
+            if thread.polls >= MAX_POLLS {
+                thread.empty_polls.get_or_insert(0);
             }
-            thread.in_vain
+            thread.empty_polls
         });
         let (clock, now) = (&self.clock, self.now);
-        match waits::begin(&mut registers, memory, clock, now, broken_off, in_vain) {
-            Invocation::Over(result) => {
+        match waits::begin(
+            &mut registers,
+            memory,
+            clock,
+            now,
+            interrupted_wait,
+            empty_polls,
+        ) {
+            WaitAction::Skip(result) => {
                 registers.skip(result);
-                set_and_run(number, registers)
+                set_registers_and_resume(tid, registers)
             }
-            Invocation::Waits(wait) => {
+            WaitAction::Block(wait) => {
                 ptrace::setregs(pid, registers.0)?;
-                if let Some(thread) = self.threads.get_mut(&number) {
-                    thread.doing = Doing::Waiting(wait);
+                if let Some(thread) = self.threads.get_mut(&tid) {
+                    thread.state = ThreadState::Waiting(wait);
                 }
-                resumed(resume(number, Resume::ToSyscall, 0))
+                with_errno(resume(tid, Resume::ToSyscall, 0))
             }
-            Invocation::Polls => {
-                if let Some(thread) = self.threads.get_mut(&number) {
+            WaitAction::Poll => {
+                if let Some(thread) = self.threads.get_mut(&tid) {
                     thread.polls += 1;
                 }
-                resumed(resume(number, Resume::Run, 0))
+                with_errno(resume(tid, Resume::Run, 0))
             }
-            Invocation::Through => {
-                let call = registers.call();
-                let name = calls::NOT_COVERED
+            WaitAction::PassThrough => {
+                let syscall = registers.syscall();
+                let name = syscalls::NOT_SIMULATED
                     .iter()
-                    .find(|(number, _)| *number == call);
+                    .find(|(number, _)| *number == syscall);
                 self.leaks.calls.extend(name.map(|(_, name)| *name));
-                resumed(resume(number, Resume::Run, 0))
+                with_errno(resume(tid, Resume::Run, 0))
             }
         }
     }
 
     /// Handles a thread that is about to change or sync a file.
-    fn change_file(&mut self, number: i32, mut registers: Registers) -> Result<(), Errno> {
-        if is_file_operation(registers.call()) && self.falls(number, &registers) {
+    fn on_file_syscall(&mut self, tid: i32, mut registers: Registers) -> Result<(), Errno> {
+        if is_file_operation(registers.syscall()) && self.crash_if_due(tid, &registers) {
             return Ok(());
         }
-        let seen = self.look_at_storage(|storage| syncs::see(storage, number, &registers));
-        if let Some(file) = seen.flatten() {
-            return self.call_and(number, Afterwards::Synced(file));
+        let recorded = self.with_storage(|storage| syncs::record_syscall(storage, tid, &registers));
+        if let Some(file) = recorded.flatten() {
+            return self.run_with_fixup(tid, ExitFixup::Synced(file));
         }
-        if syncs::only_waits(number, &registers) {
+        if syncs::is_skippable(tid, &registers) {
             registers.skip(0);
-            return set_and_run(number, registers);
+            return set_registers_and_resume(tid, registers);
         }
-        resumed(resume(number, Resume::Run, 0))
+        with_errno(resume(tid, Resume::Run, 0))
     }
 
-    /// Calls `look` with the state of storage, if that is tracked and known, and notes when it becomes
+    /// Calls `action` with the storage, if its durable state is tracked and known, and records a leak when that becomes
     /// unknown.
-    fn look_at_storage<T>(&mut self, look: impl FnOnce(&mut Storage) -> T) -> Option<T> {
+    fn with_storage<T>(&mut self, action: impl FnOnce(&mut Storage) -> T) -> Option<T> {
         let storage = self.storage.as_mut()?;
         if storage.unknown().is_some() {
             return None;
         }
-        let seen = look(storage);
+        let result = action(storage);
         self.leaks
             .storage
             .extend(storage.unknown().map(str::to_owned));
-        Some(seen)
+        Some(result)
     }
 
-    /// Decides whether the program crashes before this file operation, and kills it if so.
-    fn falls(&mut self, number: i32, registers: &Registers) -> bool {
-        let PlannedCrash::AtFileOperation(left) = self.planned_crash else {
+    /// Counts a file operation, and kills the program if it is the crash point. Returns whether it was.
+    fn crash_if_due(&mut self, tid: i32, registers: &Registers) -> bool {
+        let CrashPoint::AtFileOperation(remaining) = self.crash_point else {
             return false;
         };
         let [descriptor, ..] = registers.arguments();
-        if calls::WRITES.contains(&registers.call()) && !is_file(number, descriptor) {
+        if syscalls::WRITES.contains(&registers.syscall()) && !is_file(tid, descriptor) {
             return false;
         }
-        if left > 1 {
-            self.planned_crash = PlannedCrash::AtFileOperation(left - 1);
+        if remaining > 1 {
+            self.crash_point = CrashPoint::AtFileOperation(remaining - 1);
             return false;
         }
-        self.planned_crash = PlannedCrash::Happened;
+        self.crash_point = CrashPoint::Crashed;
         self.kill();
         true
     }
 
-    fn call_and(&mut self, number: i32, afterwards: Afterwards) -> Result<(), Errno> {
-        if let Some(thread) = self.threads.get_mut(&number) {
-            thread.doing = Doing::Calling(afterwards);
+    fn run_with_fixup(&mut self, tid: i32, fixup: ExitFixup) -> Result<(), Errno> {
+        if let Some(thread) = self.threads.get_mut(&tid) {
+            thread.state = ThreadState::InSyscall(fixup);
         }
-        resumed(resume(number, Resume::ToSyscall, 0))
+        with_errno(resume(tid, Resume::ToSyscall, 0))
     }
 
-    /// Lets a program that opens a random device open a temporary file of simulated random bytes instead.
-    fn open(&mut self, number: i32, registers: Registers, argument: u32) -> Result<(), Errno> {
-        let pid = Pid::from_raw(number);
+    /// Redirects an `open` of a random device to a temporary file of simulated random bytes.
+    fn on_open(&mut self, tid: i32, registers: Registers, argument: u32) -> Result<(), Errno> {
+        let pid = Pid::from_raw(tid);
         let memory = Memory(pid);
-        let at = registers.arguments()[argument as usize];
-        let path = memory.text(at, RANDOM_PATHS[0].len() + 1);
+        let address = registers.arguments()[argument as usize];
+        let path = memory.read_c_string(address, RANDOM_PATHS[0].len() + 1);
         if !path.is_ok_and(|path| RANDOM_PATHS.iter().any(|random| random.as_bytes() == path)) {
-            return resumed(resume(number, Resume::Run, 0));
+            return with_errno(resume(tid, Resume::Run, 0));
         }
         let Ok(file) = self.random_files.write(&mut self.randomness) else {
             self.leaks.calls.insert("open of /dev/urandom");
-            return resumed(resume(number, Resume::Run, 0));
+            return with_errno(resume(tid, Resume::Run, 0));
         };
         let mut path = file.as_os_str().as_encoded_bytes().to_vec();
         path.push(0);
         // Below the stack's red zone, which functions use without moving the stack pointer.
-        let place = (registers.stack() - 256 - path.len() as u64) & !15;
-        memory.write(place, &path)?;
+        let path_address = (registers.stack_pointer() - 256 - path.len() as u64) & !15;
+        memory.write(path_address, &path)?;
         let mut replaced = registers;
-        replaced.set_argument(argument, place);
+        replaced.set_argument(argument, path_address);
         ptrace::setregs(pid, replaced.0)?;
-        self.call_and(
-            number,
-            Afterwards::Opened {
+        self.run_with_fixup(
+            tid,
+            ExitFixup::Opened {
                 arguments: registers.arguments(),
                 file,
             },
         )
     }
 
-    /// Returns the clock for a thread that reads it, and enforces the limits on readings.
-    fn look_at_clock(&mut self, number: i32, registers: &Registers, kind: ClockKind) -> u64 {
-        self.use_clock(kind);
-        let process = self.threads.get(&number).map(|thread| thread.process);
+    /// Returns the clock's value for a thread that reads it, and enforces the limits on reads.
+    fn read_clock(&mut self, tid: i32, registers: &Registers, kind: ClockKind) -> u64 {
+        self.record_clock_use(kind);
+        let process = self.threads.get(&tid).map(|thread| thread.process);
         let page = process.and_then(|process| self.pages.get(&process));
-        if page.is_some_and(Page::is_used_up) {
-            return self.clock_used_up(kind);
+        if page.is_some_and(ClockPage::is_budget_exhausted) {
+            return self.on_vdso_budget_exhausted(kind);
         }
-        if let Some(thread) = self.threads.get_mut(&number) {
-            let readings = thread.readings.entry(registers.stack()).or_default();
-            *readings = readings.saturating_add(1);
-            if *readings > MOST_READINGS {
+        if let Some(thread) = self.threads.get_mut(&tid) {
+            let count = thread
+                .clock_reads
+                .entry(registers.stack_pointer())
+                .or_default();
+            *count = count.saturating_add(1);
+            if *count > MAX_CLOCK_READS {
                 // Errors only concern threads that are gone.
-                let _ = self.move_on(STEP);
+                let _ = self.advance_and_fire(CLOCK_READ_STEP);
             }
         }
         self.clock.shows(kind, self.now)
     }
 
-    /// Handles a process that has used up its readings without a stop.
-    fn clock_used_up(&mut self, kind: ClockKind) -> u64 {
-        if std::mem::replace(&mut self.used_up, true) {
+    /// Handles a process that has exhausted its budget of vDSO reads, and returns the clock's value.
+    fn on_vdso_budget_exhausted(&mut self, kind: ClockKind) -> u64 {
+        if std::mem::replace(&mut self.vdso_budget_exhausted, true) {
             // Errors only concern threads that are gone.
-            let _ = self.move_on(STEP);
-            self.show(FURTHER_CHEAP_READINGS);
+            let _ = self.advance_and_fire(CLOCK_READ_STEP);
+            self.update_pages(VDSO_READ_REFILL);
         } else {
-            self.show(MOST_CHEAP_READINGS);
+            self.update_pages(VDSO_READ_BUDGET);
         }
         self.clock.shows(kind, self.now)
     }
 
-    /// Applies the correction at the end of a thread's call.
-    fn leave(&mut self, number: i32) -> Result<(), Errno> {
-        let pid = Pid::from_raw(number);
-        let Some(thread) = self.threads.get_mut(&number) else {
+    /// Applies the pending fixup at the exit of a thread's syscall.
+    fn on_syscall_exit(&mut self, tid: i32) -> Result<(), Errno> {
+        let pid = Pid::from_raw(tid);
+        let Some(thread) = self.threads.get_mut(&tid) else {
             return Ok(());
         };
-        let doing = std::mem::replace(&mut thread.doing, Doing::Else);
+        let state = std::mem::replace(&mut thread.state, ThreadState::Other);
         let mut registers = Registers(ptrace::getregs(pid)?);
         let memory = Memory(pid);
-        match doing {
-            Doing::Else => {}
-            Doing::Waiting(ref wait) | Doing::WakingUp(ref wait) => {
-                let due = matches!(doing, Doing::WakingUp(_));
-                if wait.polls {
-                    thread.in_vain = thread
-                        .in_vain
-                        .filter(|_| due)
-                        .map(|times| times + 1)
+        match state {
+            ThreadState::Other => {}
+            ThreadState::Waiting(ref wait) | ThreadState::TimedOut(ref wait) => {
+                let timed_out = matches!(state, ThreadState::TimedOut(_));
+                if wait.is_poll {
+                    thread.empty_polls = thread
+                        .empty_polls
+                        .filter(|_| timed_out)
+                        .map(|count| count + 1)
                         .or(Some(0));
                 }
                 let (clock, now) = (&self.clock, self.now);
-                thread.broken_off = wait.end(&mut registers, memory, clock, now, due);
+                thread.interrupted_wait = wait.end(&mut registers, memory, clock, now, timed_out);
                 ptrace::setregs(pid, registers.0)?;
             }
-            Doing::Calling(Afterwards::Uptime(at)) => {
-                let uptime = self.look_at_clock(number, &registers, ClockKind::Steady) / SECOND;
+            ThreadState::InSyscall(ExitFixup::Uptime(address)) => {
+                let uptime = self.read_clock(tid, &registers, ClockKind::Steady) / SECOND;
                 if registers.result() == 0 {
-                    memory.write_words(at, &[uptime])?;
+                    memory.write_words(address, &[uptime])?;
                 }
             }
-            Doing::Calling(Afterwards::Timer(at, notice)) => {
+            ThreadState::InSyscall(ExitFixup::Timer(address, sigevent)) => {
                 if registers.result() == 0 {
                     let process = thread.process;
-                    self.timers.made(process, at, notice, memory);
+                    self.timers.register(process, address, sigevent, memory);
                 }
             }
-            Doing::Calling(Afterwards::Synced(file)) => {
+            ThreadState::InSyscall(ExitFixup::Synced(file)) => {
                 if registers.result() >= 0 {
-                    self.look_at_storage(|storage| storage.sync(file));
+                    self.with_storage(|storage| storage.sync(file));
                 }
             }
-            Doing::Calling(Afterwards::Opened { arguments, file }) => {
+            ThreadState::InSyscall(ExitFixup::Opened { arguments, file }) => {
                 registers.set_arguments(arguments);
                 ptrace::setregs(pid, registers.0)?;
                 let process = thread.process;
-                self.random_files.opened(&file, process, registers.result());
+                self.random_files
+                    .on_opened(&file, process, registers.result());
             }
         }
-        resumed(resume(number, Resume::Run, 0))
+        with_errno(resume(tid, Resume::Run, 0))
     }
 }
 
-/// The processes of a node, ordered by the creation of their oldest remaining threads.
-fn in_order_of_birth(threads: &BTreeMap<i32, Thread>) -> Vec<i32> {
-    let mut births = BTreeMap::new();
+/// Returns the processes of a node, ordered by the creation of their oldest remaining threads.
+fn processes_in_creation_order(threads: &BTreeMap<i32, Thread>) -> Vec<i32> {
+    let mut oldest = BTreeMap::new();
     for thread in threads.values() {
-        let birth = births.entry(thread.process).or_insert(thread.order);
-        *birth = thread.order.min(*birth);
+        let order = oldest.entry(thread.process).or_insert(thread.order);
+        *order = thread.order.min(*order);
     }
-    let mut processes: Vec<_> = births.into_iter().collect();
-    processes.order_by_key(|(_, birth)| *birth);
+    let mut processes: Vec<_> = oldest.into_iter().collect();
+    processes.order_by_key(|(_, order)| *order);
     processes.into_iter().map(|(process, _)| process).collect()
 }
 
 /// The longer path comes first: its length bounds how much is read.
 const RANDOM_PATHS: [&str; 2] = ["/dev/urandom", "/dev/random"];
 
-/// Whether a call changes a file or matters to storage in another way.
-fn changes_files(call: u32) -> bool {
-    is_file_operation(call) || syncs::SYNCS.iter().any(|(sync, _)| *sync == call)
+/// Whether a syscall changes a file or affects storage in another way.
+fn affects_storage(syscall: u32) -> bool {
+    is_file_operation(syscall) || syncs::SYNCS.iter().any(|(sync, _)| *sync == syscall)
 }
 
-fn is_file_operation(call: u32) -> bool {
-    calls::FILE_OPERATIONS
+fn is_file_operation(syscall: u32) -> bool {
+    syscalls::FILE_OPERATIONS
         .iter()
-        .any(|(operation, _)| *operation == call)
+        .any(|(operation, _)| *operation == syscall)
 }
 
 /// Whether a descriptor refers to a regular file.
 fn is_file(thread: i32, descriptor: u64) -> bool {
-    fs::metadata(format!("/proc/{thread}/fd/{descriptor}")).is_ok_and(|data| data.is_file())
+    fs::metadata(format!("/proc/{thread}/fd/{descriptor}")).is_ok_and(|metadata| metadata.is_file())
 }
 
 /// Whether any program that this thread traces may have stopped. This single query covers all their
 /// threads, and usually no other is needed.
-fn has_stopped() -> bool {
+fn has_pending_stop() -> bool {
     // This consumes no event that others wait for.
     let options = WaitIdOptions::EXITED | WaitIdOptions::STOPPED | WaitIdOptions::NOWAIT;
-    let options = options | WaitIdOptions::NOHANG | OF_THIS_THREAD;
+    let options = options | WaitIdOptions::NOHANG | WAIT_ALL_OF_THIS_THREAD;
     !matches!(waitid(WaitId::All, options), Ok(None))
 }
 
-/// The next thing to go off.
-enum Either {
+/// The timed wait or timer that expires next.
+enum Expiry {
     Thread(i32),
-    Timer(Due),
+    Timer(TimerId),
 }
 
-fn set_and_run(number: i32, registers: Registers) -> Result<(), Errno> {
-    ptrace::setregs(Pid::from_raw(number), registers.0)?;
-    resumed(resume(number, Resume::Run, 0))
+fn set_registers_and_resume(tid: i32, registers: Registers) -> Result<(), Errno> {
+    ptrace::setregs(Pid::from_raw(tid), registers.0)?;
+    with_errno(resume(tid, Resume::Run, 0))
 }
 
-fn resumed(result: io::Result<()>) -> Result<(), Errno> {
+fn with_errno(result: io::Result<()>) -> Result<(), Errno> {
     result.map_err(errno)
 }
 
@@ -1085,13 +1100,13 @@ fn errno(error: io::Error) -> Errno {
 }
 
 /// Ignores that a thread is gone: it may be killed at any time, and then there is nothing left to do.
-fn unless_gone(result: Result<(), Errno>) -> io::Result<()> {
+fn ignore_esrch(result: Result<(), Errno>) -> io::Result<()> {
     match result {
         Ok(()) | Err(Errno::ESRCH) => Ok(()),
         Err(errno) => Err(errno.into()),
     }
 }
 
-fn go_on(thread: i32, how: Resume, signal: i32) -> io::Result<()> {
-    unless_gone(resumed(resume(thread, how, signal)))
+fn resume_thread(thread: i32, how: Resume, signal: i32) -> io::Result<()> {
+    ignore_esrch(with_errno(resume(thread, how, signal)))
 }

@@ -13,32 +13,32 @@ use chacha20::{
 };
 use rustix::fs::{SeekFrom, seek};
 
-use super::timers::duplicate;
+use super::timers::duplicate_fd;
 
 /// The generator of a program's random bytes.
 #[derive(Debug)]
 pub(super) struct Randomness(ChaCha8Rng);
 
-/// The number of bytes that a file which replaces `/dev/urandom` has at first, and by which it grows.
+/// The initial size of a file that replaces `/dev/urandom`, and the size by which it grows.
 const FILE_BYTES: u64 = 256 << 10;
 
-/// The maximum number of files that grow. Programs that open the device again and again read little each time.
-const MOST_GROWING: usize = 16;
+/// The maximum number of growing files. Programs that reopen the device repeatedly read little each time.
+const MAX_GROWING_FILES: usize = 16;
 
-/// The maximum number of bytes for one call. The kernel may also return fewer than requested.
-const MOST: u64 = 1 << 20;
+/// The maximum number of bytes for one syscall. The kernel may also return fewer than requested.
+const MAX_BYTES_PER_CALL: u64 = 1 << 20;
 
 impl Randomness {
-    /// The generator for one of the streams under a seed.
+    /// Creates the generator for one of the streams under a seed.
     pub(super) fn new(seed: u64, stream: u64) -> Self {
         let mut generator = ChaCha8Rng::seed_from_u64(seed);
         generator.set_stream(stream);
         Self(generator)
     }
 
-    /// Up to `count` random bytes.
+    /// Returns up to `count` random bytes.
     pub(super) fn bytes(&mut self, count: u64) -> Vec<u8> {
-        let mut bytes = vec![0; usize::try_from(count.min(MOST)).unwrap_or(0)];
+        let mut bytes = vec![0; usize::try_from(count.min(MAX_BYTES_PER_CALL)).unwrap_or(0)];
         self.0.fill_bytes(&mut bytes);
         bytes
     }
@@ -51,17 +51,17 @@ pub(super) struct RandomFiles {
     prefix: PathBuf,
     /// The number of files so far.
     count: u32,
-    growing: Vec<Growing>,
+    growing: Vec<GrowingFile>,
 }
 
-/// A file that a program has open.
+/// A file of random bytes that a program has open.
 #[derive(Debug)]
-struct Growing {
+struct GrowingFile {
     file: File,
     length: u64,
     /// The generator of the bytes that follow.
-    next: Randomness,
-    /// The program's own descriptor, whose position tells how far it has read.
+    generator: Randomness,
+    /// A duplicate of the program's descriptor, whose offset shows how far it has read.
     reader: OwnedFd,
 }
 
@@ -84,14 +84,15 @@ impl RandomFiles {
         Ok(path.into())
     }
 
-    /// Removes the name of a file that a process has opened under this descriptor, and lets it grow from now on.
-    pub(super) fn opened(&mut self, path: &Path, process: i32, descriptor: i64) {
-        let growing = Growing::begin(path, process, descriptor);
+    /// Unlinks a file that a process has opened under this descriptor, and lets it grow from now on.
+    pub(super) fn on_opened(&mut self, path: &Path, process: i32, descriptor: i64) {
+        let growing = GrowingFile::open(path, process, descriptor);
         // The program keeps it open.
         let _ = fs::remove_file(path);
-        if self.growing.len() == MOST_GROWING {
-            let least = (0..MOST_GROWING).min_by_key(|at| self.growing[*at].position());
-            self.growing.remove(least.unwrap_or(0));
+        if self.growing.len() == MAX_GROWING_FILES {
+            let least_read =
+                (0..MAX_GROWING_FILES).min_by_key(|index| self.growing[*index].position());
+            self.growing.remove(least_read.unwrap_or(0));
         }
         self.growing.extend(growing);
     }
@@ -102,32 +103,34 @@ impl RandomFiles {
     }
 }
 
-impl Growing {
-    fn begin(path: &Path, process: i32, descriptor: i64) -> Option<Self> {
+impl GrowingFile {
+    fn open(path: &Path, process: i32, descriptor: i64) -> Option<Self> {
         // It is negative if the call failed.
         let descriptor = i32::try_from(descriptor).ok().filter(|fd| *fd >= 0);
-        let reader = duplicate(process, descriptor?)?;
+        let reader = duplicate_fd(process, descriptor?)?;
         let file = File::options().read(true).append(true).open(path).ok()?;
         let length = file.metadata().ok()?.len();
-        // What follows is determined by what is there, so it does not matter when the file grows.
+        // Further bytes are seeded from the existing ones, so it does not matter when the file grows.
         let mut seed = [0; 32];
         file.read_exact_at(&mut seed, length - 32).ok()?;
         Some(Self {
             file,
             length,
-            next: Randomness(ChaCha8Rng::from_seed(seed)),
+            generator: Randomness(ChaCha8Rng::from_seed(seed)),
             reader,
         })
     }
 
-    /// How many bytes the program has read.
+    /// Returns how many bytes the program has read.
     fn position(&self) -> Option<u64> {
         seek(&self.reader, SeekFrom::Current(0)).ok()
     }
 
     fn grow(&mut self) -> Option<()> {
         while self.position()? + FILE_BYTES / 2 > self.length {
-            self.file.write_all(&self.next.bytes(FILE_BYTES)).ok()?;
+            self.file
+                .write_all(&self.generator.bytes(FILE_BYTES))
+                .ok()?;
             self.length += FILE_BYTES;
         }
         Some(())

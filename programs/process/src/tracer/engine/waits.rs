@@ -1,113 +1,112 @@
-//! Simulates calls that wait for a time.
+//! Simulates syscalls that wait with a timeout.
 //!
-//! The thread waits in the kernel without a limit, so that data, signals and wake-ups by other threads
-//! end the wait as usual. When its time comes it is interrupted, and the call returns the result of a
-//! timeout. In both cases the registers whose limit was removed are restored, since programs may rely
-//! on them.
+//! The thread blocks in the kernel without a timeout, so that data, signals and wake-ups by other threads end the wait
+//! as usual. At its deadline it is interrupted, and the syscall returns the result of a timeout. In both cases the
+//! registers whose timeout was removed are restored, since programs may rely on them.
 
 use nix::errno::Errno;
 use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, Run, SECOND};
 
 use super::{
     memory::Memory,
-    x86_64::{self as calls, Registers},
+    x86_64::{self as syscalls, Registers},
 };
 
-/// Kernel results that never reach a program: the call is restarted, or returns `EINTR`.
-const RESTART_SYS: i64 = -512;
-const RESTART_NO_INTERRUPT: i64 = -513;
-const RESTART_NO_HANDLER: i64 = -514;
-const RESTART_BLOCK: i64 = -516;
+/// Kernel-internal results that never reach a program: the syscall is restarted, or returns `EINTR`.
+const ERESTARTSYS: i64 = -512;
+const ERESTARTNOINTR: i64 = -513;
+const ERESTARTNOHAND: i64 = -514;
+const ERESTART_RESTARTBLOCK: i64 = -516;
 
-/// `FUTEX_CLOCK_REALTIME`: absolute times refer to the wall clock.
-const FUTEX_WALL: u64 = 256;
-/// `TIMER_ABSTIME` of `clock_nanosleep`: the time is absolute.
-const ABSOLUTE: u64 = 1;
+/// The `futex` flag by which absolute times refer to the wall clock.
+const FUTEX_CLOCK_REALTIME: u64 = 256;
+/// The `clock_nanosleep` flag for an absolute time.
+const TIMER_ABSTIME: u64 = 1;
 
-/// A sleep shorter than [`SHORT`] lasts [`SHORTEST`]: the kernel only guarantees a minimum. Runtimes
-/// that repeatedly sleep for 20 µs while they are busy would otherwise be woken a thousand times per
-/// request for nothing.
-const SHORT: u64 = 100_000;
-const SHORTEST: u64 = 1_500_000;
+/// A sleep shorter than [`TINY_SLEEP_THRESHOLD`] lasts [`TINY_SLEEP_DURATION`]: the kernel only guarantees a minimum.
+/// Runtimes that repeatedly sleep for 20 µs while they are busy would otherwise be woken a thousand times per request
+/// for nothing.
+const TINY_SLEEP_THRESHOLD: u64 = 100_000;
+const TINY_SLEEP_DURATION: u64 = 1_500_000;
 
-/// How long a poll without waiting lasts for a thread that polls all the time, unless there is input: it would
-/// never let time pass. The first one may have something to do after it; each further one in vain lasts twice as
-/// long, up to the last of these.
-const FIRST_POLL: u64 = 2_000_000;
-const MOST_DOUBLINGS: u32 = 4;
+/// How long a zero-timeout poll of a busy-polling thread blocks, unless there is input: otherwise the thread would
+/// never let time pass. It may have work to do after the first one; each further empty poll blocks twice as long, up to
+/// [`MAX_BACKOFF_DOUBLINGS`] doublings.
+const INITIAL_POLL_BACKOFF: u64 = 2_000_000;
+const MAX_BACKOFF_DOUBLINGS: u32 = 4;
 
-/// The longest sleep between two polls of a thread that polls all the time.
-const LONGEST_NAP: u64 = 10_000_000;
+/// The maximum sleep between two polls of a thread that counts as busy-polling.
+const MAX_SHORT_SLEEP: u64 = 10_000_000;
 
-/// A thread's wait for a time, with the original call.
+/// A thread's timed wait, with the original syscall.
 #[derive(Clone, Debug)]
 pub(super) struct Wait {
-    pub(super) until: Reading,
+    pub(super) deadline: Reading,
     /// When the wait began.
-    pub(super) began: Run,
+    pub(super) started: Run,
     kind: Kind,
-    /// The call's number as the program made it.
-    call: u32,
+    /// The number of the syscall that the program made.
+    syscall: u32,
     arguments: [u64; 6],
-    /// The program did not want to wait.
-    pub(super) polls: bool,
+    /// The program passed a zero timeout.
+    pub(super) is_poll: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
 enum Kind {
     /// The remaining time is written to this address, unless it is 0.
     Sleep {
-        left: u64,
+        remaining: u64,
     },
     Futex,
-    /// The remaining time is written over the limit.
+    /// The remaining time is written over the timeout.
     Poll {
-        left: Option<Left>,
+        remaining: Option<RemainingTime>,
     },
     Select {
-        left: Left,
+        remaining: RemainingTime,
     },
     Epoll,
     Signal,
 }
 
-/// Where a call writes the remaining time of its limit.
+/// Where a syscall writes the remaining time of its timeout.
 #[derive(Clone, Copy, Debug)]
-struct Left {
-    at: u64,
+struct RemainingTime {
+    address: u64,
     /// Whether the unit is microseconds instead of nanoseconds.
     micros: bool,
 }
 
-impl Left {
+impl RemainingTime {
     fn write(self, memory: Memory, ns: u64) {
         let unit = if self.micros { 1_000 } else { 1 };
         // The kernel also ignores a failed write here.
-        let _ = memory.write_words(self.at, &[ns / SECOND, ns % SECOND / unit]);
+        let _ = memory.write_words(self.address, &[ns / SECOND, ns % SECOND / unit]);
     }
 }
 
-/// A call that a signal interrupted, and that is restarted unless a handler ran.
+/// A wait that a signal interrupted, and that is restarted unless a handler ran.
 #[derive(Clone, Debug)]
-pub(super) struct BrokenOff {
-    call: u32,
+pub(super) struct InterruptedWait {
+    syscall: u32,
     arguments: [u64; 6],
-    until: Reading,
+    deadline: Reading,
 }
 
-/// What to do with a call that may wait.
-pub(super) enum Invocation {
-    /// It waits, without its limit in the kernel.
-    Waits(Wait),
-    /// It does not wait for a time: let it through unchanged.
-    Through,
-    /// It only looks whether there is input: let it through unchanged.
-    Polls,
+/// What to do with a syscall that may block.
+pub(super) enum WaitAction {
+    /// Let it block in the kernel, without its timeout.
+    Block(Wait),
+    /// It is not a timed wait: pass it through unchanged.
+    PassThrough,
+    /// It polls with a zero timeout: pass it through unchanged.
+    Poll,
     /// Skip it and return this result.
-    Over(i64),
+    Skip(i64),
 }
 
-/// The node's clock for a clock id. Clocks of processor time count as the steady clock.
+/// Returns the node's clock for a clock id. CPU-time clocks count as the steady clock.
 pub(super) fn clock_kind(clock: u64) -> ClockKind {
     // REALTIME, REALTIME_COARSE, REALTIME_ALARM, TAI.
     if matches!(clock, 0 | 5 | 8 | 11) {
@@ -117,232 +116,268 @@ pub(super) fn clock_kind(clock: u64) -> ClockKind {
     }
 }
 
-/// Reads a duration or time in nanoseconds; `None` for one that the kernel would refuse.
-pub(super) fn nanos(memory: Memory, at: u64, micros: bool) -> Option<u64> {
-    let [seconds, parts] = memory.pair(at).ok()?;
+/// Reads a duration or time in nanoseconds; `None` for one that the kernel would reject.
+pub(super) fn nanos(memory: Memory, address: u64, micros: bool) -> Option<u64> {
+    let [seconds, fraction] = memory.read_word_pair(address).ok()?;
     let unit = if micros { 1_000 } else { 1 };
-    let (seconds, parts) = (u64::try_from(seconds).ok()?, u64::try_from(parts).ok()?);
-    let valid = parts < SECOND / unit;
-    valid.then(|| seconds.saturating_mul(SECOND).saturating_add(parts * unit))
+    let (seconds, fraction) = (u64::try_from(seconds).ok()?, u64::try_from(fraction).ok()?);
+    let valid = fraction < SECOND / unit;
+    valid.then(|| {
+        seconds
+            .saturating_mul(SECOND)
+            .saturating_add(fraction * unit)
+    })
 }
 
-/// Decides what to do with a call that may wait for a time, and removes its limit if it will wait. A poll does so
-/// only if the thread polls all the time; `in_vain` is then the number of its last polls without input.
+/// Decides what to do with a syscall that may have a timeout, and removes the timeout if it will block. A zero-timeout
+/// poll blocks only if the thread is busy-polling; `empty_polls` is then the number of its latest consecutive polls
+/// that found no input.
 pub(super) fn begin(
     registers: &mut Registers,
     memory: Memory,
     clock: &NodeClock,
     now: Run,
-    broken_off: Option<BrokenOff>,
-    in_vain: Option<u32>,
-) -> Invocation {
-    let (call, arguments) = (registers.call(), registers.arguments());
-    let mut inside = *registers;
-    let Some((limit, kind)) = without_limit(&mut inside, memory) else {
-        return Invocation::Through;
+    interrupted_wait: Option<InterruptedWait>,
+    empty_polls: Option<u32>,
+) -> WaitAction {
+    let (syscall, arguments) = (registers.syscall(), registers.arguments());
+    let mut modified = *registers;
+    let Some((timeout, kind)) = remove_timeout(&mut modified, memory) else {
+        return WaitAction::PassThrough;
     };
-    let polls = matches!(limit, Some(Limit::Span(0)))
+    let is_poll = matches!(timeout, Some(Timeout::Relative(0)))
         && matches!(kind, Kind::Poll { .. } | Kind::Select { .. } | Kind::Epoll);
-    let again = broken_off.filter(|broken| broken.call == call && broken.arguments == arguments);
-    let until = match (again, limit) {
-        (Some(broken), _) => broken.until,
-        (None, Some(Limit::Span(0))) if matches!(kind, Kind::Sleep { .. }) => {
-            return Invocation::Over(0);
+    let restarted =
+        interrupted_wait.filter(|wait| wait.syscall == syscall && wait.arguments == arguments);
+    let deadline = match (restarted, timeout) {
+        (Some(wait), _) => wait.deadline,
+        (None, Some(Timeout::Relative(0))) if matches!(kind, Kind::Sleep { .. }) => {
+            return WaitAction::Skip(0);
         }
-        (None, _) if polls => match in_vain {
-            Some(times) => clock.after(now, FIRST_POLL << times.min(MOST_DOUBLINGS)),
-            None => return Invocation::Polls,
+        (None, _) if is_poll => match empty_polls {
+            Some(count) => clock.after(
+                now,
+                INITIAL_POLL_BACKOFF << count.min(MAX_BACKOFF_DOUBLINGS),
+            ),
+            None => return WaitAction::Poll,
         },
         // It does not wait, or the kernel will return the right error.
-        (None, None | Some(Limit::Span(0))) => return Invocation::Through,
-        (None, Some(Limit::Span(span))) if span < SHORT && matches!(kind, Kind::Sleep { .. }) => {
-            clock.after(now, SHORTEST)
+        (None, None | Some(Timeout::Relative(0))) => return WaitAction::PassThrough,
+        (None, Some(Timeout::Relative(duration)))
+            if duration < TINY_SLEEP_THRESHOLD && matches!(kind, Kind::Sleep { .. }) =>
+        {
+            clock.after(now, TINY_SLEEP_DURATION)
         }
-        (None, Some(Limit::Span(span))) => clock.after(now, span),
-        (None, Some(Limit::Time(time))) => time,
+        (None, Some(Timeout::Relative(duration))) => clock.after(now, duration),
+        (None, Some(Timeout::Absolute(time))) => time,
     };
     if let Kind::Sleep { .. } = kind {
-        if clock.when(until) <= now {
-            return Invocation::Over(0);
+        if clock.when(deadline) <= now {
+            return WaitAction::Skip(0);
         }
-        inside.set_call(calls::PAUSE);
+        modified.set_syscall(syscalls::PAUSE);
     }
-    *registers = inside;
-    Invocation::Waits(Wait {
-        until,
-        began: now,
+    *registers = modified;
+    WaitAction::Block(Wait {
+        deadline,
+        started: now,
         kind,
-        call,
+        syscall,
         arguments,
-        polls,
+        is_poll,
     })
 }
 
-/// Removes the limit of a call from the registers. Returns the limit, unless it is missing or wrong, and the kind of
-/// the call; `None` if it does not wait for a time.
-fn without_limit(inside: &mut Registers, memory: Memory) -> Option<(Option<Limit>, Kind)> {
-    let (call, arguments) = (inside.call(), inside.arguments());
+/// Removes the timeout of a syscall from the registers. Returns the timeout, unless it is missing or invalid, and the
+/// kind of the syscall; `None` if it is not a timed wait.
+fn remove_timeout(modified: &mut Registers, memory: Memory) -> Option<(Option<Timeout>, Kind)> {
+    let (syscall, arguments) = (modified.syscall(), modified.arguments());
     let [first, second, third, fourth, fifth, sixth] = arguments;
-    Some(match call {
-        calls::NANOSLEEP => (
-            nanos(memory, first, false).map(Limit::Span),
-            Kind::Sleep { left: second },
+    Some(match syscall {
+        syscalls::NANOSLEEP => (
+            nanos(memory, first, false).map(Timeout::Relative),
+            Kind::Sleep { remaining: second },
         ),
-        calls::CLOCK_NANOSLEEP => {
+        syscalls::CLOCK_NANOSLEEP => {
             let ns = nanos(memory, third, false);
-            if second & ABSOLUTE == 0 {
-                (ns.map(Limit::Span), Kind::Sleep { left: fourth })
+            if second & TIMER_ABSTIME == 0 {
+                (ns.map(Timeout::Relative), Kind::Sleep { remaining: fourth })
             } else {
-                let time = ns.map(|ns| Limit::at(clock_kind(first), ns));
-                (time, Kind::Sleep { left: 0 })
+                let time = ns.map(|ns| Timeout::absolute(clock_kind(first), ns));
+                (time, Kind::Sleep { remaining: 0 })
             }
         }
-        calls::POLL | calls::EPOLL_WAIT | calls::EPOLL_PWAIT => {
-            let (argument, kind) = if call == calls::POLL {
-                (2, Kind::Poll { left: None })
+        syscalls::POLL | syscalls::EPOLL_WAIT | syscalls::EPOLL_PWAIT => {
+            let (argument, kind) = if syscall == syscalls::POLL {
+                (2, Kind::Poll { remaining: None })
             } else {
                 (3, Kind::Epoll)
             };
-            inside.set_argument(argument, u32::MAX.into());
+            modified.set_argument(argument, u32::MAX.into());
             let millis = arguments[argument as usize] & u64::from(u32::MAX);
-            (Some(Limit::Span(millis * 1_000_000)), kind)
+            (Some(Timeout::Relative(millis * 1_000_000)), kind)
         }
-        calls::PPOLL => {
-            inside.set_argument(2, 0);
-            let left = Left {
-                at: third,
+        syscalls::PPOLL => {
+            modified.set_argument(2, 0);
+            let remaining = RemainingTime {
+                address: third,
                 micros: false,
             };
-            let span = nanos(memory, third, false).map(Limit::Span);
-            (span, Kind::Poll { left: Some(left) })
+            let duration = nanos(memory, third, false).map(Timeout::Relative);
+            (
+                duration,
+                Kind::Poll {
+                    remaining: Some(remaining),
+                },
+            )
         }
-        calls::SELECT | calls::PSELECT6 => {
-            inside.set_argument(4, 0);
-            let micros = call == calls::SELECT;
-            let left = Left { at: fifth, micros };
-            let span = nanos(memory, fifth, micros).map(Limit::Span);
-            (span, Kind::Select { left })
+        syscalls::SELECT | syscalls::PSELECT6 => {
+            modified.set_argument(4, 0);
+            let micros = syscall == syscalls::SELECT;
+            let remaining = RemainingTime {
+                address: fifth,
+                micros,
+            };
+            let duration = nanos(memory, fifth, micros).map(Timeout::Relative);
+            (duration, Kind::Select { remaining })
         }
-        calls::EPOLL_PWAIT2 => {
-            inside.set_argument(3, 0);
-            (nanos(memory, fourth, false).map(Limit::Span), Kind::Epoll)
+        syscalls::EPOLL_PWAIT2 => {
+            modified.set_argument(3, 0);
+            (
+                nanos(memory, fourth, false).map(Timeout::Relative),
+                Kind::Epoll,
+            )
         }
-        calls::RT_SIGTIMEDWAIT => {
-            inside.set_argument(2, 0);
-            (nanos(memory, third, false).map(Limit::Span), Kind::Signal)
+        syscalls::RT_SIGTIMEDWAIT => {
+            modified.set_argument(2, 0);
+            (
+                nanos(memory, third, false).map(Timeout::Relative),
+                Kind::Signal,
+            )
         }
-        calls::FUTEX => {
-            inside.set_argument(3, 0);
+        syscalls::FUTEX => {
+            modified.set_argument(3, 0);
             let ns = nanos(memory, fourth, false);
-            let limit = ns.map(|ns| match second & 0x7f {
-                0 => Limit::Span(ns),
-                6 => Limit::at(ClockKind::Wall, ns),
-                _ if second & FUTEX_WALL != 0 => Limit::at(ClockKind::Wall, ns),
-                _ => Limit::at(ClockKind::Steady, ns),
+            let timeout = ns.map(|ns| match second & 0x7f {
+                0 => Timeout::Relative(ns),
+                6 => Timeout::absolute(ClockKind::Wall, ns),
+                _ if second & FUTEX_CLOCK_REALTIME != 0 => Timeout::absolute(ClockKind::Wall, ns),
+                _ => Timeout::absolute(ClockKind::Steady, ns),
             });
-            (limit, Kind::Futex)
+            (timeout, Kind::Futex)
         }
-        calls::FUTEX_WAITV => {
-            inside.set_argument(3, 0);
+        syscalls::FUTEX_WAITV => {
+            modified.set_argument(3, 0);
             let ns = nanos(memory, fourth, false);
-            (ns.map(|ns| Limit::at(clock_kind(fifth), ns)), Kind::Futex)
+            (
+                ns.map(|ns| Timeout::absolute(clock_kind(fifth), ns)),
+                Kind::Futex,
+            )
         }
-        calls::FUTEX_WAIT => {
-            inside.set_argument(4, 0);
+        syscalls::FUTEX_WAIT => {
+            modified.set_argument(4, 0);
             let ns = nanos(memory, fifth, false);
-            (ns.map(|ns| Limit::at(clock_kind(sixth), ns)), Kind::Futex)
+            (
+                ns.map(|ns| Timeout::absolute(clock_kind(sixth), ns)),
+                Kind::Futex,
+            )
         }
         _ => return None,
     })
 }
 
-enum Limit {
-    Span(u64),
-    Time(Reading),
+enum Timeout {
+    Relative(u64),
+    Absolute(Reading),
 }
 
-impl Limit {
-    fn at(kind: ClockKind, ns: u64) -> Self {
-        Self::Time(Reading { kind, ns })
+impl Timeout {
+    fn absolute(kind: ClockKind, ns: u64) -> Self {
+        Self::Absolute(Reading { kind, ns })
     }
 }
 
 impl Wait {
-    /// Whether it is a short sleep.
-    pub(super) fn is_nap(&self, clock: &NodeClock) -> bool {
+    /// Whether this wait is a sleep of at most [`MAX_SHORT_SLEEP`].
+    pub(super) fn is_short_sleep(&self, clock: &NodeClock) -> bool {
         matches!(self.kind, Kind::Sleep { .. })
-            && clock.when(self.until).saturating_sub(self.began) <= LONGEST_NAP
+            && clock.when(self.deadline).saturating_sub(self.started) <= MAX_SHORT_SLEEP
     }
 
-    /// Adjusts the registers at the end of the call, however it ended. `due` means that it was
-    /// interrupted because its time had come.
+    /// Adjusts the registers at syscall exit, however the wait ended. `timed_out` means that it was interrupted at its
+    /// deadline.
     pub(super) fn end(
         &self,
         registers: &mut Registers,
         memory: Memory,
         clock: &NodeClock,
         now: Run,
-        due: bool,
-    ) -> Option<BrokenOff> {
+        timed_out: bool,
+    ) -> Option<InterruptedWait> {
         let result = registers.result();
         registers.set_arguments(self.arguments);
-        registers.set_call(self.call);
+        registers.set_syscall(self.syscall);
         let interrupted = matches!(
             result,
-            RESTART_SYS | RESTART_NO_INTERRUPT | RESTART_NO_HANDLER | RESTART_BLOCK
+            ERESTARTSYS | ERESTARTNOINTR | ERESTARTNOHAND | ERESTART_RESTARTBLOCK
         ) || result == -i64::from(Errno::EINTR as i32);
-        if interrupted && due {
-            registers.skip(self.times_out(memory));
+        if interrupted && timed_out {
+            registers.skip(self.write_timeout_result(memory));
             return None;
         }
-        let left = if self.polls {
+        let remaining = if self.is_poll {
             0
         } else {
-            clock.lacks(self.until, now)
+            clock.lacks(self.deadline, now)
         };
         match self.kind {
-            Kind::Sleep { left: at } if at != 0 && interrupted => {
-                let at = Left { at, micros: false };
-                at.write(memory, left);
+            Kind::Sleep { remaining: address } if address != 0 && interrupted => {
+                let slot = RemainingTime {
+                    address,
+                    micros: false,
+                };
+                slot.write(memory, remaining);
             }
-            Kind::Poll { left: Some(at) } | Kind::Select { left: at } => at.write(memory, left),
+            Kind::Poll {
+                remaining: Some(slot),
+            }
+            | Kind::Select { remaining: slot } => slot.write(memory, remaining),
             _ => {}
         }
         if !interrupted {
             return None;
         }
-        // With a limit, all these calls return `EINTR` if a handler has run, and are restarted
-        // otherwise.
-        if matches!(result, RESTART_SYS | RESTART_BLOCK) {
-            registers.set_result(RESTART_NO_HANDLER);
+        // With a timeout, all these syscalls return `EINTR` if a handler has run, and are restarted otherwise.
+        if matches!(result, ERESTARTSYS | ERESTART_RESTARTBLOCK) {
+            registers.set_result(ERESTARTNOHAND);
         }
-        Some(BrokenOff {
-            call: self.call,
+        Some(InterruptedWait {
+            syscall: self.syscall,
             arguments: self.arguments,
-            until: self.until,
+            deadline: self.deadline,
         })
     }
 
-    /// Writes the results of a timeout, and returns the call's return value.
-    fn times_out(&self, memory: Memory) -> i64 {
+    /// Writes the outputs of a timeout, and returns the syscall's return value.
+    fn write_timeout_result(&self, memory: Memory) -> i64 {
         let errno = |errno: Errno| -i64::from(errno as i32);
         match self.kind {
             Kind::Sleep { .. } | Kind::Epoll => 0,
             Kind::Futex => errno(Errno::ETIMEDOUT),
             Kind::Signal => errno(Errno::EAGAIN),
-            Kind::Poll { left } => {
-                if let Some(left) = left {
-                    left.write(memory, 0);
+            Kind::Poll { remaining } => {
+                if let Some(remaining) = remaining {
+                    remaining.write(memory, 0);
                 }
                 0
             }
-            Kind::Select { left } => {
-                left.write(memory, 0);
+            Kind::Select { remaining } => {
+                remaining.write(memory, 0);
                 let [count, sets @ ..] = self.arguments;
                 let words = count.min(1 << 20).div_ceil(64);
-                let nothing = vec![0; usize::try_from(words).unwrap_or(0)];
+                let zeros = vec![0; usize::try_from(words).unwrap_or(0)];
                 for set in sets.into_iter().take(3).filter(|set| *set != 0) {
-                    let _ = memory.write_words(set, &nothing);
+                    let _ = memory.write_words(set, &zeros);
                 }
                 0
             }

@@ -34,11 +34,11 @@ impl Disk {
 
     fn start(&mut self) {
         self.storage = None;
-        let storage = Storage::begin(&self.at(""), self.folder.join("copies"));
+        let storage = Storage::begin(&self.path(""), self.folder.join("copies"));
         self.storage = Some(storage.unwrap());
     }
 
-    fn at(&self, name: &str) -> PathBuf {
+    fn path(&self, name: &str) -> PathBuf {
         self.folder.join("data").join(name)
     }
 
@@ -48,44 +48,44 @@ impl Disk {
 
     fn append(&self, name: &str, text: &str) {
         let options = OpenOptions::new().append(true).create(true).clone();
-        let mut file = options.open(self.at(name)).unwrap();
+        let mut file = options.open(self.path(name)).unwrap();
         file.write_all(text.as_bytes()).unwrap();
     }
 
     fn rename(&self, from: &str, to: &str) {
-        fs::rename(self.at(from), self.at(to)).unwrap();
+        fs::rename(self.path(from), self.path(to)).unwrap();
     }
 
     fn sync(&mut self, name: &str) {
-        let file = File::open(self.at(name)).unwrap();
+        let file = File::open(self.path(name)).unwrap();
         self.storage().sync(file);
         assert_eq!(self.storage().unknown(), None);
     }
 
-    /// Loses power and starts again; returns the files found then.
+    /// Simulates a power loss and a restart; returns the files found then.
     fn lose_power(&mut self, keeps_names: bool) -> BTreeMap<String, String> {
         self.storage().lose_power(keeps_names).unwrap();
-        let there = self.there();
+        let files = self.files();
         self.start();
-        there
+        files
     }
 
-    /// The text of each file, by path.
-    fn there(&self) -> BTreeMap<String, String> {
-        let mut there = BTreeMap::new();
-        let mut left = vec![self.at("")];
-        while let Some(folder) = left.pop() {
+    /// Returns the text of each file, by path.
+    fn files(&self) -> BTreeMap<String, String> {
+        let mut files = BTreeMap::new();
+        let mut pending = vec![self.path("")];
+        while let Some(folder) = pending.pop() {
             for entry in fs::read_dir(folder).unwrap() {
                 let path = entry.unwrap().path();
                 if path.is_dir() {
-                    left.push(path.clone());
+                    pending.push(path.clone());
                 }
-                let name = path.strip_prefix(self.at("")).unwrap();
+                let name = path.strip_prefix(self.path("")).unwrap();
                 let text = fs::read_to_string(&path).unwrap_or_else(|_| "a folder".to_owned());
-                there.insert(name.to_string_lossy().into_owned(), text);
+                files.insert(name.to_string_lossy().into_owned(), text);
             }
         }
-        there
+        files
     }
 }
 
@@ -96,7 +96,7 @@ impl Drop for Disk {
     }
 }
 
-fn there(texts: &[(&str, &str)]) -> BTreeMap<String, String> {
+fn file_map(texts: &[(&str, &str)]) -> BTreeMap<String, String> {
     let texts = texts.iter();
     texts
         .map(|(name, text)| ((*name).to_owned(), (*text).to_owned()))
@@ -104,26 +104,26 @@ fn there(texts: &[(&str, &str)]) -> BTreeMap<String, String> {
 }
 
 #[test]
-fn a_file_has_what_it_had_when_it_was_synced() {
+fn a_file_reverts_to_its_last_synced_content() {
     for keeps_names in [false, true] {
         let mut disk = Disk::new(&format!("content-{keeps_names}"));
         disk.append("log", "one ");
         disk.sync("log");
         disk.append("log", "two ");
         disk.append("new", "never synced");
-        let left = disk.lose_power(keeps_names);
+        let remaining = disk.lose_power(keeps_names);
         let log = ("log", "one ");
         if keeps_names {
-            assert_eq!(left, there(&[log, ("new", "")]));
+            assert_eq!(remaining, file_map(&[log, ("new", "")]));
         } else {
-            assert_eq!(left, there(&[log]));
+            assert_eq!(remaining, file_map(&[log]));
         }
     }
 }
 
 #[test]
-fn a_file_that_takes_the_place_of_another_without_a_sync_is_empty_or_never_did() {
-    for (synced, keeps_names, left) in [
+fn an_unsynced_replacement_is_empty_or_its_rename_is_lost() {
+    for (synced, keeps_names, remaining) in [
         (false, false, "old"),
         (false, true, ""),
         (true, false, "old"),
@@ -138,7 +138,7 @@ fn a_file_that_takes_the_place_of_another_without_a_sync_is_empty_or_never_did()
         }
         disk.rename("all.new", "all");
         let found = disk.lose_power(keeps_names);
-        assert_eq!(found["all"], left, "{synced} {keeps_names}");
+        assert_eq!(found["all"], remaining, "{synced} {keeps_names}");
         // The sync of the new file made its first name durable.
         let first_name = found.contains_key("all.new");
         assert_eq!(first_name, synced && !keeps_names);
@@ -154,57 +154,57 @@ fn a_sync_of_the_folder_makes_names_durable() {
     disk.sync("all.new");
     disk.rename("all.new", "all");
     disk.sync("");
-    assert_eq!(disk.lose_power(false), there(&[("all", "new")]));
+    assert_eq!(disk.lose_power(false), file_map(&[("all", "new")]));
     // The removed file comes back, without the unsynced write to it.
     disk.append("all", " newer");
-    fs::remove_file(disk.at("all")).unwrap();
-    assert_eq!(disk.lose_power(false), there(&[("all", "new")]));
-    fs::remove_file(disk.at("all")).unwrap();
+    fs::remove_file(disk.path("all")).unwrap();
+    assert_eq!(disk.lose_power(false), file_map(&[("all", "new")]));
+    fs::remove_file(disk.path("all")).unwrap();
     disk.sync("");
-    assert_eq!(disk.lose_power(false), there(&[]));
+    assert_eq!(disk.lose_power(false), file_map(&[]));
 }
 
 #[test]
 fn folders_and_links_are_names_too() {
     let mut disk = Disk::new("folders");
-    fs::create_dir(disk.at("a")).unwrap();
+    fs::create_dir(disk.path("a")).unwrap();
     disk.append("a/x", "x");
-    fs::hard_link(disk.at("a/x"), disk.at("y")).unwrap();
-    symlink("y", disk.at("z")).unwrap();
+    fs::hard_link(disk.path("a/x"), disk.path("y")).unwrap();
+    symlink("y", disk.path("z")).unwrap();
     disk.sync("a/x");
-    let synced = disk.there();
+    let synced = disk.files();
     assert_eq!(synced.len(), 4);
-    fs::remove_file(disk.at("z")).unwrap();
-    fs::remove_dir_all(disk.at("a")).unwrap();
+    fs::remove_file(disk.path("z")).unwrap();
+    fs::remove_dir_all(disk.path("a")).unwrap();
     disk.append("a", "a file now");
     disk.append("y", " and more");
     assert_eq!(disk.lose_power(false), synced);
     // Both names still refer to the same file.
     disk.append("y", "!");
-    assert_eq!(disk.there()["a/x"], "x!");
+    assert_eq!(disk.files()["a/x"], "x!");
 }
 
 #[test]
-fn a_number_that_is_given_again_is_another_file() {
+fn a_reused_inode_number_is_a_different_file() {
     let mut disk = Disk::new("numbers");
     for round in 0..20 {
         disk.append("old", "old");
         disk.sync("old");
-        fs::remove_file(disk.at("old")).unwrap();
+        fs::remove_file(disk.path("old")).unwrap();
         disk.append("new", &format!("new {round}"));
-        let left = disk.lose_power(true);
-        assert_eq!(left, there(&[("new", "")]));
-        fs::remove_file(disk.at("new")).unwrap();
+        let remaining = disk.lose_power(true);
+        assert_eq!(remaining, file_map(&[("new", "")]));
+        fs::remove_file(disk.path("new")).unwrap();
     }
 }
 
 #[test]
-fn a_file_that_is_synced_before_it_has_a_name_keeps_what_it_has() {
+fn a_file_synced_before_it_is_linked_keeps_its_content() {
     use rustix::fs::{AtFlags, CWD, Mode, OFlags, linkat, open};
     use std::os::fd::AsRawFd;
     let mut disk = Disk::new("nameless");
     let flags = OFlags::TMPFILE | OFlags::RDWR;
-    let Ok(file) = open(disk.at(""), flags, Mode::from_raw_mode(0o600)) else {
+    let Ok(file) = open(disk.path(""), flags, Mode::from_raw_mode(0o600)) else {
         println!("skipped: the file system has no files without a name");
         return;
     };
@@ -212,18 +212,18 @@ fn a_file_that_is_synced_before_it_has_a_name_keeps_what_it_has() {
     file.write_all(b"text").unwrap();
     let source = format!("/proc/self/fd/{}", file.as_raw_fd());
     disk.storage().sync(File::open(&source).unwrap());
-    // A sync of another file does not make it forgotten.
+    // A sync of another file does not drop its snapshot.
     disk.append("other", "");
     disk.sync("other");
-    let name = disk.at("named");
+    let name = disk.path("named");
     linkat(CWD, source, CWD, name, AtFlags::SYMLINK_FOLLOW).unwrap();
     disk.sync("");
-    let left = disk.lose_power(false);
-    assert_eq!(left, there(&[("named", "text"), ("other", "")]));
+    let remaining = disk.lose_power(false);
+    assert_eq!(remaining, file_map(&[("named", "text"), ("other", "")]));
 }
 
 #[test]
-fn large_files_with_holes_are_kept_as_they_are() {
+fn large_sparse_files_stay_sparse() {
     use std::os::unix::fs::FileExt;
     let mut disk = Disk::new("holes");
     let options = OpenOptions::new()
@@ -231,36 +231,36 @@ fn large_files_with_holes_are_kept_as_they_are() {
         .write(true)
         .create(true)
         .clone();
-    let file = options.open(disk.at("large")).unwrap();
+    let file = options.open(disk.path("large")).unwrap();
     let length = 1 << 30;
     file.set_len(length).unwrap();
-    for at in [0, 5 << 20, length - 3] {
-        file.write_all_at(b"abc", at).unwrap();
+    for offset in [0, 5 << 20, length - 3] {
+        file.write_all_at(b"abc", offset).unwrap();
     }
     disk.sync("large");
     file.write_all_at(b"xyz", 5 << 20).unwrap();
     file.set_len(10).unwrap();
     disk.storage().lose_power(true).unwrap();
     let mut read = [0; 3];
-    for at in [0, 5 << 20, length - 3] {
-        file.read_exact_at(&mut read, at).unwrap();
-        assert_eq!(&read, b"abc", "{at}");
+    for offset in [0, 5 << 20, length - 3] {
+        file.read_exact_at(&mut read, offset).unwrap();
+        assert_eq!(&read, b"abc", "{offset}");
     }
     let used = std::os::unix::fs::MetadataExt::blocks(&file.metadata().unwrap()) * 512;
     assert!(used < 16 << 20, "{used}");
 }
 
 #[test]
-fn of_what_is_not_known_nothing_is_lost() {
+fn nothing_is_lost_if_the_state_is_unknown() {
     let mut disk = Disk::new("unknown");
     disk.append("log", "one");
-    disk.storage().lose_sight("a test".to_owned());
+    disk.storage().mark_unknown("a test".to_owned());
     assert_eq!(disk.storage().lose_power(false).unwrap(), None);
-    assert_eq!(disk.there(), there(&[("log", "one")]));
+    assert_eq!(disk.files(), file_map(&[("log", "one")]));
 }
 
 #[test]
-fn what_was_set_back_is_counted() {
+fn reverted_files_are_counted() {
     let mut disk = Disk::new("counted");
     disk.append("log", "one");
     disk.append("other", "one");
@@ -273,7 +273,7 @@ fn what_was_set_back_is_counted() {
     assert_eq!(disk.storage().lose_power(false).unwrap(), Some(2));
 }
 
-/// A model of a folder that follows the definition; file numbers are never reused.
+/// A model of a folder that follows the definition; inode numbers are never reused.
 #[derive(Clone, Default)]
 struct Model {
     names: BTreeMap<String, usize>,
@@ -302,17 +302,17 @@ impl Model {
 }
 
 /// Applies a random action to both the folder and the model.
-fn act(disk: &mut Disk, model: &mut Model, choices: &mut Random) {
-    let mut below = |bound| choices.below(bound);
+fn apply_random_action(disk: &mut Disk, model: &mut Model, random: &mut Random) {
+    let mut below = |bound| random.below(bound);
     let name = format!("f{}", below(4));
     let other = format!("f{}", below(4));
-    let (what, text) = (below(9), below(1_000).to_string());
+    let (action, text) = (below(9), below(1_000).to_string());
     let Some(&file) = model.names.get(&name) else {
         disk.append(&name, &text);
         model.names.insert(name, model.texts.len());
         return model.texts.push(text);
     };
-    match what {
+    match action {
         0..=2 => {
             disk.append(&name, &text);
             model.texts[file] += &text;
@@ -321,7 +321,7 @@ fn act(disk: &mut Disk, model: &mut Model, choices: &mut Random) {
             OpenOptions::new()
                 .write(true)
                 .truncate(true)
-                .open(disk.at(&name))
+                .open(disk.path(&name))
                 .unwrap();
             model.texts[file].clear();
         }
@@ -334,11 +334,11 @@ fn act(disk: &mut Disk, model: &mut Model, choices: &mut Random) {
             }
         }
         5 => {
-            fs::remove_file(disk.at(&name)).unwrap();
+            fs::remove_file(disk.path(&name)).unwrap();
             model.names.remove(&name);
         }
         6 if !model.names.contains_key(&other) => {
-            fs::hard_link(disk.at(&name), disk.at(&other)).unwrap();
+            fs::hard_link(disk.path(&name), disk.path(&other)).unwrap();
             model.names.insert(other, file);
         }
         6 => {
@@ -354,27 +354,27 @@ fn act(disk: &mut Disk, model: &mut Model, choices: &mut Random) {
 }
 
 #[test]
-fn it_agrees_with_the_model() {
+fn storage_agrees_with_the_model() {
     let mut lost = 0;
     for seed in 0..60 {
-        let mut choices = Random::new(seed, Purpose::Operations);
+        let mut random = Random::new(seed, Purpose::Operations);
         let mut disk = Disk::new("model");
         let mut model = Model::default();
         for _ in 0..4 {
-            for _ in 0..choices.below(25) {
-                act(&mut disk, &mut model, &mut choices);
+            for _ in 0..random.below(25) {
+                apply_random_action(&mut disk, &mut model, &mut random);
             }
-            let keeps_names = choices.below(100) >= 50;
-            let should = model.after_power_loss(keeps_names);
-            lost += u32::from(should != disk.there());
-            assert_eq!(disk.lose_power(keeps_names), should, "seed {seed}");
+            let keeps_names = random.below(100) >= 50;
+            let expected = model.after_power_loss(keeps_names);
+            lost += u32::from(expected != disk.files());
+            assert_eq!(disk.lose_power(keeps_names), expected, "seed {seed}");
             // The next start begins with the files that are there. Names of the same file still
             // share it.
             if !keeps_names {
                 model.names = model.synced_names.clone();
             }
             for (name, file) in &model.names {
-                model.texts[*file].clone_from(&should[name]);
+                model.texts[*file].clone_from(&expected[name]);
             }
             let texts = model.names.values();
             let texts = texts.map(|file| (*file, model.texts[*file].clone()));
