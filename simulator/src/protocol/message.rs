@@ -39,7 +39,7 @@ impl Malformed {
 impl Envelope {
     /// The message's type, `""` when it has none.
     pub fn kind(&self) -> &str {
-        self.body.get("type").and_then(Json::as_str).unwrap_or("")
+        message_type(&self.body)
     }
 
     /// The id that a response must refer to, if one is expected.
@@ -59,6 +59,11 @@ impl Envelope {
     pub fn to_line(&self) -> String {
         json!({"src": self.src, "dest": self.dest, "body": self.body}).to_string()
     }
+}
+
+/// Returns the type of a message body, `""` when it has none.
+pub(crate) fn message_type(body: &Map<String, Json>) -> &str {
+    body.get("type").and_then(Json::as_str).unwrap_or("")
 }
 
 /// Returns the body of an error response.

@@ -19,4 +19,5 @@ pub use maelstrom::{SERVICES, Workload, WorkloadProbe, workload_probes};
 pub use message::{Envelope, Malformed, error_body, object, parse_line};
 pub use template::{Pointer, StatusSchema, Template, kind};
 
-pub(crate) use template::{Bindings, Numbers, Placeholder, check_response_type, require};
+pub(crate) use message::message_type;
+pub(crate) use template::{Bindings, Numbers, Placeholder, check_response_type};

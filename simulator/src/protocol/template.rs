@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 use sibcheck_base::outside::Outside;
 
-use super::object;
+use super::{message_type, object};
 
 /// A parsed JSON pointer (RFC 6901).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,6 +85,16 @@ impl Pointer {
     pub(crate) fn of<'j>(&self, body: &'j Map<String, Json>) -> Option<&'j Json> {
         let (first, rest) = self.tokens.split_first()?;
         descend(rest, body.get(first)?)
+    }
+
+    /// Like [`Self::of`], with an error if the field is missing.
+    pub(crate) fn require<'j>(&self, body: &'j Map<String, Json>) -> Result<&'j Json, String> {
+        self.of(body).ok_or_else(|| format!("it has no {self}"))
+    }
+
+    /// Like [`Self::within`], with an error if the field is missing.
+    pub(crate) fn require_within<'j>(&self, json: &'j Json) -> Result<&'j Json, String> {
+        self.within(json).ok_or_else(|| format!("it has no {self}"))
     }
 }
 
@@ -231,7 +241,7 @@ impl Template {
 
     /// Returns the message type of the request.
     pub(crate) fn kind(&self) -> &str {
-        self.0.get("type").and_then(Json::as_str).unwrap_or("")
+        message_type(&self.0)
     }
 
     /// Returns the fields of the body except its type, by name.
@@ -249,6 +259,15 @@ impl Template {
             }
         });
         found.is_err()
+    }
+
+    /// Returns the text of the first of `placeholders` that the template has.
+    pub(crate) fn first_of(
+        &self,
+        placeholders: impl IntoIterator<Item = Placeholder>,
+    ) -> Option<&'static str> {
+        let found = placeholders.into_iter().find(|each| self.has(*each));
+        found.map(Placeholder::as_str)
     }
 
     fn try_for_each_string<E>(
@@ -357,11 +376,6 @@ pub(crate) fn check_response_type(kind: &str, types: &[String]) -> Result<(), St
     }
     let known = Outside(types.join(" or "));
     Err(format!("its \"type\" is {kind:?}, not {known}"))
-}
-
-/// Returns a required response field, or an error if it is missing.
-pub(crate) fn require<'j>(pointer: &Pointer, json: Option<&'j Json>) -> Result<&'j Json, String> {
-    json.ok_or_else(|| format!("it has no {pointer}"))
 }
 
 #[cfg(test)]

@@ -339,8 +339,12 @@ impl DialectError {
         }
     }
 
-    /// Checks that a status distinguishes applied writes from refused ones.
-    pub(super) fn check_status(place: &str, status: &StatusSchema) -> Result<(), Self> {
+    /// Checks that the status of `table`, if it has one, distinguishes applied writes from refused ones.
+    pub(super) fn check_status(table: &str, status: Option<&StatusSchema>) -> Result<(), Self> {
+        let Some(status) = status else {
+            return Ok(());
+        };
+        let place = &format!("{table}.status");
         if status.applied.is_empty() && status.refused.is_empty() {
             let what = "name the statuses of writes that were carried out as applied, and of those that were not as refused";
             return Err(Self::meaning(place, what));
@@ -357,19 +361,17 @@ impl DialectError {
         }
     }
 
-    /// Checks that a request has a placeholder.
-    pub(super) fn require_placeholder(
+    /// Checks that a request has all of these placeholders.
+    pub(super) fn require(
         place: &str,
         request: &Template,
-        placeholder: Placeholder,
+        all: &[Placeholder],
     ) -> Result<(), Self> {
-        if request.has(placeholder) {
+        let Some(missing) = all.iter().find(|each| !request.has(**each)) else {
             return Ok(());
-        }
-        let token = placeholder.as_str();
-        Err(Self::meaning(
-            place,
-            format!("nothing in it is {token}: put it where it belongs"),
-        ))
+        };
+        let token = missing.as_str();
+        let what = format!("nothing in it is {token}: put it where it belongs");
+        Err(Self::meaning(place, what))
     }
 }

@@ -13,8 +13,20 @@ pub type Field = (String, &'static str, String);
 
 pub(super) const CLOCK: &str = "clock";
 
+/// Describes a request and its response.
+pub(super) fn exchange(
+    request: &Template,
+    response: impl IntoIterator<Item = Field>,
+) -> [(String, Vec<Field>); 2] {
+    let kind = request.kind();
+    [
+        (kind.to_owned(), request_fields(request)),
+        (response_type(kind), response.into_iter().collect()),
+    ]
+}
+
 /// Describes the fields of a request.
-pub(super) fn request_fields(template: &Template) -> Vec<Field> {
+fn request_fields(template: &Template) -> Vec<Field> {
     let describe = |(name, json): (&String, &Json)| {
         let Some(placeholder) = json.as_str().and_then(Placeholder::of) else {
             return (name.clone(), "constant", format!("always `{json}`"));

@@ -35,10 +35,9 @@ impl MembershipSchema {
     /// Names the request and the placeholder to remove.
     pub(super) fn validate(&self) -> Result<(), DialectError> {
         for (place, template) in [("members.join", &self.join), ("members.leave", &self.leave)] {
-            if let Some(found) = Placeholder::all().find(|each| template.has(*each)) {
+            if let Some(token) = template.first_of(Placeholder::all()) {
                 let what = format!(
-                    "a node is told about itself, and there is no {} in that: drop it",
-                    found.as_str()
+                    "a node is told about itself, and there is no {token} in that: drop it"
                 );
                 return Err(DialectError::meaning(place, what));
             }

@@ -7,18 +7,16 @@ use sibcheck_checkers_core::{
 };
 use sibcheck_clocks::Actor;
 
-use super::{Ask, Calls, Description, Reply, Schema, kafka, spec};
+use super::{Ask, Calls, Reply, Schema, kafka, spec};
 use crate::{
-    protocol::ErrorCode,
+    protocol::{ErrorCode, message_type},
     workloads::{self, Request},
 };
 
 /// Encodes the requests and decodes the responses of one workload.
 #[derive(Clone, Debug)]
 pub struct Codec {
-    model: Model,
-    /// The custom schema, if a file describes one.
-    description: Option<Description>,
+    schema: Schema,
     /// The values with which a program is probed.
     values: Vec<Json>,
 }
@@ -33,21 +31,17 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         values: Option<&'p [Json]>,
     ) -> Self {
         Self {
-            model: schema.model,
-            description: schema.description.clone(),
+            schema: schema.clone(),
             values: values.unwrap_or_default().to_vec(),
         }
     }
 
     fn behaviour(&self) -> Model {
-        self.model
+        self.schema.model
     }
 
     fn kind(&self, sent: &Ask) -> &str {
-        match &self.description {
-            Some(description) => description.kind(sent.call),
-            None => sent.call.message(),
-        }
+        self.schema.kind(sent.call)
     }
 
     fn ask(&mut self, request: &Request<Calls>) -> (Map<String, Json>, Ask) {
@@ -55,11 +49,11 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
             call,
             asked: argument,
         } = &request.ask;
-        if let Some(description) = &self.description {
+        if let Some(description) = &self.schema.description {
             let body = description.encode(*call, argument, request.client.as_str());
             return (body, request.ask.clone());
         }
-        let fields = spec(self.model)
+        let fields = spec(self.schema.model)
             .request(*call)
             .map_or(&[][..], |schema| schema.request_fields);
         let mut body = Map::from_iter([("type".to_owned(), call.message().into())]);
@@ -75,7 +69,7 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
     }
 
     fn understand(&mut self, sent: &Ask, body: &Map<String, Json>) -> Result<Reply, String> {
-        if body.get("type").is_some_and(|kind| kind == "error") {
+        if message_type(body) == "error" {
             return Ok(match ErrorCode::of(body) {
                 // Nothing is left in the queue.
                 Some(ErrorCode::KeyDoesNotExist) if sent.call == Call::Dequeue => {
@@ -85,9 +79,9 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
                 _ => Reply::Uncertain,
             });
         }
-        let schema = spec(self.model).request(sent.call);
+        let schema = spec(self.schema.model).request(sent.call);
         let response_field = schema.and_then(|schema| schema.response_field);
-        if let Some(description) = &self.description {
+        if let Some(description) = &self.schema.description {
             let result = description.decode(sent.call, &sent.asked, body)?;
             return match (result, response_field) {
                 (None, _) => Ok(Reply::Refused),
@@ -110,7 +104,7 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
             result => result.ok_or_else(|| format!("it has no {name:?}"))?,
         };
         let result = result.clone();
-        if self.model == Model::Transactions && !has_results(&sent.asked, &result) {
+        if self.schema.model == Model::Transactions && !has_results(&sent.asked, &result) {
             return Err(format!(
                 "its {name:?} should be a list with a result for each operation, or for each get: a value, or an \
                  object with a \"value\""
@@ -120,8 +114,8 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
     }
 
     fn value_field(&self) -> Option<&str> {
-        let spec = spec(self.model);
-        if let Some(description) = &self.description {
+        let spec = spec(self.schema.model);
+        if let Some(description) = &self.schema.description {
             return description.value_field(spec.final_read);
         }
         let response_field = spec.request(spec.final_read)?.response_field;
@@ -130,14 +124,14 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
 
     /// The result of an echo is compared with what was sent. Other reads may lag, and are not compared.
     fn trial(&self, position: u32, _tag: u64) -> Vec<(&'static str, Ask)> {
-        let spec = spec(self.model);
+        let spec = spec(self.schema.model);
         let value = self
             .values
             .get(position as usize)
             .cloned()
             .unwrap_or_default();
         let call = spec.write_call();
-        let log = if self.description.is_some() {
+        let log = if self.schema.description.is_some() {
             "k1"
         } else {
             "0"

@@ -11,11 +11,11 @@ use super::{RequestSchema, spec};
 use crate::{
     protocol::{
         Bindings, Numbers, Placeholder, Pointer, StatusSchema, Template, check_response_type,
-        require,
+        message_type,
     },
     workloads::{
         DialectError, Field, MembershipSchema,
-        glossary::{request_fields, response_field, response_type},
+        glossary::{exchange, response_field},
     },
 };
 
@@ -185,8 +185,8 @@ impl Description {
                 let what = format!("nodes of a {object} are not told who is beside whom: drop it");
                 return Err(invalid("topology", what));
             }
-            DialectError::require_placeholder(place, &topology.request, Placeholder::Topology)?;
-            reject_other_placeholders(place, &topology.request, &[Placeholder::Topology])?;
+            let required = [Placeholder::Topology];
+            check_placeholders(place, &topology.request, &required, &[])?;
         }
         self.members
             .as_ref()
@@ -236,8 +236,7 @@ impl Description {
         let Some(schema) = self.call_schema(call) else {
             return Ok(Some(Json::Null));
         };
-        let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
-        check_response_type(kind, &schema.answers)?;
+        check_response_type(message_type(body), &schema.answers)?;
         if let Some(status) = &schema.status
             && !status.is_applied(body)?
         {
@@ -251,14 +250,14 @@ impl Description {
                 let key = argument
                     .as_object()
                     .and_then(|offsets| offsets.keys().next());
-                let list = match require(values, values.of(body))? {
+                let list = match values.require(body)? {
                     Json::Array(items) => items.as_slice(),
                     Json::Null => &[],
                     _ => return Err(format!("its {values} should be a list")),
                 };
                 let message = |item: &Json| {
-                    let offset = require(offset, offset.within(item))?;
-                    Ok(json!([offset, require(value, value.within(item))?]))
+                    let offset = offset.require_within(item)?;
+                    Ok(json!([offset, value.require_within(item)?]))
                 };
                 let messages: Result<Vec<Json>, String> = list.iter().map(message).collect();
                 json!({key.map_or("", String::as_str): messages?})
@@ -269,7 +268,7 @@ impl Description {
                 Some(offset) => json!({argument[0].as_str().unwrap_or(""): offset}),
             },
             (Call::Dequeue, ..) => value.of(body).cloned().unwrap_or_default(),
-            _ => require(value, value.of(body))?.clone(),
+            _ => value.require(body)?.clone(),
         };
         Ok(Some(result))
     }
@@ -293,48 +292,38 @@ impl Description {
         let requests =
             requests.filter_map(|standard| Some((standard, self.call_schema(standard.call)?)));
         let messages = requests.flat_map(|(standard, schema)| {
-            let kind = schema.request.kind();
             let pointer = schema.values.as_ref().or(schema.value.as_ref());
             let result = standard
                 .response_field
                 .and_then(|(_, form, meaning)| response_field(pointer, form, meaning));
-            [
-                (kind.to_owned(), request_fields(&schema.request)),
-                (response_type(kind), result.into_iter().collect()),
-            ]
+            exchange(&schema.request, result)
         });
         messages.collect()
     }
 }
 
-/// Rejects placeholders that have no value in a request.
-fn reject_other_placeholders(
+/// Checks that a request has the required placeholders, and no others but the optional ones.
+fn check_placeholders(
     place: &str,
-    template: &Template,
-    allowed: &[Placeholder],
+    request: &Template,
+    required: &[Placeholder],
+    optional: &[Placeholder],
 ) -> Result<(), DialectError> {
-    let unexpected = |each: &Placeholder| !allowed.contains(each) && template.has(*each);
-    match Placeholder::all().find(unexpected) {
-        Some(unexpected) => {
-            let what = format!(
-                "there is no {} in this request: drop it",
-                unexpected.as_str()
-            );
-            Err(invalid(place, what))
-        }
-        None => Ok(()),
+    DialectError::require(place, request, required)?;
+    let others = Placeholder::all().filter(|it| !required.contains(it) && !optional.contains(it));
+    if let Some(token) = request.first_of(others) {
+        let what = format!("there is no {token} in this request: drop it");
+        return Err(invalid(place, what));
     }
+    Ok(())
 }
 
 impl CallWords {
     fn validate(&self, object: Model, standard: &RequestSchema) -> Result<(), DialectError> {
         let call = standard.call;
         let place = |key: &str| format!("{call}.{key}");
-        for placeholder in required_placeholders(call) {
-            DialectError::require_placeholder(&place("request"), &self.request, *placeholder)?;
-        }
-        let allowed = [required_placeholders(call), &[Placeholder::Client]].concat();
-        reject_other_placeholders(&place("request"), &self.request, &allowed)?;
+        let (required, optional) = (required_placeholders(call), [Placeholder::Client]);
+        check_placeholders(&place("request"), &self.request, required, &optional)?;
         let polls = call == Call::Poll;
         let parts = [
             ("value", &self.value, standard.response_field.is_some()),
@@ -364,10 +353,7 @@ impl CallWords {
                 _ => {}
             }
         }
-        match &self.status {
-            Some(status) => DialectError::check_status(&place("status"), status),
-            None => Ok(()),
-        }
+        DialectError::check_status(&call.to_string(), self.status.as_ref())
     }
 }
 

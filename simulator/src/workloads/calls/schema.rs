@@ -10,8 +10,11 @@ use sibcheck_clocks::Actor;
 use sibcheck_stores::Key;
 
 use super::{Act, Calls, Description, RequestSchema, broadcast::neighbours, spec};
-use crate::workloads::{
-    DialectError, Field, MembershipSchema, Topology, Workload, glossary::response_type,
+use crate::{
+    protocol::object,
+    workloads::{
+        DialectError, Field, MembershipSchema, Topology, Workload, glossary::response_type,
+    },
 };
 
 /// The schema of a workload.
@@ -48,7 +51,8 @@ impl Schema {
         description.is_none_or(|description| description.supports(call))
     }
 
-    fn kind(&self, call: Call) -> &str {
+    /// Returns the message type of a request.
+    pub(super) fn kind(&self, call: Call) -> &str {
         match &self.description {
             Some(description) => description.kind(call),
             None => call.message(),
@@ -115,12 +119,7 @@ impl crate::workloads::Schema<Act> for Schema {
             };
             return vec![description.encode(first, &argument, "c1")];
         }
-        let bodies = (spec(self.model).probe)().into_iter();
-        let bodies = bodies.filter_map(|body| match body {
-            Json::Object(body) => Some(body),
-            _ => None,
-        });
-        bodies.collect()
+        (spec(self.model).probe)().into_iter().map(object).collect()
     }
 
     fn is_spoken(&self, response: &Json) -> bool {

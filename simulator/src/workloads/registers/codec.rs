@@ -7,7 +7,7 @@ use sibcheck_clocks::Actor;
 
 use super::{Ask, Behaviour, Registers, Reply, Schema, WriteSchema, redirect};
 use crate::{
-    protocol::{ErrorCode, Numbers, check_response_type, require},
+    protocol::{ErrorCode, Numbers, check_response_type, message_type},
     workloads::{self, Request},
 };
 
@@ -140,7 +140,7 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
         }: &SentRequest,
         body: &Map<String, Json>,
     ) -> Result<Reply, String> {
-        let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
+        let kind = message_type(body);
         if let Some(target) = redirect::target(body, &self.nodes) {
             return Ok(Reply::NotLeading(target));
         }
@@ -154,14 +154,13 @@ impl<'p> workloads::Codec<'p, Registers> for Codec<'p> {
         };
         check_response_type(kind, types)?;
         if *request_kind == RequestKind::Read {
-            let pointer = &self.schema.read.value;
-            return Ok(Reply::Value(require(pointer, pointer.of(body))?.clone()));
+            return Ok(Reply::Value(self.schema.read.value.require(body)?.clone()));
         }
         let applied = match &request_kind.write_schema(self.schema).status {
             Some(status) => {
                 // Some languages leave out fields that are false, so a missing status does not mean
                 // success.
-                require(&status.at, status.at.of(body))?;
+                status.at.require(body)?;
                 status.is_applied(body)?
             }
             None => true,

@@ -15,7 +15,10 @@
 use serde_json::{Map, Value as Json};
 use sibcheck_clocks::Actor;
 
-use crate::{protocol::ErrorCode, workloads::RetryTarget};
+use crate::{
+    protocol::{ErrorCode, message_type},
+    workloads::RetryTarget,
+};
 
 /// Substrings that refer to a leader.
 const LEADER_KEYWORDS: [&str; 5] = ["leader", "primary", "master", "redirect", "coordinator"];
@@ -36,7 +39,7 @@ const TEXT_FIELDS: [&str; 5] = ["text", "message", "msg", "reason", "error"];
 /// Returns the target of a redirect: the leader that it names, or a later retry if it only says that its node is not
 /// the leader. `None` if the response is not a redirect.
 pub(super) fn target(body: &Map<String, Json>, nodes: &[Actor]) -> Option<RetryTarget> {
-    let kind = normalize(body.get("type").and_then(Json::as_str).unwrap_or(""));
+    let kind = normalize(message_type(body));
     let has_redirect_type = REDIRECT_TYPES.iter().any(|known| kind.contains(known));
     let may_be_redirect = kind == "error"
         && match ErrorCode::of(body) {

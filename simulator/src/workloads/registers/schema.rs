@@ -6,10 +6,12 @@ use sibcheck_checkers_core::Claim;
 
 use super::{Act, Behaviour, Task, redirect};
 use crate::{
-    protocol::{Bindings, ErrorCode, Numbers, Placeholder, Pointer, StatusSchema, Template},
+    protocol::{
+        Bindings, ErrorCode, Numbers, Placeholder, Pointer, StatusSchema, Template, message_type,
+    },
     workloads::{
         self, DialectError, Field, MembershipSchema,
-        glossary::{request_fields, response_field, response_type},
+        glossary::{exchange, response_field, response_type},
     },
 };
 
@@ -178,10 +180,8 @@ impl workloads::Schema<Act> for Schema {
                 continue;
             };
             let place = format!("{table}.request");
-            DialectError::require_placeholder(&place, template, Placeholder::Key)?;
-            for placeholder in required {
-                DialectError::require_placeholder(&place, template, *placeholder)?;
-            }
+            DialectError::require(&place, template, &[Placeholder::Key])?;
+            DialectError::require(&place, template, required)?;
             let inapplicable = if table == "read" {
                 [Placeholder::Sequence, Placeholder::Sequence]
             } else {
@@ -197,9 +197,7 @@ impl workloads::Schema<Act> for Schema {
             ];
             let others = others.into_iter().chain(inapplicable);
             let unexpected = others.filter(|other| !required.contains(other));
-            let mut unexpected = unexpected;
-            if let Some(unexpected) = unexpected.find(|unexpected| template.has(*unexpected)) {
-                let token = unexpected.as_str();
+            if let Some(token) = template.first_of(unexpected) {
                 let what = format!("there is no {token} in a {table} of a register: drop it");
                 return Err(DialectError::meaning(&place, what));
             }
@@ -210,9 +208,7 @@ impl workloads::Schema<Act> for Schema {
             ("delete", self.delete.as_ref()),
         ];
         for (table, write) in changes {
-            if let Some(status) = write.and_then(|write| write.status.as_ref()) {
-                DialectError::check_status(&format!("{table}.status"), status)?;
-            }
+            DialectError::check_status(table, write.and_then(|write| write.status.as_ref()))?;
         }
         let mut changes = changes.into_iter();
         if self.read.request.has(Placeholder::LastIndex)
@@ -268,22 +264,17 @@ impl workloads::Schema<Act> for Schema {
     }
 
     fn messages(&self) -> Vec<(String, Vec<Field>)> {
-        let mut messages = Vec::new();
-        let read = self.read.request.kind();
         let value = response_field(
             Some(&self.read.value),
             "any JSON",
             "what the key holds; error 20 where it is absent",
         );
-        messages.push((read.to_owned(), request_fields(&self.read.request)));
-        messages.push((response_type(read), value.into_iter().collect()));
+        let mut messages = Vec::from(exchange(&self.read.request, value));
         let others = [Some(&self.write), self.cas.as_ref(), self.delete.as_ref()];
         for write in others.into_iter().flatten() {
-            let kind = write.request.kind();
-            messages.push((kind.to_owned(), request_fields(&write.request)));
             let meaning = "the number of the write: later ones have larger numbers";
             let index = response_field(write.index.as_ref(), "integer", meaning);
-            messages.push((response_type(kind), index.into_iter().collect()));
+            messages.extend(exchange(&write.request, index));
         }
         messages
     }
@@ -320,6 +311,14 @@ impl workloads::Schema<Act> for Schema {
     }
 }
 
+fn read(request: Json) -> ReadSchema {
+    ReadSchema {
+        request: Template::new(request),
+        answers: Vec::new(),
+        value: Pointer::new("/value"),
+    }
+}
+
 fn write(request: Json) -> WriteSchema {
     WriteSchema {
         request: Template::new(request),
@@ -335,11 +334,7 @@ pub(crate) fn lin_kv() -> Schema {
         name: "lin-kv".to_owned(),
         object: Register::Register,
         keys: KeyForm::Numbers,
-        read: ReadSchema {
-            request: Template::new(json!({"type": "read", "key": "${key}"})),
-            answers: Vec::new(),
-            value: Pointer::new("/value"),
-        },
+        read: read(json!({"type": "read", "key": "${key}"})),
         write: write(json!({"type": "write", "key": "${key}", "value": "${value}"})),
         cas: Some(write(
             json!({"type": "cas", "key": "${key}", "from": "${expected}", "to": "${value}"}),
@@ -380,7 +375,7 @@ impl Schema {
     /// Whether the last response to [`Self::asks_for_task`] shows that the program implements `task`; `None` if it only
     /// shows that the node is not the leader.
     pub fn does_task(&self, task: Task, response: &Map<String, Json>) -> Option<bool> {
-        let kind = response.get("type").and_then(Json::as_str).unwrap_or("");
+        let kind = message_type(response);
         if kind == "error" {
             let absent = ErrorCode::of(response) == Some(ErrorCode::KeyDoesNotExist);
             return match ErrorCode::of(response) {
@@ -399,11 +394,6 @@ impl Schema {
 
 /// Returns the schema of one task of a store on Raft: `lin-kv` with a different read or write.
 pub(crate) fn for_task(task: Task) -> Schema {
-    let read = |request: Json| ReadSchema {
-        request: Template::new(request),
-        answers: Vec::new(),
-        value: Pointer::new("/value"),
-    };
     let plain = lin_kv();
     let named = Schema {
         name: task.name().to_owned(),

@@ -5,7 +5,7 @@ use sibcheck_checkers_core::history::{Data, Read, Sibling, Value, Version};
 use sibcheck_clocks::{Actor, ClockForm, Dot, DottedVersionVector, VectorClock};
 
 use super::{Context, Contexts, Reply, Schema, WriteSchema, reported};
-use crate::protocol::{ErrorCode, Pointer, check_response_type, kind, require};
+use crate::protocol::{ErrorCode, Pointer, check_response_type, kind, message_type};
 
 /// The operation of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +74,7 @@ impl Decoder<'_> {
         op_kind: OpKind,
         body: &Map<String, Json>,
     ) -> Result<Reply, String> {
-        let kind = body.get("type").and_then(Json::as_str).unwrap_or("");
+        let kind = message_type(body);
         if kind == "error" {
             // An error without a numeric code is indefinite.
             let code = ErrorCode::of(body);
@@ -141,16 +141,16 @@ impl Decoder<'_> {
         }
         let (mut version, mut context) = (None, None);
         if let Some(pointer) = &write.clock {
-            let json = require(pointer, pointer.of(body))?;
+            let json = pointer.require(body)?;
             let clock = self.decode_context(pointer, json)?;
             version = version_of(&clock);
             context = Some(clock);
         } else if let Some(pointer) = &write.dot {
-            let json = require(pointer, pointer.of(body))?;
+            let json = pointer.require(body)?;
             let dot = self.decode_dot(pointer, json)?;
             let past = match &write.past {
                 Some(pointer) => {
-                    let past = self.decode_context(pointer, require(pointer, pointer.of(body))?)?;
+                    let past = self.decode_context(pointer, pointer.require(body)?)?;
                     past.joined()
                 }
                 None => None,
@@ -175,11 +175,10 @@ impl Decoder<'_> {
     fn decode_read(&mut self, body: &Map<String, Json>) -> Result<Reply, String> {
         let read_schema = &self.schema.read;
         let list = &read_schema.values;
-        let values = match list.of(body) {
-            Some(Json::Array(values)) => values.as_slice(),
-            Some(Json::Null) => &[],
-            Some(other) => return Err(format!("its {list} is {}, not an array", kind(other))),
-            None => return Err(format!("it has no {list}")),
+        let values = match list.require(body)? {
+            Json::Array(values) => values.as_slice(),
+            Json::Null => &[],
+            other => return Err(format!("its {list} is {}, not an array", kind(other))),
         };
         let mut siblings = Vec::with_capacity(values.len());
         let (mut clocks, mut each) = (Vec::new(), Vec::new());
@@ -218,28 +217,27 @@ impl Decoder<'_> {
         clocks: &mut Vec<Context>,
     ) -> Result<Option<Sibling>, String> {
         let read_schema = &self.schema.read;
-        let field = |pointer: &Pointer| pointer.within(item);
         if read_schema.value.is_field() && !item.is_object() {
             return Err(format!("it is {}, not an object", kind(item)));
         }
         let tombstone = read_schema
             .tombstone
             .as_ref()
-            .and_then(field)
+            .and_then(|pointer| pointer.within(item))
             .is_some_and(|mark| *mark != Json::Bool(false) && !mark.is_null());
         let mut version = None;
         if let Some(pointer) = &read_schema.clock {
-            let clock = self.decode_context(pointer, require(pointer, field(pointer))?)?;
+            let clock = self.decode_context(pointer, pointer.require_within(item)?)?;
             version = version_of(&clock);
             clocks.push(clock);
         } else if let Some(pointer) = &read_schema.dot {
-            let dot = self.decode_dot(pointer, require(pointer, field(pointer))?)?;
+            let dot = self.decode_dot(pointer, pointer.require_within(item)?)?;
             version = dot.map(|dot| dotted(&dot, None));
         }
         if tombstone && !self.schema.tombstones().are_returned() {
             return Ok(None);
         }
-        let data = require(&read_schema.value, field(&read_schema.value))?;
+        let data = read_schema.value.require_within(item)?;
         let value = match parse_delete_tag(data) {
             tag @ Some(_) if tombstone => Value {
                 tag,

@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 use super::{Contexts, Schema, WriteSchema};
 use crate::{
     protocol::Pointer,
-    workloads::glossary::{CLOCK, Field, request_fields, response_field, response_type},
+    workloads::glossary::{CLOCK, Field, exchange, response_field},
 };
 
 /// Returns the messages of a dialect, each with its fields.
@@ -13,13 +13,9 @@ pub(super) fn messages(schema: &Schema) -> Vec<(String, Vec<Field>)> {
     let mut messages = Vec::new();
     let writes = [Some(&schema.write), schema.resolve.as_ref()];
     for write in writes.into_iter().flatten() {
-        let kind = write.request.kind();
-        messages.push((kind.to_owned(), request_fields(&write.request)));
-        messages.push((response_type(kind), write_response_fields(write)));
+        messages.extend(exchange(&write.request, write_response_fields(write)));
     }
-    let read = &schema.read.request;
-    messages.push((read.kind().to_owned(), request_fields(read)));
-    messages.push((response_type(read.kind()), read_response_fields(schema)));
+    messages.extend(exchange(&schema.read.request, read_response_fields(schema)));
     messages
 }
 

@@ -4,10 +4,7 @@
 //! name its line. This module checks that the keys are consistent with each other.
 
 use super::{Contexts, ReadSchema, Schema, WriteSchema};
-use crate::{
-    protocol::{Placeholder, Template},
-    workloads::DialectError,
-};
+use crate::{protocol::Placeholder, workloads::DialectError};
 
 fn invalid(place: &str, what: impl Into<String>) -> DialectError {
     DialectError::meaning(place, what)
@@ -57,16 +54,13 @@ fn check_contexts(schema: &Schema) -> Result<(), DialectError> {
 
 fn check_read(read: &ReadSchema, schema: &Schema) -> Result<(), DialectError> {
     let place = "read.request";
-    require_placeholder(place, &read.request, Placeholder::Key)?;
+    DialectError::require(place, &read.request, &[Placeholder::Key])?;
     let write_only = [Placeholder::Value, Placeholder::Context, Placeholder::Clock];
     let others = Placeholder::REGISTER_ONLY
         .into_iter()
         .chain(Placeholder::CALLS_ONLY);
-    for placeholder in write_only.into_iter().chain(others) {
-        if read.request.has(placeholder) {
-            let token = placeholder.as_str();
-            return Err(invalid(place, format!("a read has no {token}: drop it")));
-        }
+    if let Some(token) = read.request.first_of(write_only.into_iter().chain(others)) {
+        return Err(invalid(place, format!("a read has no {token}: drop it")));
     }
     if read.clock.is_some() && read.dot.is_some() {
         let what = "a value has a clock or a dot: name one of them";
@@ -82,21 +76,17 @@ fn check_read(read: &ReadSchema, schema: &Schema) -> Result<(), DialectError> {
 fn check_write(table: &str, write: &WriteSchema, schema: &Schema) -> Result<(), DialectError> {
     let place = |key: &str| format!("{table}.{key}");
     let request = &write.request;
-    require_placeholder(&place("request"), request, Placeholder::Key)?;
-    if table != "delete" {
-        require_placeholder(&place("request"), request, Placeholder::Value)?;
-    }
-    let mut others = Placeholder::REGISTER_ONLY.into_iter();
-    if let Some(unexpected) = others.find(|each| request.has(*each)) {
-        let token = unexpected.as_str();
+    let required: &[_] = match table {
+        "delete" => &[Placeholder::Key],
+        _ => &[Placeholder::Key, Placeholder::Value],
+    };
+    DialectError::require(&place("request"), request, required)?;
+    if let Some(token) = request.first_of(Placeholder::REGISTER_ONLY) {
         let what = format!("{token} belongs to registers: drop it, or name object = \"register\"");
         return Err(invalid(&place("request"), what));
     }
-    if let Some(unexpected) = Placeholder::CALLS_ONLY
-        .into_iter()
-        .find(|each| request.has(*each))
-    {
-        let what = format!("there is no {} in a write: drop it", unexpected.as_str());
+    if let Some(token) = request.first_of(Placeholder::CALLS_ONLY) {
+        let what = format!("there is no {token} in a write: drop it");
         return Err(invalid(&place("request"), what));
     }
     if request.has(Placeholder::Context) && request.has(Placeholder::Clock) {
@@ -121,15 +111,11 @@ fn check_write(table: &str, write: &WriteSchema, schema: &Schema) -> Result<(), 
             let what = "request carries no ${context}, so there is no other way to write: drop it";
             return Err(invalid(&place("blind"), what));
         }
-        if let Some(placeholder) = causal.into_iter().find(|each| blind.has(*each)) {
-            let token = placeholder.as_str();
+        if let Some(token) = blind.first_of(causal) {
             let what = format!("this is the request without a context: drop {token}");
             return Err(invalid(&place("blind"), what));
         }
-        require_placeholder(&place("blind"), blind, Placeholder::Key)?;
-        if table != "delete" {
-            require_placeholder(&place("blind"), blind, Placeholder::Value)?;
-        }
+        DialectError::require(&place("blind"), blind, required)?;
     }
     if write.clock.is_some() && write.dot.is_some() {
         let what = "a value gets a clock or a dot: name one of them";
@@ -139,18 +125,7 @@ fn check_write(table: &str, write: &WriteSchema, schema: &Schema) -> Result<(), 
         let what = "this is the version vector beside a dot: name the dot too";
         return Err(invalid(&place("past"), what));
     }
-    match &write.status {
-        Some(status) => DialectError::check_status(&place("status"), status),
-        None => Ok(()),
-    }
-}
-
-fn require_placeholder(
-    place: &str,
-    request: &Template,
-    placeholder: Placeholder,
-) -> Result<(), DialectError> {
-    DialectError::require_placeholder(place, request, placeholder)
+    DialectError::check_status(table, write.status.as_ref())
 }
 
 #[cfg(test)]
