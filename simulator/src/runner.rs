@@ -1,8 +1,8 @@
 //! Runs a plan on nodes and returns the history.
 //!
-//! The runner plays the clients. Each client is sequential: it sends a request, waits for the answer or a
-//! timeout, and continues. The [workload](crate::workloads) determines what clients ask, remember and record;
-//! the runner handles time, names and order, and is the same for all workloads.
+//! The runner plays the clients. Each client is sequential: it sends a request, waits for the response or a timeout,
+//! and continues. The [workload](crate::workloads) determines what clients request, remember and record; the runner
+//! handles time, names and order, and is the same for all workloads.
 //!
 //! After the last operation all faults end, the cluster settles, and every key is read once at every node.
 //! These are the final reads.
@@ -35,16 +35,16 @@ use crate::{
     workloads::{Call, Clients, Heard, Invocation, Request, RetryTarget, RunSetup, Workload},
 };
 
-/// How often a client sends one request again. Nodes need a while to elect a leader.
-const MOST_AGAIN: u32 = 8;
+/// The maximum number of retries of one request. Nodes need a while to elect a leader.
+const MAX_RETRIES: u32 = 8;
 
-/// More requests in vain than this do not make clients pause longer.
-const MOST_IN_VAIN: u32 = 16;
+/// The backoff of clients stops growing after this many consecutive timeouts.
+const MAX_BACKOFF_FACTOR: u32 = 16;
 
-/// How long after the end of all faults programs get at least to converge, as in Maelstrom.
+/// The minimum time that programs get to converge after the end of all faults, as in Maelstrom.
 const MIN_CONVERGENCE_TIME: Nanos = Nanos::from_millis(10_000);
 
-/// The situation of a write that a client sent again after a timeout. It is listed only if it arose.
+/// The situation of a write that a client retried after a timeout. It is listed only if it arose.
 pub const RETRIED_WRITES: &str = "writes sent again after a timeout";
 
 /// The result of one run. The object is siblings, unless another one is named.
@@ -56,18 +56,18 @@ pub struct Recorded<A: Object = Action> {
     pub run: Run,
 }
 
-/// What is recorded of a run apart from its history, for any object.
+/// The record of a run apart from its history, for any object.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Run {
-    /// How many operations belong to the plan; the rest are final reads.
+    /// The number of operations that belong to the plan; the rest are final reads.
     pub planned: usize,
-    /// What happened to messages in the network.
+    /// The message counts of the network.
     pub traffic: Traffic,
     /// When each fault really began and ended, and what it affected, by its position in the plan.
     pub faults: Vec<FaultRecord>,
-    /// After how many simulated events the run was cut short, if it was.
+    /// The number of simulated events after which the run was cut short, if it was.
     pub cut_short: Option<u64>,
-    /// Whether it was ended because other programs kept the nodes from running.
+    /// Whether the run was aborted because other programs starved the nodes of CPU time.
     pub machine_was_busy: bool,
     /// The step of the plan for each operation: the client's position in the plan, and the step's position.
     /// Final reads have none.
@@ -90,9 +90,9 @@ pub fn drive<W: Workload, N: Nodes<W>>(plan: &Plan, nodes: &mut N) -> Recorded<W
     runner.finish()
 }
 
-/// Runs a plan on the given nodes up to a moment and leaves them in that state: all events until then have
-/// happened, faults continue, and there are no final reads. Additions to the plan for later moments do not
-/// change the result. O(events until then).
+/// Runs a plan on the given nodes up to the time `until` and leaves them in that state: all events until then have
+/// happened, faults continue, and there are no final reads. Additions to the plan for later times do not change the
+/// result. O(events until then).
 pub fn drive_until<W: Workload, N: Nodes<W>>(
     plan: &Plan,
     nodes: &mut N,
@@ -104,7 +104,7 @@ pub fn drive_until<W: Workload, N: Nodes<W>>(
     runner.finish()
 }
 
-/// Does the same as [`drive`], and returns a trace of all messages: one JSON object a line.
+/// Like [`drive`], but also returns a trace of all messages: one JSON object per line.
 pub fn drive_traced<W: Workload, N: Nodes<W>>(
     plan: &Plan,
     nodes: &mut N,
@@ -115,7 +115,7 @@ pub fn drive_traced<W: Workload, N: Nodes<W>>(
     (recorded, text)
 }
 
-/// Does the same as [`drive`], and records a trace, which can be written later if it is needed.
+/// Like [`drive`], but also records a trace, which can be formatted later if it is needed.
 pub fn drive_recorded<W: Workload, N: Nodes<W>>(
     plan: &Plan,
     nodes: &mut N,
@@ -132,7 +132,7 @@ pub fn drive_recorded<W: Workload, N: Nodes<W>>(
 pub struct Trace<M>(Vec<Traced<M>>);
 
 impl<M: Clone> Trace<M> {
-    /// The trace as text, one JSON object a line. The names and the nodes must be those of the run.
+    /// Formats the trace as one JSON object per line. The names and the nodes must be those of the run.
     pub fn text<W: Workload>(
         &self,
         (clients, names): (&[Name], &[Name]),
@@ -189,7 +189,7 @@ impl<M: Clone> Trace<M> {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
-    /// Clients work through the plan.
+    /// Clients execute the plan.
     Working,
     /// All faults have healed.
     Settling,
@@ -200,19 +200,19 @@ enum Stage {
 
 /// The results of the final reads by key and node, `None` for a read that failed.
 #[derive(Default, PartialEq)]
-struct FinalAnswers(BTreeMap<(u32, u32), Option<String>>);
+struct FinalReadResults(BTreeMap<(u32, u32), Option<String>>);
 
-impl FinalAnswers {
-    /// Whether every node answered.
+impl FinalReadResults {
+    /// Whether every read succeeded.
     fn are_complete(&self) -> bool {
         self.0.values().all(Option::is_some)
     }
 
-    /// Whether every node answered, and all with the same value for each key.
+    /// Whether every read succeeded, and all nodes returned the same value for each key.
     fn agree(&self) -> bool {
-        let mut of_key = BTreeMap::new();
-        self.0.iter().all(|((key, _), shown)| {
-            shown.is_some() && *of_key.entry(key).or_insert(shown) == shown
+        let mut by_key = BTreeMap::new();
+        self.0.iter().all(|((key, _), value)| {
+            value.is_some() && *by_key.entry(key).or_insert(value) == value
         })
     }
 }
@@ -221,23 +221,23 @@ impl FinalAnswers {
 struct Client<W: Workload> {
     /// Its current identity: an index into the history's client names.
     identity: u32,
-    /// The operations that it still has to do.
+    /// The operations that it has yet to invoke.
     work: Work,
-    /// The operation that waits for an answer.
-    waiting: Option<OpId>,
-    /// What it may have to ask again, where one node decides for the others.
-    again: Option<Again<W>>,
+    /// The operation that is waiting for a response.
+    pending: Option<OpId>,
+    /// The retry state of its request, in workloads where one node decides for the others.
+    retry: Option<RetryState<W>>,
 }
 
-/// A request that a client may send again.
-struct Again<W: Workload> {
-    ask: W::Ask,
-    /// How many more times.
-    left: u32,
-    /// Until when the client waits for an answer.
-    due: Nanos,
-    /// Whether it got no answer once. Then it may take effect, even if a later answer says that nothing was done.
-    may_be_under_way: bool,
+/// A request that a client may retry.
+struct RetryState<W: Workload> {
+    request: W::Ask,
+    /// The number of remaining retries.
+    retries_left: u32,
+    /// When the current attempt times out.
+    deadline: Nanos,
+    /// Whether an attempt timed out. That attempt may still take effect, even if a later one definitely fails.
+    may_be_in_flight: bool,
 }
 
 enum Work {
@@ -251,22 +251,22 @@ enum Work {
 #[derive(Clone, Copy)]
 enum Alarm {
     /// A client begins its next operation.
-    Act(u32),
+    Invoke(u32),
     /// The timeout of this operation.
     Timeout(OpId),
     /// The cluster has settled.
     Settled,
-    /// A client sends the request of this operation again.
-    Again(OpId),
+    /// A client resends the request of this operation.
+    Retry(OpId),
 }
 
 impl Alarm {
     const fn pack(self) -> u64 {
         match self {
-            Self::Act(client) => client as u64,
+            Self::Invoke(client) => client as u64,
             Self::Timeout(op) => 1 << 32 | op.0 as u64,
             Self::Settled => 2 << 32,
-            Self::Again(op) => 3 << 32 | op.0 as u64,
+            Self::Retry(op) => 3 << 32 | op.0 as u64,
         }
     }
 
@@ -275,9 +275,9 @@ impl Alarm {
         #[expect(clippy::cast_possible_truncation)]
         let index = token as u32;
         match token >> 32 {
-            0 => Self::Act(index),
+            0 => Self::Invoke(index),
             1 => Self::Timeout(OpId(index)),
-            3 => Self::Again(OpId(index)),
+            3 => Self::Retry(OpId(index)),
             _ => Self::Settled,
         }
     }
@@ -290,44 +290,44 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     stage: Stage,
     clients: Vec<Client<W>>,
     /// The clients' state, which belongs to the workload.
-    memory: W::Clients,
-    /// The client with each identity.
-    bearers: Vec<u32>,
-    /// How many clients have work left in this stage.
-    busy: usize,
-    /// How many requests in a row got no answer.
-    in_vain: u32,
-    pauses: Random,
+    client_state: W::Clients,
+    /// The index of the client that owns each identity.
+    identity_owners: Vec<u32>,
+    /// The number of clients with work left in this stage.
+    active_clients: usize,
+    /// The number of consecutive operations that timed out.
+    consecutive_timeouts: u32,
+    backoff_random: Random,
     history: History<W::Object>,
-    /// The client that waits for an operation's answer, by operation.
-    invokers: Vec<u32>,
+    /// The index of the client that invoked each operation.
+    operation_owners: Vec<u32>,
     out: Vec<Output<N::Message>>,
     planned: usize,
     /// The index of the first operation in the current round of final reads.
     first_final_read: usize,
     /// The run is cut short when its cost reaches this; see [`Runner::cost`].
-    most_events: u64,
-    /// If set, the run stops at this moment, and does not heal faults or begin final reads before.
+    max_events: u64,
+    /// If set, the run stops at this time, and does not heal faults or begin final reads before.
     until: Option<Nanos>,
     steps: Vec<(usize, usize)>,
     healed: Nanos,
     /// The results of the previous round of final reads.
-    final_answers: Option<FinalAnswers>,
-    /// How many messages had been sent when the cluster was last left alone.
+    previous_results: Option<FinalReadResults>,
+    /// The number of messages sent before the latest settling period.
     sent_before_settling: u64,
-    /// Whether no message was sent while it was left alone.
-    was_quiet: bool,
-    /// When a node last wrote something.
+    /// Whether no message was sent during that period.
+    was_quiescent: bool,
+    /// The time of the latest output of any node.
     last_output: Nanos,
     retried_writes: u64,
-    /// The operation whose node wrote something at the last moment before its timeout.
-    reprieved: Option<OpId>,
+    /// The operation whose timeout is to be extended, because a node produced output just before it expired.
+    extended_timeout: Option<OpId>,
 }
 
-/// What a node can have heard of the others in the simulation.
-struct HeardIn<'s, M>(&'s Simulation<M>);
+/// Implements [`Heard`] with the simulation's upper bounds on what each node knows of the others.
+struct SimulatedKnowledge<'s, M>(&'s Simulation<M>);
 
-impl<M: Clone> Heard for HeardIn<'_, M> {
+impl<M: Clone> Heard for SimulatedKnowledge<'_, M> {
     fn heard_of(&self, node: u32, other: u32) -> Option<Nanos> {
         self.0.knows(node, other)
     }
@@ -340,7 +340,7 @@ impl<M: Clone> Heard for HeardIn<'_, M> {
 impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     fn new(plan: &'a Plan, nodes: &'a mut N) -> Self {
         let capacity = plan.operations() + plan.keys.len() * plan.nodes as usize;
-        let cast = RunSetup {
+        let setup = RunSetup {
             nodes: plan.nodes,
             keys: &plan.keys,
             values: &plan.values,
@@ -348,13 +348,13 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             operations: capacity,
             clocks_agree: plan.time != Time::Lockstep,
         };
-        let memory = W::Clients::new(cast, nodes.behaviour());
+        let client_state = W::Clients::new(setup, nodes.behaviour());
         let mut header = Header {
             origin: plan.origin.clone(),
             claim: Some(plan.claim),
             ..Header::default()
         };
-        memory.describe(&mut header);
+        client_state.describe(&mut header);
         let names = (0..plan.nodes).map(|node| nodes.name(node)).collect();
         Self {
             plan,
@@ -362,11 +362,11 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             simulation: Simulation::new(plan.nodes, &plan.network, &plan.faults),
             stage: Stage::Working,
             clients: Vec::new(),
-            memory,
-            bearers: Vec::new(),
-            busy: 0,
-            in_vain: 0,
-            pauses: Random::new(plan.network.seed, Purpose::Pauses),
+            client_state,
+            identity_owners: Vec::new(),
+            active_clients: 0,
+            consecutive_timeouts: 0,
+            backoff_random: Random::new(plan.network.seed, Purpose::Pauses),
             history: History {
                 header,
                 clients: Vec::new(),
@@ -376,36 +376,36 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 faults: Vec::new(),
                 tables: Default::default(),
             },
-            invokers: Vec::with_capacity(capacity),
+            operation_owners: Vec::with_capacity(capacity),
             out: Vec::new(),
             planned: 0,
             first_final_read: 0,
-            most_events: plan.most_events(),
+            max_events: plan.most_events(),
             until: None,
             steps: Vec::with_capacity(capacity),
             healed: Nanos::ZERO,
-            final_answers: None,
+            previous_results: None,
             sent_before_settling: 0,
-            was_quiet: false,
+            was_quiescent: false,
             last_output: Nanos::ZERO,
             retried_writes: 0,
-            reprieved: None,
+            extended_timeout: None,
         }
     }
 
     fn run(&mut self) {
         self.start();
         while self.stage != Stage::Done && !self.nodes.failed() {
-            if self.cost() >= self.most_events || self.is_over() {
+            if self.cost() >= self.max_events || self.reached_stop_time() {
                 return;
             }
-            let next = self.next();
+            let next = self.peek_next();
             if let Some(progress) = self.nodes.go_on(next) {
                 let event_is_due = progress.event_is_due;
                 if let Some(op) = next.given_up.filter(|_| self.plan.time == Time::Lockstep) {
-                    self.reprieved = Some(OpId(op));
+                    self.extended_timeout = Some(OpId(op));
                 }
-                self.follow(progress);
+                self.apply_progress(progress);
                 if !event_is_due {
                     continue;
                 }
@@ -419,51 +419,52 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             };
             self.nodes.set_time(self.simulation.now());
             self.handle(event);
-            self.catch_up();
+            self.sync_with_nodes();
         }
     }
 
-    /// The cost of the run so far, in events. Bytes between nodes count too, since a faulty store may send
-    /// ever larger messages, and then few events could take hours.
+    /// The cost of the run so far, in events. Bytes between nodes count too, since a faulty store may send ever larger
+    /// messages, and then few events could take hours.
     fn cost(&self) -> u64 {
-        const BYTES_OF_AN_EVENT: u64 = 64;
+        const BYTES_PER_EVENT: u64 = 64;
         let events = self.simulation.events();
-        events.saturating_add(self.nodes.bytes_sent() / BYTES_OF_AN_EVENT)
+        events.saturating_add(self.nodes.bytes_sent() / BYTES_PER_EVENT)
     }
 
-    /// Whether the run has reached the moment at which it is to stop.
-    fn is_over(&self) -> bool {
+    /// Whether the run has reached its stop time, `until`.
+    fn reached_stop_time(&self) -> bool {
         let next = self.simulation.next_time();
         self.until
             .is_some_and(|until| next.is_none_or(|next| next > until))
     }
 
-    /// What the simulation does next.
-    fn next(&self) -> Next {
-        let given_up = match self.simulation.next_alarm().map(Alarm::unpack) {
-            Some(Alarm::Timeout(op)) if self.awaiter(op).is_some() => Some(op.0),
+    /// Describes the next event of the simulation without consuming it.
+    fn peek_next(&self) -> Next {
+        let timing_out = match self.simulation.next_alarm().map(Alarm::unpack) {
+            Some(Alarm::Timeout(op)) if self.waiting_client(op).is_some() => Some(op.0),
             _ => None,
         };
         Next {
             nodes: self.plan.nodes,
             now: self.simulation.now(),
             at: self.simulation.next_time(),
-            given_up,
+            given_up: timing_out,
         }
     }
 
-    /// Sends what nodes wrote when they acted by themselves.
-    fn follow(&mut self, progress: Progress<N::Message>) {
+    /// Sends the output that nodes produced on their own, between events.
+    fn apply_progress(&mut self, progress: Progress<N::Message>) {
         self.simulation.pass_to(progress.at);
         for (node, output) in progress.acted {
             self.out = output;
             self.flush(node);
         }
-        self.catch_up();
+        self.sync_with_nodes();
     }
 
-    /// Advances the simulation if the nodes have used time. Events that were due meanwhile happen late.
-    fn catch_up(&mut self) {
+    /// Advances the simulation if the nodes have used time, and records which of them reached a crash point. Events
+    /// that were due meanwhile happen late.
+    fn sync_with_nodes(&mut self) {
         if let Some(now) = self.nodes.time() {
             self.simulation.advance_to(now);
         }
@@ -493,19 +494,19 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         if self.stage != Stage::Done {
             // A node failed, or there were too many events, before the last round of final reads was
             // complete.
-            self.take_back_final_reads();
+            self.demote_final_reads();
             self.planned = self.steps.len();
             self.first_final_read = self.history.operations.len();
-            let is_spent = self.cost() >= self.most_events;
-            cut_short = is_spent.then_some(self.simulation.events());
+            let is_over_budget = self.cost() >= self.max_events;
+            cut_short = is_over_budget.then_some(self.simulation.events());
         }
         let faults = self.simulation.fault_records();
-        let begun = self.simulation.faults().zip(&faults);
-        self.history.faults = begun
-            .filter_map(|(fault, done)| recorded(self.plan.nodes, fault, done))
+        let with_records = self.simulation.faults().zip(&faults);
+        self.history.faults = with_records
+            .filter_map(|(fault, record)| history_fault(self.plan.nodes, fault, record))
             .collect();
-        self.history.tables = self.memory.tables();
-        let mut situations = [self.memory.situations(), self.nodes.situations()].concat();
+        self.history.tables = self.client_state.tables();
+        let mut situations = [self.client_state.situations(), self.nodes.situations()].concat();
         situations
             .extend((self.retried_writes > 0).then_some((RETRIED_WRITES, self.retried_writes)));
         let run = Run {
@@ -530,28 +531,32 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let client = Client {
             identity: self.fresh_identity(self.clients.len()),
             work,
-            waiting: None,
-            again: None,
+            pending: None,
+            retry: None,
         };
         self.clients.push(client);
     }
 
-    fn fresh_identity(&mut self, bearer: usize) -> u32 {
+    fn fresh_identity(&mut self, owner: usize) -> u32 {
         let identity = index(self.history.clients.len());
         self.history
             .clients
             .push(format_compact!("c{}", identity + 1).into());
-        self.bearers.push(index(bearer));
+        self.identity_owners.push(index(owner));
         identity
     }
 
-    /// Schedules the first operation of every client in this stage, or ends the stage if there are no
-    /// clients. Where clients take turns, only the first one begins.
+    /// Schedules the first operation of every client in this stage, or ends the stage if there are no clients. If final
+    /// reads are sequential, only the first client begins.
     fn begin_stage(&mut self) {
-        self.busy = self.clients.len();
-        let first = if self.take_turns() { 1 } else { self.busy };
-        for client in 0..first.min(self.busy) {
-            self.go_on(client);
+        self.active_clients = self.clients.len();
+        let first = if self.reads_sequentially() {
+            1
+        } else {
+            self.active_clients
+        };
+        for client in 0..first.min(self.active_clients) {
+            self.schedule_next_operation(client);
         }
         if self.clients.is_empty() {
             self.end_stage();
@@ -559,16 +564,16 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     }
 
     /// Schedules a client's next operation, or notes that it has none.
-    fn go_on(&mut self, client: usize) {
+    fn schedule_next_operation(&mut self, client: usize) {
         let now = self.simulation.now();
-        let pause = self.pause();
+        let backoff = self.backoff();
         let at = match &self.clients[client].work {
             Work::Plan {
                 client: steps,
                 next,
             } => self.plan.clients[*steps]
                 .get(*next)
-                .map(|step| now + step.think_ns + pause)
+                .map(|step| now + step.think_ns + backoff)
                 .filter(|at| self.nodes.time_limit().is_none_or(|limit| *at <= limit)),
             Work::FinalReads { next, .. } => {
                 ((*next as usize) < self.plan.keys.len()).then_some(now)
@@ -576,35 +581,34 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         };
         if let Some(at) = at {
             self.simulation
-                .set_alarm(at, Alarm::Act(index(client)).pack());
+                .set_alarm(at, Alarm::Invoke(index(client)).pack());
             return;
         }
-        self.busy -= 1;
-        if self.busy == 0 {
+        self.active_clients -= 1;
+        if self.active_clients == 0 {
             self.end_stage();
-        } else if self.take_turns() {
-            self.go_on(client + 1);
+        } else if self.reads_sequentially() {
+            self.schedule_next_operation(client + 1);
         }
     }
 
-    /// How long a client waits longer than planned, because nobody gets an answer: the more requests were in vain, the
-    /// longer. Nodes without a leader and without timers block each other for ever if all clients ask again at once.
-    /// Stores of this process have timers.
-    fn pause(&mut self) -> Nanos {
+    /// Draws a random backoff to add to a client's think time; its bound grows with consecutive timeouts. Leaderless
+    /// nodes without timers livelock if all clients retry at once. In-process stores have timers.
+    fn backoff(&mut self) -> Nanos {
         let has_timers = self.plan.program.is_none() || self.plan.time != Time::Lockstep;
-        if self.in_vain == 0 || !W::AGREES_FIRST || has_timers {
+        if self.consecutive_timeouts == 0 || !W::AGREES_FIRST || has_timers {
             return Nanos::ZERO;
         }
-        let longest = self
+        let max_backoff = self
             .plan
             .timeout_ns
-            .times(self.in_vain.min(MOST_IN_VAIN).into());
-        Nanos(self.pauses.below(longest.0))
+            .times(self.consecutive_timeouts.min(MAX_BACKOFF_FACTOR).into());
+        Nanos(self.backoff_random.below(max_backoff.0))
     }
 
-    /// Whether one node is read after the other. Nodes without a leader that have to agree before they answer
-    /// would block each other if all of them were asked at the same moment, and again at each repetition.
-    fn take_turns(&self) -> bool {
+    /// Whether nodes are read one after the other. Leaderless nodes that need consensus before they respond would block
+    /// each other if all got a request at the same time, and again in each round of final reads.
+    fn reads_sequentially(&self) -> bool {
         self.stage == Stage::FinalReads && W::AGREES_FIRST
     }
 
@@ -627,24 +631,24 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
     }
 
-    /// Ends the run if all nodes gave the same answers, or if more time would not help. Otherwise repeats the
-    /// final reads.
+    /// Ends the run if all nodes returned the same values, or if more time would not help. Otherwise repeats the final
+    /// reads.
     fn end_final_reads(&mut self) {
         if !self.nodes.live_in_real_time() {
             self.stage = Stage::Done;
             return;
         }
-        let answers = self.final_answers();
-        if self.reads_once() && self.was_quiet && answers.are_complete() {
+        let results = self.final_read_results();
+        if self.reads_once() && self.was_quiescent && results.are_complete() {
             self.stage = Stage::Done;
             return;
         }
         let simulated = self.nodes.wall_time().is_none();
         let may_lag = simulated && self.plan.claim != Claim::Linearizable;
-        if answers.agree()
+        if results.agree()
             && !(may_lag
-                && self.final_answers.is_none()
-                && self.memory.misses_writes(&self.history))
+                && self.previous_results.is_none()
+                && self.client_state.misses_writes(&self.history))
         {
             self.stage = Stage::Done;
             return;
@@ -652,15 +656,15 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         // After a long run, waiting for convergence takes even longer.
         if may_lag
             && self.nodes.time_limit().is_some()
-            && self.memory.has_safety_violation(&self.history)
+            && self.client_state.has_safety_violation(&self.history)
         {
-            self.take_back_final_reads();
+            self.demote_final_reads();
             self.first_final_read = self.history.operations.len();
             self.stage = Stage::Done;
             return;
         }
-        let grace = match &self.final_answers {
-            // The reads may have started a read repair, and updates may still be on their way, so read once more.
+        let grace = match &self.previous_results {
+            // The reads may have started a read repair, and updates may still be in flight, so read once more.
             None => Some(Grace {
                 outputs: Vec::new(),
                 settle: if may_lag {
@@ -669,19 +673,20 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                     Nanos::ZERO
                 },
             }),
-            // Timers had their time. More reads would only let a stale service catch up.
-            Some(_) if may_lag && self.was_quiet && self.plan.time == Time::Virtual => None,
-            Some(before) => self.nodes.await_timers(*before != answers),
+            // Timers have had time to fire. More reads would only let a stale service catch up.
+            Some(_) if may_lag && self.was_quiescent && self.plan.time == Time::Virtual => None,
+            Some(before) => self.nodes.await_timers(*before != results),
         };
-        self.final_answers = Some(answers);
+        self.previous_results = Some(results);
         match grace {
             Some(grace) => self.settle_again(grace),
             None => self.stage = Stage::Done,
         }
     }
 
-    /// Whether the nodes share state through services alone. Every request lets a stale service catch up, so a second round
-    /// of final reads would hide what the first one showed. Such nodes get all their time before the first.
+    /// Whether there is only one round of final reads, because the nodes share state through services alone. Every
+    /// request lets a stale service catch up, so a second round would hide what the first one observed. Such nodes get
+    /// all their convergence time before the first.
     fn reads_once(&self) -> bool {
         self.plan.time == Time::Virtual
             && self.plan.claim != Claim::Linearizable
@@ -689,8 +694,8 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             && self.nodes.used_services()
     }
 
-    /// How much longer than the plan says the nodes get to converge. A node that doubles the pause between its retries
-    /// may be silent for as long as the faults lasted.
+    /// The time that nodes get to converge beyond the plan's settling time. A node that retries with exponential
+    /// backoff may be silent for as long as the faults lasted.
     fn time_to_converge(&self) -> Nanos {
         let deadline = self.healed + MIN_CONVERGENCE_TIME.max(self.healed.times(2));
         deadline.since(self.simulation.now() + self.plan.settle_ns)
@@ -716,35 +721,36 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// Sends what the nodes' timers produced, lets the cluster settle, and repeats the final reads.
     fn settle_again(&mut self, grace: Grace<N::Message>) {
-        self.take_back_final_reads();
+        self.demote_final_reads();
         self.send_all(grace.outputs);
         self.settle(self.plan.settle_ns + grace.settle);
     }
 
     /// Turns the last round of final reads into ordinary reads.
-    fn take_back_final_reads(&mut self) {
+    fn demote_final_reads(&mut self) {
         let first = self.first_final_read.min(self.history.operations.len());
-        if self.stage == Stage::FinalReads || self.final_answers.is_some() {
-            self.memory.take_back(&mut self.history.operations[first..]);
+        if self.stage == Stage::FinalReads || self.previous_results.is_some() {
+            self.client_state
+                .take_back(&mut self.history.operations[first..]);
         }
     }
 
     /// The results of the last final reads. O(final reads).
-    fn final_answers(&self) -> FinalAnswers {
+    fn final_read_results(&self) -> FinalReadResults {
         let final_reads = self.history.operations[self.first_final_read..].iter();
-        let answers = final_reads.map(|read| {
-            let shown = (read.status == Status::Ok).then(|| self.memory.shown(&read.action));
-            ((read.key, read.node), shown)
+        let results = final_reads.map(|read| {
+            let value = (read.status == Status::Ok).then(|| self.client_state.shown(&read.action));
+            ((read.key, read.node), value)
         });
-        let mut all = FinalAnswers::default();
-        all.0.extend(answers);
+        let mut all = FinalReadResults::default();
+        all.0.extend(results);
         all
     }
 
-    /// The client that still waits for the answer of this operation.
-    fn awaiter(&self, op: OpId) -> Option<usize> {
-        let client = self.invokers[op.at()] as usize;
-        let waits = self.clients.get(client)?.waiting == Some(op);
+    /// The client that is still waiting for the response to this operation.
+    fn waiting_client(&self, op: OpId) -> Option<usize> {
+        let client = self.operation_owners[op.at()] as usize;
+        let waits = self.clients.get(client)?.pending == Some(op);
         waits.then_some(client)
     }
 
@@ -768,7 +774,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 message,
             } => {
                 if let Some(op) = self.nodes.request_id(&message) {
-                    self.take(OpId(op), node);
+                    self.note_request_arrival(OpId(op), node);
                 }
                 self.nodes.deliver(node, from, message, &mut self.out);
                 self.flush(node);
@@ -777,16 +783,16 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 to: Address::Client(identity),
                 message,
                 ..
-            } => self.answer(identity, message),
+            } => self.handle_response(identity, message),
             Event::Timer { node, timer } => {
                 self.nodes.timer(node, timer, &mut self.out);
                 self.flush(node);
             }
-            Event::Die { node, death } => self.die(node, death),
+            Event::Die { node, death } => self.kill(node, death),
             Event::Doom { node, nth, death } => {
                 if !self.nodes.doom(node, Some((nth, death))) {
                     self.simulation.fall(node);
-                    self.die(node, death);
+                    self.kill(node, death);
                 }
             }
             Event::Spare(node) => {
@@ -821,26 +827,27 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.nodes.start(node, &mut self.out);
                 self.flush(node);
             }
-            Event::Alarm(token) => self.ring(Alarm::unpack(token)),
+            Event::Alarm(token) => self.handle_alarm(Alarm::unpack(token)),
         }
     }
 
-    /// Does what the runner has put off until now.
-    fn ring(&mut self, alarm: Alarm) {
+    /// Handles one of the runner's own alarms.
+    fn handle_alarm(&mut self, alarm: Alarm) {
         match alarm {
-            Alarm::Act(client) => self.act(client as usize),
-            Alarm::Timeout(op) => self.time_out(op),
-            Alarm::Again(op) => {
-                if let Some(client) = self.awaiter(op) {
-                    self.send_again(client, op);
+            Alarm::Invoke(client) => self.begin_operation(client as usize),
+            Alarm::Timeout(op) => self.handle_timeout(op),
+            Alarm::Retry(op) => {
+                if let Some(client) = self.waiting_client(op) {
+                    self.resend(client, op);
                 }
             }
             Alarm::Settled => {
                 self.stage = Stage::FinalReads;
-                self.was_quiet = if self.reads_once() {
-                    // Writing buffered updates to a service just after the last request is no sign of a timer that reads.
-                    let busy = self.last_output.since(self.healed);
-                    busy < self.simulation.now().since(self.last_output)
+                self.was_quiescent = if self.reads_once() {
+                    // Flushing buffered updates to a service just after the last request does not indicate a polling
+                    // timer.
+                    let active_span = self.last_output.since(self.healed);
+                    active_span < self.simulation.now().since(self.last_output)
                 } else {
                     self.simulation.traffic().sent == self.sent_before_settling
                 };
@@ -854,16 +861,17 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
     }
 
-    fn die(&mut self, node: u32, death: Death) {
+    fn kill(&mut self, node: u32, death: Death) {
         if let Some(lost) = self.nodes.die(node, death) {
             self.simulation.note_unsynced(node, death.name(), lost);
         }
     }
 
     /// Notes that a request has reached a node.
-    fn take(&mut self, op: OpId, node: u32) {
-        let heard = HeardIn(&self.simulation);
-        self.memory.arrived(op, &self.history.operations, &heard);
+    fn note_request_arrival(&mut self, op: OpId, node: u32) {
+        let knowledge = SimulatedKnowledge(&self.simulation);
+        self.client_state
+            .arrived(op, &self.history.operations, &knowledge);
         let step = self.steps.get(op.at());
         let step = step.map(|(client, step)| &self.plan.clients[*client][*step]);
         if step.is_some_and(|step| step.act.alone().is_some()) {
@@ -888,8 +896,8 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
     }
 
-    /// A client begins its next operation.
-    fn act(&mut self, client: usize) {
+    /// Begins a client's next operation.
+    fn begin_operation(&mut self, client: usize) {
         match &mut self.clients[client].work {
             Work::Plan {
                 client: steps,
@@ -899,29 +907,29 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 *next += 1;
                 let Ok(act) = step.act.try_into() else {
                     // All steps of a plan belong to one workload, so this does not happen.
-                    return self.go_on(client);
+                    return self.schedule_next_operation(client);
                 };
-                let call = self.call(client, step.key);
-                let begun = self.memory.begin(call, act, &self.history.operations);
-                self.invoke(call, step.node, begun);
+                let call = self.next_call(client, step.key);
+                let invocation = self.client_state.begin(call, act, &self.history.operations);
+                self.invoke(call, step.node, invocation);
             }
             Work::FinalReads { node, next } => {
                 let (node, key) = (*node, *next);
                 *next += 1;
-                let call = self.call(client, key);
-                let begun = self.memory.final_read(call);
-                self.invoke(call, node, begun);
+                let call = self.next_call(client, key);
+                let invocation = self.client_state.final_read(call);
+                self.invoke(call, node, invocation);
             }
         }
     }
 
     /// Identifies a client's next operation, on this key.
-    fn call(&self, client: usize, key: u32) -> Call {
+    fn next_call(&self, client: usize, key: u32) -> Call {
         let op = OpId::new(self.history.operations.len());
         Call { client, key, op }
     }
 
-    fn invoke(&mut self, call: Call, node: u32, begun: Invocation<W>) {
+    fn invoke(&mut self, call: Call, node: u32, invocation: Invocation<W>) {
         let Call { client, key, op } = call;
         let identity = self.clients[client].identity;
         let now = self.simulation.now();
@@ -932,24 +940,24 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             invoked: now.0,
             completed: None,
             status: Status::Info,
-            action: begun.action,
+            action: invocation.action,
         });
         if let Work::Plan { client, next } = self.clients[client].work {
             self.steps.push((client, next.saturating_sub(1)));
         }
-        self.invokers.push(index(client));
-        self.clients[client].waiting = Some(op);
-        self.clients[client].again = W::AGREES_FIRST.then(|| Again {
-            ask: begun.ask.clone(),
-            left: MOST_AGAIN,
-            due: now + self.timeout(),
-            may_be_under_way: false,
+        self.operation_owners.push(index(client));
+        self.clients[client].pending = Some(op);
+        self.clients[client].retry = W::AGREES_FIRST.then(|| RetryState {
+            request: invocation.ask.clone(),
+            retries_left: MAX_RETRIES,
+            deadline: now + self.timeout(),
+            may_be_in_flight: false,
         });
-        self.send_request(op, identity, begun.ask);
+        self.send_request(op, identity, invocation.ask);
     }
 
     /// Sends the request of an operation to its node.
-    fn send_request(&mut self, op: OpId, identity: u32, ask: W::Ask) {
+    fn send_request(&mut self, op: OpId, identity: u32, request: W::Ask) {
         let Operation { node, key, .. } = self.history.operations[op.at()];
         let message = self.nodes.request(Request {
             id: op.0,
@@ -957,126 +965,130 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             identity,
             node,
             key: self.plan.keys[key as usize].clone(),
-            ask,
+            ask: request,
         });
         self.simulation
             .send(Address::Client(identity), Address::Node(node), message);
-        let due = self.simulation.now() + self.timeout();
-        self.simulation.set_alarm(due, Alarm::Timeout(op).pack());
+        let deadline = self.simulation.now() + self.timeout();
+        self.simulation
+            .set_alarm(deadline, Alarm::Timeout(op).pack());
     }
 
-    /// Sends a client's request to another node than before, at once or after a while. Returns false if it was sent on
-    /// too often: nodes may name each other in a circle.
-    fn send_on(&mut self, client: usize, op: OpId, elsewhere: RetryTarget) -> bool {
+    /// Resends a client's request to another node, at once or after a delay. Returns false if no retries are left:
+    /// redirects may form a cycle.
+    fn redirect(&mut self, client: usize, op: OpId, target: RetryTarget) -> bool {
         let now = self.simulation.now();
-        let Some(again) = &mut self.clients[client].again else {
+        let Some(retry) = &mut self.clients[client].retry else {
             return false;
         };
-        if again.left == 0 {
+        if retry.retries_left == 0 {
             return false;
         }
-        again.left -= 1;
+        retry.retries_left -= 1;
         let node = &mut self.history.operations[op.at()].node;
-        match elsewhere {
+        match target {
             RetryTarget::Node(leader) => {
                 *node = leader;
-                self.send_again(client, op);
+                self.resend(client, op);
             }
             RetryTarget::Later => {
                 *node = (*node + 1) % self.plan.nodes;
                 let at = now + Nanos(self.plan.timeout_ns.0 / 2);
-                again.due = at + self.plan.timeout_ns;
-                self.simulation.set_alarm(at, Alarm::Again(op).pack());
+                retry.deadline = at + self.plan.timeout_ns;
+                self.simulation.set_alarm(at, Alarm::Retry(op).pack());
             }
         }
         true
     }
 
-    /// Sends a request without an answer again, to the next node. Returns false if that was done often enough.
-    fn send_next(&mut self, client: usize, op: OpId) -> bool {
-        let again = self.clients[client].again.as_mut();
-        let Some(again) = again.filter(|again| again.left > 0) else {
+    /// Retries a request that timed out at the next node. Returns false if no retries are left.
+    fn retry_at_next_node(&mut self, client: usize, op: OpId) -> bool {
+        let retry = self.clients[client].retry.as_mut();
+        let Some(retry) = retry.filter(|retry| retry.retries_left > 0) else {
             return false;
         };
-        again.left -= 1;
-        let is_first_retry = !std::mem::replace(&mut again.may_be_under_way, true);
+        retry.retries_left -= 1;
+        let is_first_retry = !std::mem::replace(&mut retry.may_be_in_flight, true);
         let is_write = self.history.operations[op.at()].action.is_write();
         self.retried_writes += u64::from(is_first_retry && is_write);
         let node = &mut self.history.operations[op.at()].node;
         *node = (*node + 1) % self.plan.nodes;
-        self.send_again(client, op);
+        self.resend(client, op);
         true
     }
 
-    fn send_again(&mut self, client: usize, op: OpId) {
-        let due = self.simulation.now() + self.timeout();
+    fn resend(&mut self, client: usize, op: OpId) {
+        let deadline = self.simulation.now() + self.timeout();
         let identity = self.clients[client].identity;
-        if let Some(again) = &mut self.clients[client].again {
-            again.due = due;
-            let ask = again.ask.clone();
-            self.send_request(op, identity, ask);
+        if let Some(retry) = &mut self.clients[client].retry {
+            retry.deadline = deadline;
+            let request = retry.request.clone();
+            self.send_request(op, identity, request);
         }
     }
 
-    /// Delivers an answer to the client with this identity.
-    fn answer(&mut self, identity: u32, message: N::Message) {
-        let bearer = self.bearers[identity as usize] as usize;
+    /// Delivers a response to the client with this identity.
+    fn handle_response(&mut self, identity: u32, message: N::Message) {
+        let owner = self.identity_owners[identity as usize] as usize;
         let Some((op, reply)) = self.nodes.reply(identity, message) else {
             return;
         };
         let op = OpId(op);
-        let awaited = self
+        let is_pending = self
             .clients
-            .get(bearer)
-            .is_some_and(|client| client.identity == identity && client.waiting == Some(op));
-        if !awaited {
+            .get(owner)
+            .is_some_and(|client| client.identity == identity && client.pending == Some(op));
+        if !is_pending {
             return;
         }
-        self.in_vain = 0;
-        if let Some(elsewhere) = self.memory.sent_on(&reply)
-            && self.send_on(bearer, op, elsewhere)
+        self.consecutive_timeouts = 0;
+        if let Some(target) = self.client_state.sent_on(&reply)
+            && self.redirect(owner, op, target)
         {
             return;
         }
         let operation = &mut self.history.operations[op.at()];
         let call = Call {
-            client: bearer,
+            client: owner,
             key: operation.key,
             op,
         };
-        let again = self.clients[bearer].again.as_ref();
-        let may_be_under_way = again.is_some_and(|again| again.may_be_under_way);
-        match self.memory.answered(call, reply, &mut operation.action) {
-            Some(Status::Fail) if may_be_under_way => self.end_uncertain(bearer, op),
-            Some(status) => self.end(call, status),
-            None => self.end_uncertain(bearer, op),
+        let retry = self.clients[owner].retry.as_ref();
+        let may_be_in_flight = retry.is_some_and(|retry| retry.may_be_in_flight);
+        match self
+            .client_state
+            .answered(call, reply, &mut operation.action)
+        {
+            Some(Status::Fail) if may_be_in_flight => self.complete_indeterminate(owner, op),
+            Some(status) => self.complete(call, status),
+            None => self.complete_indeterminate(owner, op),
         }
     }
 
-    fn time_out(&mut self, op: OpId) {
-        if let Some(client) = self.awaiter(op) {
-            let again = self.clients[client].again.as_ref();
-            if again.is_some_and(|again| again.due > self.simulation.now()) {
-                // It was sent again since.
+    fn handle_timeout(&mut self, op: OpId) {
+        if let Some(client) = self.waiting_client(op) {
+            let retry = self.clients[client].retry.as_ref();
+            if retry.is_some_and(|retry| retry.deadline > self.simulation.now()) {
+                // This is the timeout of an earlier attempt.
                 return;
             }
-            if self.reprieved.take() == Some(op) {
+            if self.extended_timeout.take() == Some(op) {
                 // In lockstep a node's own timers fire only now, and its response needs time to arrive.
-                let due = self.simulation.now() + self.plan.network.client_latency.longest();
+                let deadline = self.simulation.now() + self.plan.network.client_latency.longest();
                 return self
                     .simulation
-                    .set_alarm(due + Nanos(1), Alarm::Timeout(op).pack());
+                    .set_alarm(deadline + Nanos(1), Alarm::Timeout(op).pack());
             }
-            if self.memory.repeats() && self.send_next(client, op) {
+            if self.client_state.repeats() && self.retry_at_next_node(client, op) {
                 return;
             }
-            self.in_vain += 1;
-            self.end_uncertain(client, op);
+            self.consecutive_timeouts += 1;
+            self.complete_indeterminate(client, op);
         }
     }
 
-    /// Ends an operation without an answer: a read has failed, but a write may still take effect.
-    fn end_uncertain(&mut self, client: usize, op: OpId) {
+    /// Completes an operation without a definite response: a read has failed, but a write may still take effect.
+    fn complete_indeterminate(&mut self, client: usize, op: OpId) {
         let operation = &self.history.operations[op.at()];
         let call = Call {
             client,
@@ -1084,32 +1096,37 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             op,
         };
         let writes = operation.action.is_write();
-        if self.memory.left_open(call, &operation.action) {
+        if self.client_state.left_open(call, &operation.action) {
             self.clients[client].identity = self.fresh_identity(client);
         }
-        self.end(call, if writes { Status::Info } else { Status::Fail });
+        self.complete(call, if writes { Status::Info } else { Status::Fail });
     }
 
-    /// Ends a client's operation. The client continues with the second part of the same step, if there is
-    /// one, or with its next step.
-    fn end(&mut self, call: Call, status: Status) {
+    /// Completes a client's operation. The client continues with the second part of the same step, if there is one, or
+    /// with its next step.
+    fn complete(&mut self, call: Call, status: Status) {
         let now = self.simulation.now();
         let operation = &mut self.history.operations[call.op.at()];
         operation.status = status;
         operation.completed = (status != Status::Info).then_some(now.0);
         let node = operation.node;
-        self.clients[call.client].waiting = None;
-        match self.memory.go_on(call, status, &self.history.operations) {
-            Some(begun) => self.invoke(self.call(call.client, call.key), node, begun),
-            None => self.go_on(call.client),
+        self.clients[call.client].pending = None;
+        match self
+            .client_state
+            .go_on(call, status, &self.history.operations)
+        {
+            Some(invocation) => {
+                self.invoke(self.next_call(call.client, call.key), node, invocation)
+            }
+            None => self.schedule_next_operation(call.client),
         }
     }
 }
 
 /// Converts a fault for a history with `nodes` nodes. Returns `None` if it never began, or if its node does
 /// not exist.
-fn recorded(nodes: u32, fault: &Fault, done: &FaultRecord) -> Option<history::Fault> {
-    let there = |node: u32| (node < nodes).then_some(node);
+fn history_fault(nodes: u32, fault: &Fault, record: &FaultRecord) -> Option<history::Fault> {
+    let existing = |node: u32| (node < nodes).then_some(node);
     let party = |address| match address {
         Address::Client(identity) => Party::Client(identity),
         Address::Node(node) => Party::Node(node),
@@ -1137,33 +1154,33 @@ fn recorded(nodes: u32, fault: &Fault, done: &FaultRecord) -> Option<history::Fa
                 history::FaultKind::Partition(cut)
             }
             FaultKind::Crash { node } | FaultKind::CrashAtFileOperation { node, .. } => {
-                history::FaultKind::Crash(there(*node)?)
+                history::FaultKind::Crash(existing(*node)?)
             }
-            FaultKind::PowerLoss { node, .. } => history::FaultKind::PowerLoss(there(*node)?),
-            FaultKind::DiskLoss { node } => history::FaultKind::DiskLoss(there(*node)?),
-            FaultKind::OldDisk { node, .. } => history::FaultKind::OldDisk(there(*node)?),
-            FaultKind::Stop { node } => history::FaultKind::Stop(there(*node)?),
-            FaultKind::Pause { node } => history::FaultKind::Pause(there(*node)?),
+            FaultKind::PowerLoss { node, .. } => history::FaultKind::PowerLoss(existing(*node)?),
+            FaultKind::DiskLoss { node } => history::FaultKind::DiskLoss(existing(*node)?),
+            FaultKind::OldDisk { node, .. } => history::FaultKind::OldDisk(existing(*node)?),
+            FaultKind::Stop { node } => history::FaultKind::Stop(existing(*node)?),
+            FaultKind::Pause { node } => history::FaultKind::Pause(existing(*node)?),
             FaultKind::Leave { node } | FaultKind::Remove { node } => {
-                history::FaultKind::Leave(there(*node)?)
+                history::FaultKind::Leave(existing(*node)?)
             }
-            // There was no leader, or no such moment, so nothing happened.
+            // There was no leader, or the trigger never occurred, so nothing happened.
             FaultKind::Leader(_) | FaultKind::LeaderAt(..) => return None,
             FaultKind::Clock {
                 node,
                 jump_ns,
                 drift_ppm,
             } => history::FaultKind::Clock {
-                node: there(*node)?,
+                node: existing(*node)?,
                 jump_ns: *jump_ns,
                 drift_ppm: *drift_ppm,
             },
         },
-        began: done.began?.0,
-        ended: done.ended.map(|ended| ended.0),
-        messages: done.messages + u64::from(done.clock_used) + u64::from(done.told),
-        first: done.first.iter().map(affected).collect(),
-        unsynced: done.unsynced,
+        began: record.began?.0,
+        ended: record.ended.map(|ended| ended.0),
+        messages: record.messages + u64::from(record.clock_used) + u64::from(record.told),
+        first: record.first.iter().map(affected).collect(),
+        unsynced: record.unsynced,
     })
 }
 

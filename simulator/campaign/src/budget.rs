@@ -1,4 +1,4 @@
-//! Divides the usual time of a check, about a minute, among probes, the runs of each dialect, and shrinking.
+//! Divides the default time of a check, about a minute, among probes, the runs of each dialect, and shrinking.
 
 use std::time::Duration;
 
@@ -6,65 +6,65 @@ use sibcheck_base::stopwatch::Stopwatch;
 
 use super::MAX_SHRINK_TIME;
 
-/// How long after the start of a check its runs should be over.
-const END_OF_RUNS: Duration = Duration::from_secs(45);
+/// The deadline for all runs, from the start of a check.
+const RUNS_DEADLINE: Duration = Duration::from_secs(45);
 
-/// The same for shrinking. The smallest plan is repeated afterwards.
-const END_OF_SHRINKING: Duration = Duration::from_secs(48);
+/// The deadline for shrinking, from the start of a check. The smallest plan is replayed afterwards.
+const SHRINK_DEADLINE: Duration = Duration::from_secs(48);
 
-/// The time that shrinking gets however late it begins.
-pub(super) const SHORTEST_SHRINKING: Duration = Duration::from_secs(5);
+/// The minimum time for shrinking, however late it begins.
+pub(super) const MIN_SHRINK_TIME: Duration = Duration::from_secs(5);
 
-/// The time for one of the campaigns of a check.
+/// The time budget of one of the campaigns of a check.
 #[derive(Clone, Copy, Debug)]
 pub struct TimeBudget {
     /// When the check began.
-    began: Stopwatch,
+    started: Stopwatch,
     /// The number of campaigns that share the time.
     campaigns: u32,
-    /// How many of them still need much of it.
+    /// The number of them that still need a large part of it.
     remaining: u32,
 }
 
 impl TimeBudget {
-    /// The time for a campaign that begins now and shares with none.
+    /// The budget of a single campaign that begins now.
     #[doc(hidden)]
     pub fn alone() -> Self {
         Self::of_check(Stopwatch::start(), 1, 1)
     }
 
-    /// The time for the next of so many campaigns, of which `remaining` still need much time.
+    /// The budget of the next of `campaigns` campaigns, of which `remaining` still need much time.
     #[doc(hidden)]
-    pub fn of_check(began: Stopwatch, campaigns: usize, remaining: usize) -> Self {
+    pub fn of_check(started: Stopwatch, campaigns: usize, remaining: usize) -> Self {
         let count = |campaigns: usize| u32::try_from(campaigns).unwrap_or(u32::MAX).max(1);
         Self {
-            began,
+            started,
             campaigns: count(campaigns),
             remaining: count(remaining),
         }
     }
 
-    /// This campaign's share of a time for all of them.
+    /// This campaign's share of a time that all campaigns divide.
     #[doc(hidden)]
     pub fn share_of(self, time: Duration) -> Duration {
         time / self.campaigns
     }
 
-    /// How long the runs may take at most from now on.
+    /// The maximum time for this campaign's runs from now on.
     pub(super) fn for_runs(self) -> Duration {
-        END_OF_RUNS.saturating_sub(self.began.elapsed()) / self.remaining
+        RUNS_DEADLINE.saturating_sub(self.started.elapsed()) / self.remaining
     }
 
-    /// The time limit for shrinking, if less than the usual one is left.
+    /// The time limit for shrinking, if less than the default limit is left.
     #[doc(hidden)]
     pub fn for_shrinking(self) -> Option<Duration> {
-        shortened_shrinking(self.began.elapsed())
+        reduced_shrink_time(self.started.elapsed())
     }
 }
 
-fn shortened_shrinking(elapsed: Duration) -> Option<Duration> {
-    let left = END_OF_SHRINKING.saturating_sub(elapsed);
-    (left < MAX_SHRINK_TIME).then_some(left.max(SHORTEST_SHRINKING))
+fn reduced_shrink_time(elapsed: Duration) -> Option<Duration> {
+    let left = SHRINK_DEADLINE.saturating_sub(elapsed);
+    (left < MAX_SHRINK_TIME).then_some(left.max(MIN_SHRINK_TIME))
 }
 
 #[cfg(test)]
@@ -72,10 +72,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn late_findings_are_shrunk_for_less_time_but_for_some() {
-        let after = |seconds| shortened_shrinking(Duration::from_secs(seconds));
+    fn shrink_time_decreases_to_a_minimum_for_late_findings() {
+        let after = |seconds| reduced_shrink_time(Duration::from_secs(seconds));
         assert_eq!(after(10), None);
         assert_eq!(after(40), Some(Duration::from_secs(8)));
-        assert_eq!(after(400), Some(SHORTEST_SHRINKING));
+        assert_eq!(after(400), Some(MIN_SHRINK_TIME));
     }
 }

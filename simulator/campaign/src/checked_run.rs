@@ -20,44 +20,44 @@ use sibcheck_simulator::{
 /// A run and the verdict on its history, for any workload.
 #[derive(Clone, Debug)]
 pub struct CheckedRun {
-    /// What was recorded of the run apart from its history.
+    /// The record of the run apart from its history.
     pub run: Run,
-    /// The history and the verdict on it.
+    /// The checked history: the history and its verdict.
     pub told: Arc<dyn AnyJudged>,
 }
 
-/// A run that could not be judged.
+/// The reason why a run could not be checked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RunError {
-    /// The operating system refused something, or this program has a bug.
+    /// An operating system call failed, or this program has a bug.
     #[error("{0}")]
     Machine(String),
-    /// This process was asked to end during the run.
+    /// This process was interrupted during the run.
     #[error("interrupted")]
     Interrupted,
 }
 
-/// Judges the recorded history of a plan's run.
+/// Checks the recorded history of a plan's run.
 ///
 /// # Errors
 ///
 /// When the history contradicts itself, which is a bug of sibcheck.
 pub fn judged<A: Object>(plan: &Plan, recorded: Recorded<A>) -> Result<CheckedRun, RunError> {
     let Recorded { history, run } = recorded;
-    let verdict = A::judge(&history, plan.promise()).map_err(|fault| {
+    let verdict = A::judge(&history, plan.promise()).map_err(|error| {
         RunError::Machine(format!(
-            "the recorded history makes no sense, which is a bug of sibcheck: {fault}"
+            "the recorded history makes no sense, which is a bug of sibcheck: {error}"
         ))
     })?;
-    let verdict = undecided_if_cut_short(verdict, &run);
+    let verdict = unknown_if_cut_short(verdict, &run);
     let history = Arc::new(history);
-    let told = Arc::new(Judged { history, verdict });
-    Ok(CheckedRun { run, told })
+    let checked = Arc::new(Judged { history, verdict });
+    Ok(CheckedRun { run, told: checked })
 }
 
 /// Turns a valid verdict into an unknown one if the run was cut short. Violations that were found
 /// before that stay.
-fn undecided_if_cut_short<A: Object>(mut verdict: Verdict<A>, run: &Run) -> Verdict<A> {
+fn unknown_if_cut_short<A: Object>(mut verdict: Verdict<A>, run: &Run) -> Verdict<A> {
     let reason = match run.cut_short {
         _ if run.machine_was_busy => Reason::BusyMachine,
         Some(events) => Reason::CutShort { events },
@@ -86,7 +86,7 @@ impl CheckedRun {
     pub fn violates(&self, invariant: Option<Invariant>) -> bool {
         let violations = self.told.violations();
         let mut violated = violations.iter().map(|violation| violation.invariant);
-        violated.any(|violated| invariant.is_none_or(|asked| violated == asked))
+        violated.any(|violated| invariant.is_none_or(|wanted| violated == wanted))
     }
 
     /// The operations of the history, final reads included.
@@ -94,51 +94,50 @@ impl CheckedRun {
         OpId::all(self.told.operations()).map(|op| self.told.operation(op))
     }
 
-    /// What this run shows about the failure of its plan, for shrinking: when each step ran, the
-    /// steps in the evidence of a violation of this invariant, and those steps together with all
-    /// that their contexts derive from. For `None`, any violation counts. Returns `None` when there
-    /// is no such violation.
+    /// Derives shrink hints from this run: when each step ran, the steps in the evidence of a violation of this
+    /// invariant, and those steps together with all that their contexts derive from. For `None`, any violation counts.
+    /// Returns `None` when there is no such violation.
     pub fn sighting(&self, plan: &Plan, invariant: Option<Invariant>) -> Option<ShrinkHints> {
         let violations = self.told.violations();
         let violation = violations
             .iter()
-            .find(|violation| invariant.is_none_or(|asked| violation.invariant == asked))?;
+            .find(|violation| invariant.is_none_or(|wanted| violation.invariant == wanted))?;
         let mut times: BTreeMap<Position, (Nanos, Nanos)> = BTreeMap::new();
         for (&step, operation) in self.run.steps.iter().zip(self.operations()) {
-            let begun = Nanos(operation.invoked);
-            let done = operation.completed.map_or(begun + plan.timeout_ns, Nanos);
+            let invoked = Nanos(operation.invoked);
+            let completed = operation.completed.map_or(invoked + plan.timeout_ns, Nanos);
             // One step may be recorded as several operations.
-            times.entry(step).or_insert((begun, done)).1 = done;
+            times.entry(step).or_insert((invoked, completed)).1 = completed;
         }
         let mut evidence: BTreeSet<OpId> = violation.evidence.iter().copied().collect();
         let steps = |evidence: &BTreeSet<OpId>| -> BTreeSet<Position> {
             let step = |op: &OpId| self.run.steps.get(op.at()).copied();
             evidence.iter().filter_map(step).collect()
         };
-        let alone = steps(&evidence);
-        // What the clients of the proof did with its key until then, and what all clients did with it.
+        let evidence_steps = steps(&evidence);
+        // The steps on the evidence's keys up to its last operation: of all clients, and of its clients only.
         let last = evidence.last().copied();
-        let told = |op: OpId| self.told.operation(op);
-        let keys: BTreeSet<u32> = evidence.iter().map(|op| told(*op).key).collect();
-        let clients: BTreeSet<usize> = alone.iter().map(|(client, _)| *client).collect();
-        let of_keys: BTreeSet<Position> = OpId::all(self.run.steps.len())
+        let operation = |op: OpId| self.told.operation(op);
+        let keys: BTreeSet<u32> = evidence.iter().map(|op| operation(*op).key).collect();
+        let clients: BTreeSet<usize> = evidence_steps.iter().map(|(client, _)| *client).collect();
+        let key_steps: BTreeSet<Position> = OpId::all(self.run.steps.len())
             .take_while(|op| last.is_none_or(|last| *op <= last))
-            .filter(|op| keys.contains(&told(*op).key))
+            .filter(|op| keys.contains(&operation(*op).key))
             .filter_map(|op| self.run.steps.get(op.at()).copied())
             .collect();
-        let of_clients = of_keys
+        let client_steps = key_steps
             .iter()
             .copied()
             .filter(|step| clients.contains(&step.0));
-        let of_clients: BTreeSet<Position> = of_clients.collect();
-        let mut open: Vec<OpId> = evidence.iter().copied().collect();
-        while let Some(op) = open.pop() {
+        let client_steps: BTreeSet<Position> = client_steps.collect();
+        let mut stack: Vec<OpId> = evidence.iter().copied().collect();
+        while let Some(op) = stack.pop() {
             let sources = self.told.operation(op).sources.iter();
-            open.extend(sources.filter(|source| evidence.insert(**source)));
+            stack.extend(sources.filter(|source| evidence.insert(**source)));
         }
         Some(ShrinkHints {
             times,
-            suspects: vec![alone, steps(&evidence), of_clients, of_keys],
+            suspects: vec![evidence_steps, steps(&evidence), client_steps, key_steps],
             idle: (0..)
                 .zip(&self.run.faults)
                 .filter(|(_, fault)| fault.affected() == 0)
@@ -160,7 +159,7 @@ mod tests {
     use sibcheck_stores::{StoreName, faulty::Flaw};
 
     #[test]
-    fn a_run_on_a_busy_machine_is_unknown_unless_it_proves_something() {
+    fn a_run_on_a_busy_machine_is_unknown_unless_it_has_a_violation() {
         for (store, outcome) in [
             (StoreName::Dotted, Outcome::Unknown),
             (StoreName::Faulty(Flaw::LastWriterWins), Outcome::Violated),
@@ -169,39 +168,39 @@ mod tests {
             let plan = generate(&shape, &mut SeededChoices::new(1), String::new());
             let mut recorded = runner::run(store, &plan);
             recorded.run.machine_was_busy = true;
-            let told = judged(&plan, recorded).expect("it can be judged").told;
-            assert_eq!(told.outcome(), outcome);
-            let why = told.why_briefly(&told.unknown()[0]);
+            let checked = judged(&plan, recorded).expect("it can be judged").told;
+            assert_eq!(checked.outcome(), outcome);
+            let why = checked.why_briefly(&checked.unknown()[0]);
             assert_eq!(why, "this machine was busy");
         }
     }
 
-    /// The demands that a store in this process does not meet.
-    fn failing(store: &str, nodes: u32) -> Vec<&'static str> {
-        let mut failing = Vec::new();
+    /// The demands that an in-process store does not meet.
+    fn unmet_demands(store: &str, nodes: u32) -> Vec<&'static str> {
+        let mut unmet = Vec::new();
         for demand in demands(&Dialect::Vc, &Shape::of_program(Dialect::Vc, nodes)) {
             let plan = Plan {
                 program: None,
                 ..demand.plan.clone()
             };
-            let judged = run_and_judge(store.parse().unwrap(), &plan).unwrap();
-            let denied = demand.denied(&*judged.told).is_some();
-            if denied || judged.told.outcome() == Outcome::Violated {
-                failing.push(demand.what);
+            let checked = run_and_judge(store.parse().unwrap(), &plan).unwrap();
+            let denied = demand.denied(&*checked.told).is_some();
+            if denied || checked.told.outcome() == Outcome::Violated {
+                unmet.push(demand.what);
             }
         }
-        failing
+        unmet
     }
 
     #[test]
-    fn correct_stores_meet_all_and_faulty_ones_do_not() {
+    fn correct_stores_meet_all_demands_and_faulty_ones_do_not() {
         for nodes in [1, 3] {
-            assert_eq!(failing("versioned", nodes), [""; 0]);
-            assert_eq!(failing("dotted", nodes), [""; 0]);
+            assert_eq!(unmet_demands("versioned", nodes), [""; 0]);
+            assert_eq!(unmet_demands("dotted", nodes), [""; 0]);
         }
         for faulty in ["last-writer-wins", "server-id-clock", "never-supersede"] {
-            let failing = failing(&format!("faulty:{faulty}"), 1);
-            assert_ne!(failing, [""; 0], "{faulty}");
+            let unmet = unmet_demands(&format!("faulty:{faulty}"), 1);
+            assert_ne!(unmet, [""; 0], "{faulty}");
         }
     }
 }

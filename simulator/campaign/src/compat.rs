@@ -12,7 +12,7 @@ use super::{
     single_level,
 };
 
-/// Runs a plan on a store in this process, and judges the history.
+/// Runs a plan on an in-process store, and checks the history.
 ///
 /// # Errors
 ///
@@ -21,7 +21,7 @@ pub fn run_and_judge(store: StoreName, plan: &Plan) -> Result<CheckedRun, RunErr
     Ok(run_and_check(store.into(), plan, false)?.0)
 }
 
-/// Does the same as [`run_and_judge`], and returns a trace of all messages: one JSON object a line.
+/// Like [`run_and_judge`], but also returns a trace of all messages: one JSON object per line.
 ///
 /// # Errors
 ///
@@ -61,7 +61,7 @@ impl Subject for StoreName {
     }
 }
 
-/// Many runs of one store in this process.
+/// Many runs of one in-process store.
 #[derive(Clone, Debug)]
 pub struct Campaign {
     /// The store.
@@ -70,9 +70,9 @@ pub struct Campaign {
     pub shape: Shape,
     /// The seed of the first run.
     pub seed: u64,
-    /// How many runs.
+    /// The number of runs.
     pub runs: u64,
-    /// How many threads.
+    /// The number of threads.
     pub threads: usize,
 }
 
@@ -86,25 +86,25 @@ pub struct Failure {
 }
 
 impl Campaign {
-    fn on_the_store(&self) -> CampaignOn<'_, StoreName> {
-        let rungs = single_level(self.shape.faults.clone(), self.shape.bursts);
-        let mut campaign = CampaignOn::new(&self.store, self.shape.clone(), rungs, self.seed);
+    fn to_campaign_on(&self) -> CampaignOn<'_, StoreName> {
+        let levels = single_level(self.shape.faults.clone(), self.shape.bursts);
+        let mut campaign = CampaignOn::new(&self.store, self.shape.clone(), levels, self.seed);
         campaign.effort = Effort::Planned;
         campaign.jobs = self.threads;
-        for rung in &mut campaign.rungs {
-            rung.planned = self.runs;
+        for level in &mut campaign.rungs {
+            level.planned = self.runs;
         }
         campaign
     }
 
-    /// The command line that repeats only the run with this seed.
+    /// The command line that reproduces only the run with this seed.
     pub fn command(&self, seed: u64) -> String {
         self.store.command_of_run(seed, &self.shape)
     }
 
     /// The plan of the run with this seed.
     pub fn plan(&self, seed: u64) -> Plan {
-        self.on_the_store().plan(0, seed)
+        self.to_campaign_on().plan(0, seed)
     }
 
     /// Runs until a run violates its claim, all runs are done, or `interrupt` is raised. From time to time,
@@ -124,8 +124,8 @@ impl Campaign {
         })
     }
 
-    /// Does the same as [`Campaign::run`]. From time to time, `go_on` is called with the number of finished runs
-    /// and returns whether to continue.
+    /// Like [`Campaign::run`], but `should_continue` is called from time to time with the number of finished runs and
+    /// returns whether to continue.
     ///
     /// # Errors
     ///
@@ -133,10 +133,10 @@ impl Campaign {
     pub fn run_while(
         &self,
         interrupt: &Interrupt,
-        mut go_on: impl FnMut(u64) -> bool,
+        mut should_continue: impl FnMut(u64) -> bool,
     ) -> Result<(Tally, Option<Failure>), RunError> {
-        let mut campaign = self.on_the_store();
-        let found = campaign.run_while(interrupt, |done, _| go_on(done))?;
+        let mut campaign = self.to_campaign_on();
+        let found = campaign.run_while(interrupt, |done, _| should_continue(done))?;
         let failure = found.map(|found| Failure {
             seed: found.seed,
             plan: found.plan,
@@ -145,19 +145,26 @@ impl Campaign {
     }
 }
 
-/// Shrinks a failing plan to a small one that violates the same invariant, or any if `None`. `go_on` is
-/// called with the number of plans tried and the number of operations in the smallest failing plan, and
-/// returns whether to continue.
+/// Shrinks a failing plan to a small one that violates the same invariant, or any if `None`. `should_continue` is
+/// called with the number of plans tried and the number of operations in the smallest failing plan, and returns whether
+/// to continue.
 pub fn shrink_failure(
     store: StoreName,
     plan: Plan,
     invariant: Option<Invariant>,
-    go_on: impl FnMut(u64, usize) -> bool,
+    should_continue: impl FnMut(u64, usize) -> bool,
 ) -> Shrunk {
     let finding = Finding::Violation(invariant);
     let first = store.run(&plan, Purpose::Shrink).ok();
-    let first = first.and_then(|observed| finding.sighting(&plan, &observed));
-    shrink(&store, finding, plan, &first.unwrap_or_default(), go_on).0
+    let first = first.and_then(|observed| finding.shrink_hints(&plan, &observed));
+    shrink(
+        &store,
+        finding,
+        plan,
+        &first.unwrap_or_default(),
+        should_continue,
+    )
+    .0
 }
 
 #[cfg(test)]
@@ -190,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failing_run_is_repeated_by_its_seed_alone() {
+    fn a_failing_run_is_reproduced_by_its_seed_alone() {
         let many = campaign("faulty:last-writer-wins".parse().unwrap(), 1);
         let (_, failure) = many.run(&Interrupt::default(), |_| {}).unwrap();
         let failure = failure.unwrap();
@@ -199,9 +206,9 @@ mod tests {
             runs: 1,
             ..many
         };
-        let (tally, again) = one.run(&Interrupt::default(), |_| {}).unwrap();
+        let (tally, replayed) = one.run(&Interrupt::default(), |_| {}).unwrap();
         assert_eq!(tally.outcome(), Outcome::Violated);
-        assert_eq!(again.map(|failure| failure.plan), Some(failure.plan));
+        assert_eq!(replayed.map(|failure| failure.plan), Some(failure.plan));
     }
 
     #[test]

@@ -15,15 +15,15 @@ use crate::SERVICE_REQUESTS;
 pub enum Gap {
     /// No write was acknowledged.
     Writes,
-    /// No read was answered.
+    /// No read succeeded.
     Reads,
     /// Every write of a big value was refused.
     BigValues,
-    /// The nodes share state, but not through us, so faults of the network cannot reach them.
+    /// The nodes share state, but not through sibcheck, so network faults cannot reach them.
     Messages,
-    /// These faults affected nothing; for a program, with the name of their level.
+    /// These faults affected nothing; for a program, with the name of their fault level.
     Faults(Option<&'static str>, Vec<FaultName>),
-    /// Every run on this level of faults was inconclusive.
+    /// Every run at this fault level was inconclusive.
     Level(&'static str),
 }
 
@@ -43,14 +43,14 @@ impl fmt::Display for Gap {
     }
 }
 
-/// What a campaign was to exercise, and what its runs recorded.
+/// The coverage that a campaign requires, and the statistics of its runs.
 #[derive(Clone, Copy, Debug)]
 pub struct Coverage<'a> {
     #[doc(hidden)]
     pub shape: &'a Shape,
     #[doc(hidden)]
     pub tally: &'a Tally,
-    /// The levels of faults, each of which has to be exercised.
+    /// The fault levels, each of which has to be exercised.
     #[doc(hidden)]
     pub levels: &'a [FaultLevel],
     /// Further faults that have to be exercised.
@@ -59,7 +59,7 @@ pub struct Coverage<'a> {
 }
 
 impl Coverage<'_> {
-    /// What was not exercised. A valid campaign with any of these is inconclusive.
+    /// Returns what was not exercised. A valid campaign with any gap is inconclusive.
     #[doc(hidden)]
     pub fn gaps(&self) -> Vec<Gap> {
         let Self { shape, tally, .. } = *self;
@@ -69,21 +69,21 @@ impl Coverage<'_> {
             gaps.extend((tally.writes.ok == 0).then_some(Gap::Writes));
             gaps.extend((tally.reads.ok == 0 && tally.reads.all() > 0).then_some(Gap::Reads));
         }
-        let of_levels: Vec<Gap> = self
+        let level_gaps: Vec<Gap> = self
             .levels
             .iter()
-            .filter_map(|level| self.gap_of(level))
+            .filter_map(|level| self.level_gap(level))
             .collect();
-        let lacks_messages = |gap: &Gap| matches!(gap, Gap::Faults(_, idle) if idle.iter().copied().any(needs_messages));
-        if self.is_silent() && of_levels.iter().any(lacks_messages) {
+        let lacks_messages = |gap: &Gap| matches!(gap, Gap::Faults(_, kinds) if kinds.iter().copied().any(needs_messages));
+        if self.is_silent() && level_gaps.iter().any(lacks_messages) {
             gaps.push(Gap::Messages);
         }
-        gaps.extend(of_levels);
-        let idle = self
+        gaps.extend(level_gaps);
+        let unexercised = self
             .faults
             .iter()
             .filter(|fault| !self.was_exercised(**fault));
-        gaps.extend(idle.map(|fault| Gap::Faults(None, vec![*fault])));
+        gaps.extend(unexercised.map(|fault| Gap::Faults(None, vec![*fault])));
         let big = tally.big_writes;
         if shape.conditions.big_values.is_some() && big.ok == 0 && big.failed > 0 {
             gaps.push(Gap::BigValues);
@@ -91,26 +91,26 @@ impl Coverage<'_> {
         gaps
     }
 
-    fn gap_of(&self, level: &FaultLevel) -> Option<Gap> {
+    fn level_gap(&self, level: &FaultLevel) -> Option<Gap> {
         let is_finished = !level.failed && level.planned > 0 && level.done() == level.planned;
-        if !is_finished || self.is_covered_above(level) {
+        if !is_finished || self.is_covered_by_highest_level(level) {
             return None;
         }
-        let mut idle = level.idle();
+        let mut unexercised = level.idle();
         if self.is_silent() && self.needs_no_messages() {
-            idle.retain(|fault| !needs_messages(*fault));
-            if idle.is_empty() && level.done() > level.inconclusive {
+            unexercised.retain(|fault| !needs_messages(*fault));
+            if unexercised.is_empty() && level.done() > level.inconclusive {
                 return None;
             }
         }
-        if !idle.is_empty() {
-            return Some(Gap::Faults(Some(level.name), idle));
+        if !unexercised.is_empty() {
+            return Some(Gap::Faults(Some(level.name), unexercised));
         }
         (level.held == 0).then_some(Gap::Level(level.name))
     }
 
     /// Whether the highest level, which has the faults of all lower ones, has tested what this one adds.
-    fn is_covered_above(&self, level: &FaultLevel) -> bool {
+    fn is_covered_by_highest_level(&self, level: &FaultLevel) -> bool {
         let highest = self.levels.last();
         highest.is_some_and(|highest| highest.name != level.name && highest.held > 0)
             && level.own.iter().all(|fault| self.was_exercised(*fault))
@@ -138,7 +138,7 @@ impl Coverage<'_> {
             && tally.traffic.between == 0
     }
 
-    /// Whether the nodes have no state to share, or share it through our services.
+    /// Whether the nodes have no state to share, or share it through sibcheck's services.
     #[doc(hidden)]
     pub fn needs_no_messages(&self) -> bool {
         !self.has_shared_state() || self.uses_services()
@@ -148,7 +148,7 @@ impl Coverage<'_> {
         self.tally.situations.count(SERVICE_REQUESTS) > 0
     }
 
-    /// Whether all that a level adds can affect only messages between nodes, and there were none so far.
+    /// Whether the faults that a level adds can affect only messages between nodes, and there were none so far.
     #[doc(hidden)]
     pub fn is_dormant(&self, level: &FaultLevel) -> bool {
         // Requests to services are reordered, too.

@@ -1,4 +1,4 @@
-//! What a replicated object costs: messages between nodes, and how long a value needs to be everywhere.
+//! The cost of a replicated object: messages between nodes, and the time until a value is visible at all nodes.
 
 use std::{fmt, str::FromStr, time::Duration};
 
@@ -7,30 +7,30 @@ use serde::{Deserialize, Serialize};
 use super::Tally;
 use crate::SERVICE_REQUESTS;
 
-/// The messages and delays of a campaign.
+/// The message count and stable latencies of a campaign.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Efficiency {
-    /// How many messages nodes sent to each other for each request of a client.
+    /// The number of messages between nodes per client request.
     pub messages: f64,
-    /// How long after its acknowledgement reads could still lack a value, if that was observed.
+    /// The stable latencies, if measured: how long after its acknowledgement reads could still miss a value.
     pub delays: Option<Delays>,
 }
 
-/// How long values took to be everywhere.
+/// Percentiles of stable latency, the time until a value is visible at all nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Delays {
-    /// For half of the values.
+    /// The median.
     pub median: Duration,
-    /// For 95 % of them.
+    /// The 95th percentile.
     pub most: Duration,
-    /// For 99 % of them.
+    /// The 99th percentile.
     pub nearly_all: Duration,
-    /// For all of them.
+    /// The maximum.
     pub longest: Duration,
 }
 
 impl Tally {
-    /// What the runs cost. `None` if nodes sent no messages to each other.
+    /// The cost of the runs. `None` if nodes sent no messages to each other.
     pub fn efficiency(&self) -> Option<Efficiency> {
         let requests = self.operations + self.final_reads;
         if self.traffic.between == 0 || requests == 0 {
@@ -40,11 +40,11 @@ impl Tally {
             messages: ratio(self.traffic.between, requests),
             delays: self
                 .stable_latencies()
-                .map(|[_, median, most, nearly_all, longest]| Delays {
+                .map(|[_, median, p95, p99, max]| Delays {
                     median,
-                    most,
-                    nearly_all,
-                    longest,
+                    most: p95,
+                    nearly_all: p99,
+                    longest: max,
                 }),
         })
     }
@@ -54,17 +54,17 @@ impl Tally {
     pub fn stable_latencies(&self) -> Option<[Duration; 5]> {
         let last = self.delays.values().sum::<u64>().checked_sub(1)?;
         Some(PERCENTILES.map(|percent| {
-            let mut before = last.min((last + 1) * percent / 100);
+            let mut rank = last.min((last + 1) * percent / 100);
             let delay = self.delays.iter().find(|(_, values)| {
-                let found = before < **values;
-                before = before.saturating_sub(**values);
+                let found = rank < **values;
+                rank = rank.saturating_sub(**values);
                 found
             });
             Duration::from_millis(delay.map_or(0, |(delay, _)| *delay))
         }))
     }
 
-    /// Messages for each request as Maelstrom counts them: all, and those among servers, which include the services.
+    /// Messages per request as Maelstrom counts them: all, and those among servers, which include the services.
     #[doc(hidden)]
     pub fn messages_per_operation(&self) -> [f64; 2] {
         let servers = self.traffic.between + 2 * self.situations.count(SERVICE_REQUESTS);
@@ -90,21 +90,21 @@ fn ratio(part: u64, whole: u64) -> f64 {
     part as f64 / whole.max(1) as f64
 }
 
-/// What a program may cost at most.
+/// Limits on a program's cost and availability.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Limits {
-    /// Messages between nodes for each request.
+    /// The maximum number of messages between nodes per request.
     messages: Option<f64>,
-    /// The median delay.
+    /// The limit for the median stable latency.
     median: Option<Duration>,
-    /// The longest delay.
+    /// The limit for the maximum stable latency.
     longest: Option<Duration>,
-    /// The least fraction of requests that succeed.
+    /// The minimum fraction of requests that succeed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     availability: Option<f64>,
 }
 
-/// The text does not name limits.
+/// The error for text that cannot be parsed as limits.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{0:?} is no limit; it is messages=20, median=400ms, longest=600ms or availability=0.99, or several with commas between"
@@ -117,23 +117,23 @@ impl FromStr for Limits {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let mut limits = Self::default();
         for part in text.split(',') {
-            let no_limit = || NoLimit(part.to_owned());
-            let (what, most) = part.split_once('=').ok_or_else(no_limit)?;
-            let time = || humantime::parse_duration(most).map_err(|_| no_limit());
-            match what.trim() {
+            let invalid = || NoLimit(part.to_owned());
+            let (name, value) = part.split_once('=').ok_or_else(invalid)?;
+            let time = || humantime::parse_duration(value).map_err(|_| invalid());
+            match name.trim() {
                 "messages" => {
-                    let most: Option<f64> = most.trim().parse().ok();
-                    let most = most.filter(|most| *most >= 0.0 && most.is_finite());
-                    limits.messages = Some(most.ok_or_else(no_limit)?);
+                    let max: Option<f64> = value.trim().parse().ok();
+                    let max = max.filter(|max| *max >= 0.0 && max.is_finite());
+                    limits.messages = Some(max.ok_or_else(invalid)?);
                 }
                 "availability" => {
-                    let least = most.trim().parse().ok();
-                    let least = least.filter(|least| (0.0..=1.0).contains(least));
-                    limits.availability = Some(least.ok_or_else(no_limit)?);
+                    let min = value.trim().parse().ok();
+                    let min = min.filter(|min| (0.0..=1.0).contains(min));
+                    limits.availability = Some(min.ok_or_else(invalid)?);
                 }
                 "median" => limits.median = Some(time()?),
                 "longest" => limits.longest = Some(time()?),
-                _ => return Err(no_limit()),
+                _ => return Err(invalid()),
             }
         }
         Ok(limits)
@@ -148,18 +148,17 @@ impl fmt::Display for Limits {
                 .replace(' ', "")
         };
         let parts = [
-            self.messages.map(|most| format!("messages={most}")),
-            self.median.map(|most| format!("median={}", time(most))),
-            self.longest.map(|most| format!("longest={}", time(most))),
-            self.availability
-                .map(|least| format!("availability={least}")),
+            self.messages.map(|max| format!("messages={max}")),
+            self.median.map(|max| format!("median={}", time(max))),
+            self.longest.map(|max| format!("longest={}", time(max))),
+            self.availability.map(|min| format!("availability={min}")),
         ];
         f.write_str(&parts.into_iter().flatten().collect::<Vec<_>>().join(","))
     }
 }
 
 impl Limits {
-    /// Whether there are none.
+    /// Whether no limit is set.
     pub fn are_none(&self) -> bool {
         *self == Self::default()
     }
@@ -170,49 +169,49 @@ impl Limits {
         self.messages.is_some() || self.median.is_some() || self.longest.is_some()
     }
 
-    /// A sentence if too few requests succeeded.
+    /// Returns a message if availability is below its limit.
     #[doc(hidden)]
     pub fn unavailable(&self, tally: &Tally) -> Option<String> {
-        let least = self
+        let min = self
             .availability
-            .filter(|least| tally.availability() < *least)?;
+            .filter(|min| tally.availability() < *min)?;
         let (ok, all) = (
             tally.reads.ok + tally.writes.ok,
             tally.reads.all() + tally.writes.all(),
         );
         Some(format!(
-            "{ok} of {all} requests succeeded, and an availability of {least} is required"
+            "{ok} of {all} requests succeeded, and an availability of {min} is required"
         ))
     }
 
-    /// What exceeds its limit, a sentence each. What was not observed does, too.
-    pub fn exceeded(&self, found: Option<Efficiency>) -> Vec<String> {
-        let Some(found) = found else {
+    /// Returns a message for each limit that is exceeded, or whose quantity was not measured.
+    pub fn exceeded(&self, measured: Option<Efficiency>) -> Vec<String> {
+        let Some(measured) = measured else {
             let none = "nodes sent no messages to each other, so there is nothing to compare with the limits";
             return Vec::from_iter(self.bound_costs().then(|| none.to_owned()));
         };
         let mut exceeded = Vec::new();
-        if let Some(most) = self.messages.filter(|most| found.messages > *most) {
+        if let Some(max) = self.messages.filter(|max| measured.messages > *max) {
             exceeded.push(format!(
-                "{:.1} messages a request, and at most {most} are allowed",
-                found.messages
+                "{:.1} messages a request, and at most {max} are allowed",
+                measured.messages
             ));
         }
-        for (what, most, delay) in [
+        for (what, max, delay) in [
             (
                 "median",
                 self.median,
-                found.delays.map(|delays| delays.median),
+                measured.delays.map(|delays| delays.median),
             ),
             (
                 "longest",
                 self.longest,
-                found.delays.map(|delays| delays.longest),
+                measured.delays.map(|delays| delays.longest),
             ),
         ] {
-            match (most, delay) {
-                (Some(most), Some(delay)) if delay > most => exceeded.push(format!(
-                    "the {what} delay is {delay:.0?}, and at most {most:?} are allowed"
+            match (max, delay) {
+                (Some(max), Some(delay)) if delay > max => exceeded.push(format!(
+                    "the {what} delay is {delay:.0?}, and at most {max:?} are allowed"
                 )),
                 (Some(_), None) => exceeded.push(format!(
                     "no {what} delay was observed: only a broadcast and a g-set have delays"
@@ -229,7 +228,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn limits_are_read_and_written_alike() {
+    fn limits_round_trip_through_text() {
         for text in [
             "messages=20,median=400ms,longest=2s",
             "messages=0.5",
@@ -253,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_is_over_its_limit_is_told() {
+    fn only_exceeded_limits_are_reported() {
         let millis = Duration::from_millis;
         let found = Efficiency {
             messages: 12.5,
@@ -264,17 +263,21 @@ mod tests {
                 longest: millis(700),
             }),
         };
-        let told = |limits: &str, found| limits.parse::<Limits>().unwrap().exceeded(found).len();
+        let exceeded =
+            |limits: &str, found| limits.parse::<Limits>().unwrap().exceeded(found).len();
         assert_eq!(
-            told("messages=12.5,median=300ms,longest=700ms", Some(found)),
+            exceeded("messages=12.5,median=300ms,longest=700ms", Some(found)),
             0
         );
-        assert_eq!(told("messages=12,median=299ms,longest=1ms", Some(found)), 3);
+        assert_eq!(
+            exceeded("messages=12,median=299ms,longest=1ms", Some(found)),
+            3
+        );
         let none = Efficiency {
             delays: None,
             ..found
         };
-        assert_eq!(told("median=1h", Some(none)), 1);
-        assert_eq!(told("messages=100", None), 1);
+        assert_eq!(exceeded("median=1h", Some(none)), 1);
+        assert_eq!(exceeded("messages=100", None), 1);
     }
 }

@@ -1,4 +1,4 @@
-//! How a node under test failed.
+//! Failures of nodes under test.
 
 use std::path::{Path, PathBuf};
 
@@ -8,53 +8,53 @@ use sibcheck_base::outside::{self, OutsideLines};
 /// same kind count as the same failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FailureKind {
-    /// It could not be started, or the machine refused something.
+    /// It could not be started, or an operating system call failed.
     Start,
-    /// It died by itself or closed a pipe.
+    /// It exited on its own or closed a pipe.
     Death,
     /// It violated the protocol.
     Output,
-    /// It did not answer, or left its input unread.
+    /// It did not respond, or left its input unread.
     Silence,
-    /// It answered no request at all, whatever was asked.
+    /// It responded to no request of any kind.
     Mute,
-    /// It wrote to a service that does not exist here, which is not its fault.
+    /// It sent to a service that sibcheck does not provide, which is not the node's error.
     Service,
-    /// It cannot be observed to become idle, so it can only be judged in real time.
+    /// It is never observed to be idle, so it can only be checked in real time.
     Restless,
-    /// This process was asked to end, which is not the node's fault.
+    /// This process was interrupted, which is not the node's error.
     Interrupted,
-    /// It had no chance, since other programs kept this machine busy.
+    /// It was starved of CPU time by other programs on this machine.
     BusyMachine,
 }
 
-/// A node violated the protocol, died by itself or never answered.
+/// A node violated the protocol, exited on its own or never responded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{}{}", OutsideLines(what), shown_place(what, log.as_deref()))]
+#[error("{}{}", OutsideLines(message), log_location_suffix(message, log.as_deref()))]
 pub struct NodeFailure {
     kind: FailureKind,
-    what: String,
+    message: String,
     /// The file with its stderr.
     log: Option<PathBuf>,
-    restless: Option<String>,
+    never_idle_reason: Option<String>,
 }
 
-fn shown_place(what: &str, log: Option<&Path>) -> String {
+fn log_location_suffix(message: &str, log: Option<&Path>) -> String {
     log.map_or_else(String::new, |log| {
-        let before = if what.ends_with('\n') { "" } else { "; " };
-        format!("{before}all of its stderr is in {}", outside::path(log))
+        let separator = if message.ends_with('\n') { "" } else { "; " };
+        format!("{separator}all of its stderr is in {}", outside::path(log))
     })
 }
 
 impl NodeFailure {
     /// A failure with a complete message, and the file with the node's stderr.
     #[doc(hidden)]
-    pub fn with_message(kind: FailureKind, what: String, log: Option<PathBuf>) -> Self {
+    pub fn with_message(kind: FailureKind, message: String, log: Option<PathBuf>) -> Self {
         Self {
             kind,
-            what,
+            message,
             log,
-            restless: None,
+            never_idle_reason: None,
         }
     }
 
@@ -64,7 +64,7 @@ impl NodeFailure {
         Self::with_message(kind, format!("node {node}: {what}; {remedy}"), None)
     }
 
-    /// What did not happen in time, although the node may be right: others kept it from running.
+    /// A timeout that the node may not be to blame for: other programs starved it of CPU time.
     #[doc(hidden)]
     pub fn busy_machine(node: &str, what: &str) -> Self {
         Self::new(
@@ -75,12 +75,11 @@ impl NodeFailure {
         )
     }
 
-    /// The failure of a node that cannot be observed to become idle, so that it can only be judged
-    /// in real time.
+    /// The failure of a node that is never observed to be idle, so that it can only be checked in real time.
     #[doc(hidden)]
     pub fn restless(node: &str, what: &str) -> Self {
         Self {
-            restless: Some(format!("node {node}: {what}")),
+            never_idle_reason: Some(format!("node {node}: {what}")),
             ..Self::new(
                 FailureKind::Restless,
                 node,
@@ -101,8 +100,8 @@ impl NodeFailure {
         self.kind
     }
 
-    /// For [`FailureKind::Restless`], the reason why the node can only be judged in real time.
+    /// For [`FailureKind::Restless`], the reason why the node can only be checked in real time.
     pub fn why_restless(&self) -> Option<&str> {
-        self.restless.as_deref()
+        self.never_idle_reason.as_deref()
     }
 }

@@ -1,4 +1,4 @@
-//! The ladder of faults: each rung adds one kind of fault.
+//! Fault levels: each level adds one kind of fault.
 
 use std::collections::BTreeSet;
 
@@ -9,10 +9,10 @@ use sibcheck_simulator::{plans::Plan, simulation::FaultName};
 
 use super::CheckedRun;
 
-/// The rungs above the one without faults, in order, with their names. Each adds its fault to those below.
-/// Faults that make even correct stores unavailable come later. Some, such as lost requests of clients, are
-/// left out unless they are named.
-const LADDER: [(FaultName, &str); 14] = [
+/// The levels above the fault-free one, in order, with their names. Each adds its fault to those below. Faults that
+/// make even correct stores unavailable come later. Some, such as lost requests of clients, are left out unless they
+/// are named.
+const LEVELS: [(FaultName, &str); 14] = [
     (FaultName::Reorder, "reordering"),
     (FaultName::Partition, "partitions"),
     (FaultName::Clock, "wrong clocks"),
@@ -29,7 +29,7 @@ const LADDER: [(FaultName, &str); 14] = [
     (FaultName::ClientLoss, "lost requests"),
 ];
 
-/// The faults that get a rung.
+/// The faults that get a level.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WantedFaults {
     /// Reordering and partitions, which leave most stores available.
@@ -44,10 +44,10 @@ impl WantedFaults {
     /// The wanted faults among the possible ones.
     pub fn of(&self, possible: &[FaultName]) -> Vec<FaultName> {
         let possible = possible.iter().copied();
-        possible.filter(|fault| self.has(*fault)).collect()
+        possible.filter(|fault| self.contains(*fault)).collect()
     }
 
-    fn has(&self, fault: FaultName) -> bool {
+    fn contains(&self, fault: FaultName) -> bool {
         match self {
             Self::Usual => fault.is_harmless(),
             Self::All => fault != FaultName::ClientLoss && !fault.is_on_request(),
@@ -56,32 +56,32 @@ impl WantedFaults {
     }
 }
 
-/// The rungs of the ladder for the wanted faults among the possible ones. With `bursts` there is one more
-/// rung, on which nodes get several messages at once.
+/// Builds the fault levels for the wanted faults among the possible ones. With `bursts` there is one more level, at
+/// which nodes get several messages at once.
 pub fn fault_levels(
     wanted: &WantedFaults,
     possible: &[FaultName],
     bursts: bool,
 ) -> Vec<FaultLevel> {
     let mut faults = Vec::new();
-    let mut rungs = vec![FaultLevel::lowest()];
-    for (fault, name) in LADDER {
-        if wanted.has(fault) && possible.contains(&fault) {
+    let mut levels = vec![FaultLevel::lowest()];
+    for (fault, name) in LEVELS {
+        if wanted.contains(fault) && possible.contains(&fault) {
             faults.push(fault);
             faults.order();
-            rungs.push(FaultLevel::new(name, faults.clone(), vec![fault]));
+            levels.push(FaultLevel::new(name, faults.clone(), vec![fault]));
         }
     }
     if bursts {
-        rungs.push(FaultLevel {
+        levels.push(FaultLevel {
             bursts: true,
             ..FaultLevel::new("bursts", faults, Vec::new())
         });
     }
-    rungs
+    levels
 }
 
-/// A single rung with all these faults at once.
+/// A single level with all these faults at once.
 pub fn single_level(faults: Vec<FaultName>, bursts: bool) -> Vec<FaultLevel> {
     let only = if faults.is_empty() {
         FaultLevel::lowest()
@@ -91,34 +91,34 @@ pub fn single_level(faults: Vec<FaultName>, bursts: bool) -> Vec<FaultLevel> {
     vec![FaultLevel { bursts, ..only }]
 }
 
-/// A name that is part of the program. What is read is kept for as long as the process runs.
+/// A static name. Deserialized names are leaked.
 type Name = &'static str;
 
-fn kept<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Name, D::Error> {
+fn deserialize_leaked<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Name, D::Error> {
     Ok(String::deserialize(deserializer)?.leak())
 }
 
-/// A rung of the ladder of faults.
+/// A fault level and the results of its runs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FaultLevel {
     /// The name.
-    #[serde(deserialize_with = "kept")]
+    #[serde(deserialize_with = "deserialize_leaked")]
     pub name: Name,
-    /// All faults that may occur on it.
+    /// All faults that may occur at this level.
     pub faults: Vec<FaultName>,
     /// Whether nodes get several messages at once.
     pub bursts: bool,
-    /// The faults that this rung adds to the lower ones.
+    /// The faults that this level adds to the lower ones.
     pub own: Vec<FaultName>,
-    /// The planned number of runs; 0 if the rung was not reached.
+    /// The planned number of runs; 0 if the level was not reached.
     pub planned: u64,
-    /// How many runs held although one of the rung's own faults affected something.
+    /// The number of valid runs in which one of the level's own faults affected something.
     pub held: u64,
-    /// How many runs were inconclusive.
+    /// The number of inconclusive runs.
     pub inconclusive: u64,
-    /// How many runs held, but without an effect of the rung's own faults.
+    /// The number of valid runs in which the level's own faults had no effect.
     pub not_exercised: u64,
-    /// The rung's own faults that affected something in some run.
+    /// The level's own faults that affected something in some run.
     pub affected: BTreeSet<FaultName>,
     /// Whether a run violated its claim or a node failed.
     pub failed: bool,
@@ -129,7 +129,7 @@ impl FaultLevel {
         Self::new("no faults", Vec::new(), Vec::new())
     }
 
-    /// A rung before its first run.
+    /// Creates a level without any runs.
     pub fn new(name: &'static str, faults: Vec<FaultName>, own: Vec<FaultName>) -> Self {
         Self {
             name,
@@ -146,8 +146,8 @@ impl FaultLevel {
     }
 
     /// Counts a run without a violation and without a failed node.
-    pub fn count(&mut self, plan: &Plan, judged: &CheckedRun) {
-        let faults = plan.faults.iter().zip(&judged.run.faults);
+    pub fn count(&mut self, plan: &Plan, checked: &CheckedRun) {
+        let faults = plan.faults.iter().zip(&checked.run.faults);
         let affected: BTreeSet<FaultName> = faults
             .filter(|(_, record)| record.affected() > 0)
             .map(|(fault, _)| fault.what.name())
@@ -155,7 +155,7 @@ impl FaultLevel {
             .collect();
         let exercised = self.own.is_empty() || !affected.is_empty();
         self.affected.extend(affected);
-        if judged.told.outcome() == Outcome::Unknown {
+        if checked.told.outcome() == Outcome::Unknown {
             self.inconclusive += 1;
         } else if exercised {
             self.held += 1;
@@ -164,7 +164,7 @@ impl FaultLevel {
         }
     }
 
-    /// Adds the results of other runs on the same rung.
+    /// Adds the results of other runs at the same level.
     #[doc(hidden)]
     pub fn add(&mut self, other: Self) {
         self.held += other.held;
@@ -179,14 +179,14 @@ impl FaultLevel {
         self.held + self.inconclusive + self.not_exercised
     }
 
-    /// If all runs of the rung are done, those of its own faults that never affected anything.
+    /// If all runs of the level are done, returns those of its own faults that never affected anything.
     pub fn idle(&self) -> Vec<FaultName> {
-        let gone_through = !self.failed && self.done() > 0 && self.done() == self.planned;
-        let idle = |fault: &FaultName| gone_through && !self.affected.contains(fault);
+        let is_finished = !self.failed && self.done() > 0 && self.done() == self.planned;
+        let idle = |fault: &FaultName| is_finished && !self.affected.contains(fault);
         self.own.iter().copied().filter(idle).collect()
     }
 
-    /// If all runs of the rung are done but prove nothing, says why.
+    /// If all runs of the level are done but prove nothing, returns the reason.
     pub fn why_untested(&self) -> Option<String> {
         let idle = self.idle();
         if !idle.is_empty() {
@@ -197,7 +197,7 @@ impl FaultLevel {
     }
 }
 
-/// A sentence that says that faults affected nothing.
+/// Formats the message that these faults affected nothing.
 pub fn had_no_effect(faults: &[FaultName]) -> String {
     let clock = "no node used its clock while it was wrong";
     let others = faults.iter().filter(|fault| **fault != FaultName::Clock);

@@ -1,9 +1,9 @@
-//! Campaigns: many runs of one subject with plans drawn from consecutive seeds, until something is found.
+//! Campaigns: many runs of one subject with plans drawn from consecutive seeds, until one fails.
 //!
-//! A [`Subject`] is a store in this process or an outside program. [`CampaignOn`] runs it on a ladder of faults,
-//! and [`reproduce_and_shrink`] repeats and shrinks what it finds. Run `k` of a rung has the seed `seed + k`, so any single
-//! run is repeated by a campaign of one run. Memory does not grow with the number of runs: each is judged,
-//! counted and forgotten, and only the first finding is kept. The result does not depend on the number of threads.
+//! A [`Subject`] is an in-process store or an external program. [`CampaignOn`] runs it at several fault levels, and
+//! [`reproduce_and_shrink`] replays and shrinks what it finds. Run `k` of a level has the seed `seed + k`, so any
+//! single run is reproduced by a campaign of one run. Memory does not grow with the number of runs: each is checked,
+//! counted and dropped, and only the first finding is kept. The result does not depend on the number of threads.
 
 mod budget;
 mod checked_run;

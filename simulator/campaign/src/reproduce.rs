@@ -1,8 +1,7 @@
-//! Repeats and shrinks a finding, from its first sighting to the smallest run that shows it.
+//! Replays and shrinks a finding, from its first occurrence to the smallest run that reproduces it.
 //!
-//! A program may have timers, threads or randomness of its own, so a finding may never occur again. Repeating
-//! and shrinking only add to the first sighting. If no smaller run shows the finding, the first sighting is
-//! reported.
+//! A program may have timers, threads or randomness of its own, so a finding may never occur again. Replaying and
+//! shrinking only add to the first failure. If no smaller run reproduces the finding, the first failure is reported.
 
 use std::{cell::Cell, collections::BTreeSet, time::Duration};
 
@@ -11,21 +10,21 @@ use sibcheck_checkers_core::Invariant;
 use sibcheck_simulator::plans::{self, Plan, Position, ShrinkHints, Shrunk};
 
 use super::{
-    MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject, budget::SHORTEST_SHRINKING,
+    MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject, budget::MIN_SHRINK_TIME,
 };
 use crate::{FailureKind, NodeFailure};
 
-/// The most plans that shrinking tries. With a fixed number, the result does not depend on the machine's
+/// The maximum number of plans that shrinking tries. With a fixed number, the result does not depend on the machine's
 /// speed.
-const MOST_TRIES: u64 = 20_000;
+const MAX_SHRINK_ATTEMPTS: u64 = 20_000;
 
-/// How often a failed plan is run again to see whether it always fails.
-const REPEATS: u32 = 5;
+/// The number of times that a failing plan is replayed to see whether it always fails.
+const REPLAYS: u32 = 5;
 
-/// The time limit for repeating the failure of a node, which is repeated at least once.
-const REPEATING: Duration = Duration::from_secs(2);
+/// The time limit for replaying the failure of a node, which is replayed at least once.
+const MAX_REPLAY_TIME: Duration = Duration::from_secs(2);
 
-/// The run in which something was found first: its claim was violated, or a node failed.
+/// The first run with a finding: its claim was violated, or a node failed.
 #[derive(Debug)]
 pub struct FirstFailure {
     /// The seed of its plan.
@@ -34,11 +33,11 @@ pub struct FirstFailure {
     pub plan: Plan,
     /// The run.
     pub observed: Observed,
-    /// The command line that repeats only this run.
+    /// The command line that reproduces only this run.
     pub command: String,
 }
 
-/// How often a plan failed again.
+/// The results of replaying a failing plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Repeats {
     /// The number of runs that failed.
@@ -47,7 +46,7 @@ pub struct Repeats {
     pub runs: u32,
 }
 
-/// The criterion by which another run shows the same finding.
+/// The criterion by which another run has the same finding.
 #[derive(Clone, Copy)]
 pub(super) enum Finding {
     Violation(Option<Invariant>),
@@ -71,12 +70,12 @@ impl Finding {
         }
     }
 
-    /// Whether it is worth many runs. A run in which a node fails may last until the node times out.
-    fn is_worth_time(self) -> bool {
+    /// Whether the finding is worth many runs. A run in which a node fails may last until the node times out.
+    fn is_worth_many_runs(self) -> bool {
         matches!(self, Self::Violation(_))
     }
 
-    fn shows_in(self, observed: &Observed) -> bool {
+    fn occurs_in(self, observed: &Observed) -> bool {
         match self {
             Self::Violation(invariant) => observed.judged.violates(invariant),
             Self::Failure(kind) => {
@@ -86,9 +85,9 @@ impl Finding {
         }
     }
 
-    /// What a run shows about its plan for shrinking, or `None` if it does not show the finding.
-    pub(super) fn sighting(self, plan: &Plan, observed: &Observed) -> Option<ShrinkHints> {
-        if !self.shows_in(observed) {
+    /// Derives shrink hints from a run. Returns `None` if the finding does not occur in it.
+    pub(super) fn shrink_hints(self, plan: &Plan, observed: &Observed) -> Option<ShrinkHints> {
+        if !self.occurs_in(observed) {
             return None;
         }
         Some(match self {
@@ -112,12 +111,12 @@ fn last_steps(observed: &Observed) -> Vec<BTreeSet<Position>> {
         .collect()
 }
 
-/// The results of repeating and shrinking.
+/// The results of replaying and shrinking.
 #[derive(Debug, Default)]
 pub struct Reproduction {
-    /// The smallest plan that shows the finding, and its run.
+    /// The smallest plan that reproduces the finding, and its run.
     pub smallest: Option<(Plan, Observed)>,
-    /// How many smaller plans were tried.
+    /// The number of smaller plans tried.
     pub tries: u64,
     /// How often the finding occurred, unless every run was the same.
     pub repeats: Option<Repeats>,
@@ -125,15 +124,15 @@ pub struct Reproduction {
     pub notes: Vec<String>,
 }
 
-/// Repeats a finding, shrinks its plan as long as the finding occurs, and repeats the smallest plan.
-/// `shrink_for` replaces the usual time limit of shrinking. `tell` gets the number of smaller plans tried,
-/// and the number of operations left.
+/// Replays a finding, shrinks its plan as long as the finding occurs, and replays the smallest plan. `shrink_for`
+/// replaces the default time limit of shrinking. `progress` gets the number of smaller plans tried, and the number of
+/// operations left.
 pub fn reproduce_and_shrink<S: Subject>(
     subject: &S,
     first: &FirstFailure,
     shrink_for: Option<Duration>,
     interrupt: &Interrupt,
-    tell: &mut dyn FnMut(u64, usize),
+    progress: &mut dyn FnMut(u64, usize),
 ) -> Reproduction {
     let FirstFailure { plan, observed, .. } = first;
     let finding = match Finding::of(observed) {
@@ -143,15 +142,15 @@ pub fn reproduce_and_shrink<S: Subject>(
     if shrink_for.is_some_and(|limit| limit.is_zero()) {
         return Reproduction::default();
     }
-    let mut search = Search {
+    let mut reproducer = Reproducer {
         subject,
         interrupt,
         finding,
         failures: Vec::new(),
-        refused: None,
+        error: None,
     };
     if S::IS_DETERMINISTIC {
-        let (shrunk, _) = search.shrink((plan, observed), shrink_for, tell);
+        let (shrunk, _) = reproducer.shrink((plan, observed), shrink_for, progress);
         let smallest = subject.run(&shrunk.plan, Purpose::Repeat).ok();
         return Reproduction {
             smallest: smallest.map(|observed| (shrunk.plan, observed)),
@@ -159,64 +158,67 @@ pub fn reproduce_and_shrink<S: Subject>(
             ..Reproduction::default()
         };
     }
-    // No run may take longer than the rest of its part.
+    // No run may take longer than the time left for its phase.
     let limit = shrink_for.unwrap_or(MAX_SHRINK_TIME);
     // If the finding does not occur again, shrinking would only waste time.
     let mut runs = 0;
     let watch = Stopwatch::start();
-    let again = interrupt.within(limit, || {
-        while runs < REPEATS && !interrupt.is_raised() {
-            if search.run(plan).is_some() {
+    let reproduced = interrupt.within(limit, || {
+        while runs < REPLAYS && !interrupt.is_raised() {
+            if reproducer.run(plan).is_some() {
                 return true;
             }
-            // A run that was cut off shows nothing.
+            // An interrupted run does not count.
             runs += u32::from(!interrupt.is_raised());
         }
         false
     });
-    if !again {
+    if !reproduced {
         let failed = 0;
         return Reproduction {
             repeats: (!interrupt.is_raised() && runs > 0).then_some(Repeats { failed, runs }),
-            notes: search.notes(),
+            notes: reproducer.notes(),
             ..Reproduction::default()
         };
     }
-    let shortest = limit.min(SHORTEST_SHRINKING);
-    let left = limit.saturating_sub(watch.elapsed()).max(shortest);
-    let (shrunk, smallest) =
-        interrupt.within(left, || search.shrink((plan, observed), shrink_for, tell));
-    let (shown, repeats) =
-        interrupt.within(shortest.max(limit / 4), || search.repeat(&shrunk.plan));
+    let min_time = limit.min(MIN_SHRINK_TIME);
+    let left = limit.saturating_sub(watch.elapsed()).max(min_time);
+    let (shrunk, smallest) = interrupt.within(left, || {
+        reproducer.shrink((plan, observed), shrink_for, progress)
+    });
+    let (reproduction, repeats) =
+        interrupt.within(min_time.max(limit / 4), || reproducer.replay(&shrunk.plan));
     Reproduction {
-        smallest: shown.map(|shown| (shrunk.plan, shown)).or(smallest),
+        smallest: reproduction
+            .map(|reproduction| (shrunk.plan, reproduction))
+            .or(smallest),
         tries: shrunk.tries,
         repeats,
-        notes: search.notes(),
+        notes: reproducer.notes(),
     }
 }
 
-/// The search for a finding in further runs.
-struct Search<'a, S> {
+/// Tries to reproduce a finding in further runs.
+struct Reproducer<'a, S> {
     subject: &'a S,
     interrupt: &'a Interrupt,
     finding: Finding,
-    /// The failures of nodes in runs that did not show the finding, one of each kind.
+    /// The failures of nodes in runs that did not reproduce the finding, one of each kind.
     failures: Vec<NodeFailure>,
     /// The error that ended the search, if any.
-    refused: Option<RunError>,
+    error: Option<RunError>,
 }
 
-impl<S: Subject> Search<'_, S> {
-    /// Runs a plan, and returns the run if it shows the finding.
+impl<S: Subject> Reproducer<'_, S> {
+    /// Runs a plan, and returns the run if it reproduces the finding.
     fn run(&mut self, plan: &Plan) -> Option<Observed> {
         if self.interrupt.is_raised() {
             return None;
         }
         match self.subject.run(plan, Purpose::Repeat) {
-            Ok(again) if self.finding.shows_in(&again) => return Some(again),
-            Ok(again) => {
-                let failure = again.failure?;
+            Ok(replayed) if self.finding.occurs_in(&replayed) => return Some(replayed),
+            Ok(replayed) => {
+                let failure = replayed.failure?;
                 if self
                     .failures
                     .iter()
@@ -225,59 +227,62 @@ impl<S: Subject> Search<'_, S> {
                     self.failures.push(failure);
                 }
             }
-            Err(error) => self.refused = Some(error),
+            Err(error) => self.error = Some(error),
         }
         None
     }
 
-    /// Notes for the report on other failures.
+    /// Formats the other failures as notes for the report.
     fn notes(self) -> Vec<String> {
         let failures = self.failures.into_iter();
         let failures = failures.map(|failure| format!("in a repeat, {failure}"));
-        let refused = self.refused.filter(|error| *error != RunError::Interrupted);
-        let refused = refused.map(|error| format!("in a repeat: {error}"));
-        failures.chain(refused).collect()
+        let error = self.error.filter(|error| *error != RunError::Interrupted);
+        let error = error.map(|error| format!("in a repeat: {error}"));
+        failures.chain(error).collect()
     }
 
-    /// Runs a plan several times. Returns a run that shows the finding, if there was one, and how often the
+    /// Runs a plan several times. Returns a run that reproduces the finding, if there was one, and how often the
     /// finding occurred, unless every run was the same.
-    fn repeat(&mut self, plan: &Plan) -> (Option<Observed>, Option<Repeats>) {
-        let mut shown: Option<Observed> = None;
-        let (mut failed, mut runs, mut alike) = (0, 0, true);
+    fn replay(&mut self, plan: &Plan) -> (Option<Observed>, Option<Repeats>) {
+        let mut reproduction: Option<Observed> = None;
+        let (mut failed, mut runs, mut identical) = (0, 0, true);
         let watch = Stopwatch::start();
         let finding = self.finding;
-        let in_time = || finding.is_worth_time() || watch.elapsed() < REPEATING;
-        while runs < REPEATS && in_time() && !self.interrupt.is_raised() {
-            let again = self.run(plan);
-            if again.is_none() && self.interrupt.is_raised() {
-                // It was cut off, and shows nothing.
+        let in_time = || finding.is_worth_many_runs() || watch.elapsed() < MAX_REPLAY_TIME;
+        while runs < REPLAYS && in_time() && !self.interrupt.is_raised() {
+            let replayed = self.run(plan);
+            if replayed.is_none() && self.interrupt.is_raised() {
+                // An interrupted run does not count.
                 break;
             }
             runs += 1;
-            let Some(again) = again else {
+            let Some(replayed) = replayed else {
                 continue;
             };
             failed += 1;
-            if let Some(shown) = &shown {
-                alike &= again.trace == shown.trace
-                    && again.judged.told.has_history_of(&*shown.judged.told);
+            if let Some(reproduction) = &reproduction {
+                identical &= replayed.trace == reproduction.trace
+                    && replayed
+                        .judged
+                        .told
+                        .has_history_of(&*reproduction.judged.told);
             }
-            shown = Some(again);
+            reproduction = Some(replayed);
         }
-        let always = failed == runs && alike;
+        let is_deterministic = failed == runs && identical;
         (
-            shown,
-            (!always && runs > 0).then_some(Repeats { failed, runs }),
+            reproduction,
+            (!is_deterministic && runs > 0).then_some(Repeats { failed, runs }),
         )
     }
 
-    /// Shrinks a plan as long as the finding occurs. Returns the final result, and the smallest plan that
-    /// showed the finding, with its run.
+    /// Shrinks a plan as long as the finding occurs. Returns the final result, and the smallest plan that reproduced
+    /// the finding, with its run.
     fn shrink(
         &self,
         (plan, first): (&Plan, &Observed),
         shrink_for: Option<Duration>,
-        tell: &mut dyn FnMut(u64, usize),
+        progress: &mut dyn FnMut(u64, usize),
     ) -> (Shrunk, Option<(Plan, Observed)>) {
         let Self {
             subject,
@@ -285,46 +290,52 @@ impl<S: Subject> Search<'_, S> {
             interrupt,
             ..
         } = *self;
-        let mut limit = ShrinkLimit::begin(shrink_for, finding.is_worth_time());
-        let first = finding.sighting(plan, first).unwrap_or_default();
-        let found = shrink(subject, finding, plan.clone(), &first, |tries, fewest| {
-            let go_on = limit.go_on(tries, fewest) && !interrupt.is_raised();
-            if go_on {
-                tell(tries, fewest);
-            }
-            go_on
-        });
+        let mut limit = ShrinkLimit::begin(shrink_for, finding.is_worth_many_runs());
+        let first = finding.shrink_hints(plan, first).unwrap_or_default();
+        let found = shrink(
+            subject,
+            finding,
+            plan.clone(),
+            &first,
+            |tries, min_operations| {
+                let proceed = limit.go_on(tries, min_operations) && !interrupt.is_raised();
+                if proceed {
+                    progress(tries, min_operations);
+                }
+                proceed
+            },
+        );
         subject.end_of_shrinking();
         found
     }
 }
 
-/// Shrinks a plan as long as the finding occurs and `go_on` allows it, which gets the number of plans tried and
-/// the fewest operations of a plan that showed the finding. Returns the final result and, since shrinking may be
-/// interrupted, the smallest plan that showed the finding, with its run.
+/// Shrinks a plan as long as the finding occurs and `should_continue` returns true; it gets the number of plans tried
+/// and the fewest operations of a failing plan. Returns the final result and, since shrinking may be interrupted, the
+/// smallest plan that reproduced the finding, with its run.
 pub(super) fn shrink<S: Subject>(
     subject: &S,
     finding: Finding,
     plan: Plan,
     first: &ShrinkHints,
-    mut go_on: impl FnMut(u64, usize) -> bool,
+    mut should_continue: impl FnMut(u64, usize) -> bool,
 ) -> (Shrunk, Option<(Plan, Observed)>) {
-    let fewest = Cell::new(plan.operations());
+    let min_operations = Cell::new(plan.operations());
     let mut smallest: Option<(Plan, Observed)> = None;
     let shrunk = plans::shrink(
         plan,
         first,
         |smaller| {
             let observed = subject.run(smaller, Purpose::Shrink).ok()?;
-            let sighting = finding.sighting(smaller, &observed)?;
-            fewest.set(fewest.get().min(smaller.operations()));
+            let hints = finding.shrink_hints(smaller, &observed)?;
+            min_operations.set(min_operations.get().min(smaller.operations()));
             let known = smallest.as_ref();
             if known.is_none_or(|(plan, _)| smaller.size() <= plan.size()) {
                 smallest = Some((smaller.clone(), observed));
             }
-            Some(sighting)
+            Some(hints)
         },
-        |tries| tries < MOST_TRIES && go_on(tries, fewest.get()),
+        |tries| tries < MAX_SHRINK_ATTEMPTS && should_continue(tries, min_operations.get()),
     );
     (shrunk, smallest)
 }

@@ -1,13 +1,13 @@
-//! Parts of a campaign, which several machines make at once.
+//! Shards of a campaign, which several machines run in parallel.
 
 use std::{fmt, ops::Range, str::FromStr};
 
-/// One part of a campaign, as in `2/3`. Its runs follow each other, so the parts in their order are the campaign in its
+/// One shard of a campaign, as in `2/3`. Its runs are consecutive, so concatenating the shards gives the campaign in
 /// order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shard {
     number: u32,
-    of: u32,
+    count: u32,
 }
 
 impl Default for Shard {
@@ -18,28 +18,31 @@ impl Default for Shard {
 
 impl Shard {
     /// All runs.
-    pub const WHOLE: Self = Self { number: 1, of: 1 };
+    pub const WHOLE: Self = Self {
+        number: 1,
+        count: 1,
+    };
 
-    /// Its place among the parts, from 1.
+    /// The number of this shard, from 1.
     pub const fn number(self) -> u32 {
         self.number
     }
 
-    /// How many parts there are.
+    /// The number of shards.
     pub const fn of(self) -> u32 {
-        self.of
+        self.count
     }
 
-    /// Which of so many runs belong to it, from 0.
-    pub fn share(self, all: u64) -> Range<u64> {
-        let until = |number: u32| {
-            let runs = u128::from(all) * u128::from(number) / u128::from(self.of);
-            u64::try_from(runs).unwrap_or(all)
+    /// The range of runs, from 0, that belong to this shard out of `total`.
+    pub fn share(self, total: u64) -> Range<u64> {
+        let boundary = |number: u32| {
+            let runs = u128::from(total) * u128::from(number) / u128::from(self.count);
+            u64::try_from(runs).unwrap_or(total)
         };
-        until(self.number - 1)..until(self.number)
+        boundary(self.number - 1)..boundary(self.number)
     }
 
-    /// The flag for it, after a space; nothing for the whole.
+    /// The command-line flag for this shard, after a space; empty for [`Shard::WHOLE`].
     pub fn flag(self) -> String {
         if self == Self::WHOLE {
             String::new()
@@ -51,11 +54,11 @@ impl Shard {
 
 impl fmt::Display for Shard {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.number, self.of)
+        write!(f, "{}/{}", self.number, self.count)
     }
 }
 
-/// A text that names no part.
+/// The error for text that cannot be parsed as a shard.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is no part of a whole; write 1/3 for the first of three")]
 pub struct NoShard(String);
@@ -66,9 +69,9 @@ impl FromStr for Shard {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let numbers = text.split_once('/');
         let numbers =
-            numbers.and_then(|(number, of)| Some((number.parse().ok()?, of.parse().ok()?)));
+            numbers.and_then(|(number, count)| Some((number.parse().ok()?, count.parse().ok()?)));
         match numbers {
-            Some((number, of)) if (1..=of).contains(&number) => Ok(Self { number, of }),
+            Some((number, count)) if (1..=count).contains(&number) => Ok(Self { number, count }),
             _ => Err(NoShard(text.to_owned())),
         }
     }
@@ -79,21 +82,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_parts_are_the_whole_in_its_order() {
-        for (all, of) in [(10, 3), (3, 3), (2_000, 7), (2, 5), (u64::MAX, 2)] {
+    fn shards_partition_the_runs_in_order() {
+        for (total, count) in [(10, 3), (3, 3), (2_000, 7), (2, 5), (u64::MAX, 2)] {
             let mut next = 0;
-            for number in 1..=of {
-                let share = Shard { number, of }.share(all);
+            for number in 1..=count {
+                let share = Shard { number, count }.share(total);
                 assert_eq!(share.start, next);
-                assert!(share.end - share.start <= all / u64::from(of) + 1);
+                assert!(share.end - share.start <= total / u64::from(count) + 1);
                 next = share.end;
             }
-            assert_eq!(next, all);
+            assert_eq!(next, total);
         }
     }
 
     #[test]
-    fn only_parts_are_read() {
+    fn only_valid_shards_parse() {
         let shard: Shard = "2/3".parse().unwrap();
         assert_eq!(shard.flag(), " --shard 2/3");
         assert_eq!("1/1".parse(), Ok(Shard::WHOLE));

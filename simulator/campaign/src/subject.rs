@@ -1,4 +1,4 @@
-//! What a campaign is about: a store in this process, or an outside program.
+//! The system under test of a campaign: an in-process store, or an external program.
 
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::plans::{Plan, SeededChoices, Shape, generate};
@@ -6,27 +6,27 @@ use sibcheck_simulator::plans::{Plan, SeededChoices, Shape, generate};
 use super::{CheckedRun, RunError};
 use crate::{FailureKind, NodeFailure};
 
-/// Something on which plans are run.
+/// A system under test, on which plans are run.
 pub trait Subject: Sync {
-    /// What a run shows about the subject apart from its verdict. Later runs may rely on it.
+    /// The facts that a run learns about the subject apart from its verdict. Later runs may rely on them.
     type Shown: Send + Sync;
 
-    /// Whether each run of a plan is the same, so that a finding needs no second look.
+    /// Whether each run of a plan is the same, so that a finding need not be confirmed by replays.
     const IS_DETERMINISTIC: bool;
 
-    /// How many runs a thread makes before their results are merged with those of other threads. With more than
-    /// one, a run cannot rely on the one before.
+    /// The number of consecutive runs that a thread executes before their results are merged with those of other
+    /// threads. With more than one, a run cannot rely on the one before.
     const IN_A_ROW: u64;
 
-    /// Its name in messages.
+    /// The subject's name in messages.
     fn name(&self) -> String;
 
-    /// The built-in store that it is, if any. Saved plans name it.
+    /// The built-in store that the subject is, if any. Saved plans name it.
     fn built_in(&self) -> Option<sibcheck_stores::Store> {
         None
     }
 
-    /// The command line that repeats only the run with this seed and within these bounds.
+    /// The command line that reproduces only the run with this seed and within these bounds.
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String;
 
     /// The plan of the run with this seed and within these bounds.
@@ -43,18 +43,18 @@ pub trait Subject: Sync {
         0
     }
 
-    /// The part of what runs have shown that later ones may rely on.
+    /// Returns the facts learned so far that later runs may rely on.
     fn known(&self) -> Self::Shown;
 
-    /// Adds what a run has shown.
-    fn learn(&self, shown: Self::Shown);
+    /// Merges the facts that a run has learned.
+    fn learn(&self, learned: Self::Shown);
 
-    /// Runs a plan without changing what is known about the subject. So several runs can go on in parallel, and
-    /// their results can be merged in a fixed order.
+    /// Runs a plan without changing what is known about the subject. So several runs can execute in parallel, and their
+    /// results can be merged in a fixed order.
     ///
     /// # Errors
     ///
-    /// When the machine refused something, or the run was interrupted.
+    /// When an operating system call failed, or the run was interrupted.
     fn attempt(
         &self,
         plan: &Plan,
@@ -63,22 +63,22 @@ pub trait Subject: Sync {
         known: &Self::Shown,
     ) -> Result<(Observed, Self::Shown), RunError>;
 
-    /// Whether a run that showed this took place in real time, whatever its plan says.
-    fn was_in_real_time(_shown: &Self::Shown) -> bool {
+    /// Whether the run that learned these facts took place in real time, regardless of its plan.
+    fn was_in_real_time(_learned: &Self::Shown) -> bool {
         false
     }
 
-    /// Forgets what shrinking may have made it believe.
+    /// Discards the assumptions that were learned during shrinking.
     fn end_of_shrinking(&self) {}
 
-    /// Runs a plan and judges the history. If a node fails, the history ends there.
+    /// Runs a plan and checks the history. If a node fails, the history ends there.
     ///
     /// # Errors
     ///
     /// As [`Subject::attempt`].
     fn run(&self, plan: &Plan, purpose: Purpose) -> Result<Observed, RunError> {
-        let (observed, shown) = self.attempt(plan, purpose, self.next_run(), &self.known())?;
-        self.learn(shown);
+        let (observed, learned) = self.attempt(plan, purpose, self.next_run(), &self.known())?;
+        self.learn(learned);
         Ok(observed)
     }
 }
@@ -88,29 +88,29 @@ pub trait Subject: Sync {
 pub enum Purpose {
     /// To look for findings. They get a trace, and the folders of failed nodes are kept.
     Search,
-    /// To see whether a smaller plan shows the same finding. It waits less for replicas to converge, so they
-    /// may differ although gossip would still have reached them.
+    /// To see whether a smaller plan reproduces the finding. It waits less for replicas to converge, so they may differ
+    /// although gossip would still have reached them.
     Shrink,
-    /// To repeat one plan. Its trace and logs are always kept.
+    /// To replay one plan. Its trace and logs are always kept.
     Repeat,
 }
 
-/// A judged run, with its trace and logs if they were kept.
+/// A checked run, with its trace and logs if they were kept.
 #[derive(Clone, Debug)]
 pub struct Observed {
     /// The run and its verdict. If a node failed, they cover what was recorded until then.
     pub judged: CheckedRun,
-    /// The trace: a JSON object for each message, one a line.
+    /// The trace: a JSON object for each message, one per line.
     pub trace: String,
-    /// What each node wrote to stderr, by its name.
+    /// The stderr of each node, by its name.
     pub logs: Vec<(String, Vec<u8>)>,
-    /// How a node failed, if one did: it broke the protocol, died or did not answer.
+    /// How a node failed, if one did: it violated the protocol, died or did not respond.
     pub failure: Option<NodeFailure>,
 }
 
 impl Observed {
-    /// A run of nodes in this process, which is the same each time. Writing a trace takes time, so it is left to a
-    /// second run of the few plans that need one.
+    /// Executes a deterministic run of in-process nodes. Writing a trace takes time, so it is left to a second run of
+    /// the few plans that need one.
     #[doc(hidden)]
     pub fn in_process(
         purpose: Purpose,
@@ -129,8 +129,7 @@ impl Observed {
         Ok(observed)
     }
 
-    /// True when a node failed before anything was asked of it, or in a way that does not depend on
-    /// what was asked.
+    /// Whether a node failed before the first request, or in a way that does not depend on the requests.
     pub fn fails_whatever_is_asked(&self) -> bool {
         self.failure.as_ref().is_some_and(|failure| {
             matches!(

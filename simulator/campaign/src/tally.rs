@@ -30,11 +30,11 @@ pub const SLOW_RUNS: &str =
 pub struct Tally {
     /// Runs by outcome.
     pub outcomes: BTreeMap<Outcome, u64>,
-    /// Client operations that the plans asked for.
+    /// Client operations of the plans.
     pub operations: u64,
     /// Final reads, made after each run had settled.
     pub final_reads: u64,
-    /// What happened to messages in the network.
+    /// The message counts of the network.
     pub traffic: Traffic,
     /// Faults by kind.
     pub faults: BTreeMap<FaultName, FaultCount>,
@@ -42,21 +42,21 @@ pub struct Tally {
     pub situations: Counts,
     /// The load on the nodes.
     pub load: Load,
-    /// Writes that were in progress during a partition.
+    /// Writes that were in flight during a partition.
     pub writes_during_partition: u64,
     /// How often each invariant had something to test.
     pub exercised: Exercised,
-    /// Why runs were inconclusive.
+    /// Inconclusive runs by reason.
     pub unknown: BTreeMap<String, u64>,
-    /// How reads ended, final reads included.
+    /// The outcomes of reads, final reads included.
     pub reads: Answers,
-    /// How writes and deletes ended.
+    /// The outcomes of writes and deletes.
     pub writes: Answers,
-    /// How writes of the longest values ended, of programs.
+    /// The outcomes of writes of the longest values, for programs only.
     pub big_writes: Answers,
-    /// How many values had each stable latency, in whole milliseconds, where that is measured.
+    /// A histogram of the stable latencies of values, in whole milliseconds, where they are measured.
     pub delays: BTreeMap<u64, u64>,
-    /// How many operations were answered after a time from this power of two nanoseconds to the next.
+    /// A histogram of response times: bucket `k` counts operations that took from 2^k to 2^(k+1) nanoseconds.
     pub latencies: BTreeMap<u32, u64>,
 }
 
@@ -65,11 +65,13 @@ pub struct Tally {
 #[serde(from = "Vec<(String, u64)>")]
 pub struct Counts(Vec<(&'static str, u64)>);
 
-/// The names are kept for as long as the process runs: they are few.
+/// Leaks the names, which are few.
 impl From<Vec<(String, u64)>> for Counts {
-    fn from(read: Vec<(String, u64)>) -> Self {
-        let kept = read.into_iter().map(|(name, count)| (&*name.leak(), count));
-        Self(kept.collect())
+    fn from(decoded: Vec<(String, u64)>) -> Self {
+        let leaked = decoded
+            .into_iter()
+            .map(|(name, count)| (&*name.leak(), count));
+        Self(leaked.collect())
     }
 }
 
@@ -89,37 +91,37 @@ impl Counts {
     fn add(&mut self, counts: impl IntoIterator<Item = (&'static str, u64)>) {
         for (position, (name, count)) in counts.into_iter().enumerate() {
             let same = |(known, _): &(&'static str, u64)| *known == name;
-            let place = match self.0.get(position) {
+            let index = match self.0.get(position) {
                 Some(here) if same(here) => Some(position),
                 _ => self.0.iter().position(same),
             };
-            match place {
-                Some(place) => self.0[place].1 += count,
+            match index {
+                Some(index) => self.0[index].1 += count,
                 None => self.0.push((name, count)),
             }
         }
     }
 }
 
-/// How many faults of a kind there were, and what they did.
+/// Statistics of one kind of fault.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultCount {
-    /// How many the plans contain.
+    /// The number of faults in the plans.
     pub planned: u64,
-    /// How many affected something. The others count as not exercised, however long they lasted.
+    /// The number that affected something. The others count as not exercised, however long they lasted.
     pub exercised: u64,
-    /// How many messages and records they affected.
+    /// The number of messages and records that they affected.
     pub affected: u64,
 }
 
-/// How operations of a kind ended.
+/// Operations of one kind, counted by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Answers {
-    /// Answered.
+    /// Succeeded.
     pub ok: u64,
-    /// Refused, or, for reads, never answered.
+    /// Refused, or, for reads, without a response.
     pub failed: u64,
-    /// It is not known whether they took effect.
+    /// Indeterminate: they may or may not have taken effect.
     pub unknown: u64,
 }
 
@@ -138,13 +140,13 @@ impl Answers {
         self.unknown += other.unknown;
     }
 
-    /// How many there were.
+    /// The total number of operations.
     pub fn all(self) -> u64 {
         self.ok + self.failed + self.unknown
     }
 }
 
-/// Adds counts to others by their names.
+/// Adds each count in `more` to the count with the same key in `all`.
 pub fn add_counts<K: Clone + Ord>(all: &mut BTreeMap<K, u64>, more: &BTreeMap<K, u64>) {
     for (name, count) in more {
         *all.entry(name.clone()).or_default() += count;
@@ -152,7 +154,7 @@ pub fn add_counts<K: Clone + Ord>(all: &mut BTreeMap<K, u64>, more: &BTreeMap<K,
 }
 
 impl Tally {
-    /// How many runs ended with this outcome.
+    /// The number of runs with this outcome.
     pub fn runs(&self, outcome: Outcome) -> u64 {
         self.outcomes.get(&outcome).copied().unwrap_or(0)
     }
@@ -169,13 +171,13 @@ impl Tally {
         }
     }
 
-    pub(crate) fn count(&mut self, plan: &Plan, judged: &CheckedRun) {
-        let CheckedRun { run, told } = judged;
-        *self.outcomes.entry(told.outcome()).or_default() += 1;
+    pub(crate) fn count(&mut self, plan: &Plan, checked: &CheckedRun) {
+        let CheckedRun { run, told: history } = checked;
+        *self.outcomes.entry(history.outcome()).or_default() += 1;
         self.operations += run.planned as u64;
-        self.final_reads += (told.operations() - run.planned) as u64;
+        self.final_reads += (history.operations() - run.planned) as u64;
         self.traffic.add(&run.traffic);
-        let situations = told.situations().into_iter();
+        let situations = history.situations().into_iter();
         self.situations
             .add(situations.chain(run.situations.iter().copied()));
         self.load.add(&run.load);
@@ -184,21 +186,21 @@ impl Tally {
                 |dialect| with_words!(dialect.words(), W, words => words.cannot_break(invariant)),
             )
         };
-        for (invariant, count) in told.exercised() {
+        for (invariant, count) in history.exercised() {
             if count > 0 && !vacuous(invariant) {
                 self.exercised.add(invariant, count);
             }
         }
-        if told.outcome() == Outcome::Unknown {
-            let reasons = told
+        if history.outcome() == Outcome::Unknown {
+            let reasons = history
                 .unknown()
                 .iter()
-                .map(|unknown| told.why_briefly(unknown));
+                .map(|unknown| history.why_briefly(unknown));
             for reason in reasons.collect::<BTreeSet<_>>() {
                 *self.unknown.entry(reason).or_default() += 1;
             }
         }
-        for operation in judged.operations() {
+        for operation in checked.operations() {
             if let Some(power) = operation.latency_power() {
                 *self.latencies.entry(power).or_default() += 1;
             }
@@ -209,20 +211,20 @@ impl Tally {
             }
         }
         if plan.program.is_some() {
-            self.count_big_writes(plan, judged);
+            self.count_big_writes(plan, checked);
         }
-        for delay in told.delays() {
+        for delay in history.delays() {
             *self.delays.entry(delay / 1_000_000).or_default() += 1;
         }
-        self.count_faults(plan, judged);
+        self.count_faults(plan, checked);
     }
 
-    /// Counts the writes of the longest texts.
-    fn count_big_writes(&mut self, plan: &Plan, judged: &CheckedRun) {
+    /// Counts the writes of the longest strings.
+    fn count_big_writes(&mut self, plan: &Plan, checked: &CheckedRun) {
         let length = |value: &Json| value.as_str().map_or(0, str::len);
         let longest = plan.values.iter().map(length).max().unwrap_or(0);
-        let steps = judged.run.steps.iter();
-        for ((client, step), operation) in steps.zip(judged.operations()) {
+        let steps = checked.run.steps.iter();
+        for ((client, step), operation) in steps.zip(checked.operations()) {
             let act = plan.clients[*client][*step].act;
             let value = act
                 .values()
@@ -234,8 +236,8 @@ impl Tally {
         }
     }
 
-    fn count_faults(&mut self, plan: &Plan, judged: &CheckedRun) {
-        let run = &judged.run;
+    fn count_faults(&mut self, plan: &Plan, checked: &CheckedRun) {
+        let run = &checked.run;
         for (fault, record) in plan.faults.iter().zip(&run.faults) {
             let count = self.faults.entry(fault.what.name()).or_default();
             count.planned += 1;
@@ -247,14 +249,14 @@ impl Tally {
             count.affected += affected;
             if let (FaultName::Partition, Some(began)) = (fault.what.name(), record.began) {
                 let ended = record.ended.unwrap_or(run.healed);
-                let under_way = |operation: &Operation<'_>| {
+                let in_flight = |operation: &Operation<'_>| {
                     let completed = operation.completed;
                     operation.is_write
                         && operation.invoked <= ended.0
                         && completed.is_none_or(|completed| completed >= began.0)
                 };
-                let planned = judged.operations().take(run.planned);
-                self.writes_during_partition += planned.filter(under_way).count() as u64;
+                let planned = checked.operations().take(run.planned);
+                self.writes_during_partition += planned.filter(in_flight).count() as u64;
             }
         }
     }

@@ -1,6 +1,6 @@
-//! Nodes in this process: the nodes of a reference store, called directly.
+//! In-process nodes: the nodes of a reference store, called directly.
 //!
-//! Their reads show tombstones, so that it is known exactly what a replica had seen.
+//! Their reads return tombstones, so that it is known exactly what a replica had observed.
 
 use std::sync::Arc;
 
@@ -30,16 +30,16 @@ use super::{Nodes, Output};
 /// A message between clients and in-process nodes.
 #[derive(Clone, Debug)]
 pub enum Packet<W: Workload, A, M> {
-    /// From a client.
+    /// A request from a client.
     Request(Request<W>),
-    /// To a client.
+    /// A response to a client.
     Answer {
-        /// The request that it answers.
+        /// The id of the request.
         to: u32,
-        /// The answer.
+        /// The response.
         answer: A,
     },
-    /// From node to node.
+    /// A message between nodes.
     Peer(M),
 }
 
@@ -48,29 +48,29 @@ type PacketOf<W, N> = Packet<W, <N as StoreNode>::Answer, <N as StoreNode>::Mess
 
 /// A store node that can serve the clients of a workload.
 pub trait Serves<W: Workload>: StoreNode {
-    /// Converts answers into what clients record in the history.
+    /// Converts responses into what clients record in the history.
     type Recorder;
 
-    /// The recorder for a plan's run.
+    /// Creates the recorder for a plan's run.
     fn recorder(plan: &Plan) -> Self::Recorder;
 
-    /// How clients have to treat a cluster of this many nodes.
+    /// The client profile for a cluster of this many nodes.
     fn behaviour(nodes: u32) -> W::Behaviour;
 
     /// Converts a client's request to the store's type.
     fn asked(request: Request<W>) -> Self::Request;
 
-    /// How clients behave that send a request again if it gets no answer.
+    /// The client profile for clients that retry a request after a timeout.
     fn behaviour_if_asked_again(nodes: u32) -> W::Behaviour {
         Self::behaviour(nodes)
     }
 
-    /// Converts the request of such a client, which the store is to recognize when it comes again.
+    /// Converts the request of a client that retries, so that the store can deduplicate it.
     fn asked_again(request: Request<W>) -> Self::Request {
         Self::asked(request)
     }
 
-    /// Converts the store's answer to the clients' type.
+    /// Converts the store's response to the clients' type.
     fn answered(recorder: &mut Self::Recorder, answer: Self::Answer) -> W::Reply;
 }
 
@@ -195,7 +195,7 @@ where
     fn answered((): &mut (), answer: N::Answer) -> registers::Reply {
         match answer.into().answer {
             RegisterAnswer::Value(value) => registers::Reply::Value(value.unwrap_or_default()),
-            // Clients of registers ask for one key at a time.
+            // Clients of registers access one key per request.
             RegisterAnswer::Done | RegisterAnswer::Each { .. } => registers::Reply::Done,
             RegisterAnswer::Mismatch(_) => registers::Reply::Mismatch,
             RegisterAnswer::Unavailable => registers::Reply::Failed,
@@ -204,8 +204,8 @@ where
     }
 }
 
-/// The part of a transaction that an operation is, as clients word it.
-fn part(operation: &Json) -> (Key, RegisterAct) {
+/// Decodes one micro-operation of a transaction from the clients' JSON.
+fn parse_micro_op(operation: &Json) -> (Key, RegisterAct) {
     let act = match operation["op"].as_str() {
         Some("put") => RegisterAct::Write(operation["value"].clone()),
         Some("delete") => RegisterAct::Delete,
@@ -228,21 +228,21 @@ where
 
     fn asked(request: Request<Calls>) -> RegisterRequest {
         let operations = request.ask.asked.as_array().into_iter().flatten();
-        let parts = RegisterAct::Transaction(operations.map(part).collect());
-        RegisterRequest::new(request.key, parts)
+        let transaction = RegisterAct::Transaction(operations.map(parse_micro_op).collect());
+        RegisterRequest::new(request.key, transaction)
     }
 
     fn answered((): &mut (), answer: N::Answer) -> calls::Reply {
-        let result = |answer| match answer {
+        let read_value = |answer| match answer {
             RegisterAnswer::Value(value) => value.unwrap_or_default(),
             _ => Json::Null,
         };
         match answer.into().answer {
             RegisterAnswer::Each { answers, .. } => {
-                calls::Reply::Answered(answers.into_iter().map(result).collect())
+                calls::Reply::Answered(answers.into_iter().map(read_value).collect())
             }
             RegisterAnswer::Unavailable => calls::Reply::Refused,
-            // Clients of transactions ask for nothing else.
+            // Clients of transactions send no other requests.
             _ => calls::Reply::Uncertain,
         }
     }
@@ -256,15 +256,15 @@ pub struct InProcess<W: Workload, N: Serves<W>> {
     now: Nanos,
     effects: EffectsOf<N>,
     /// The client of each request that has arrived, by request id.
-    asked: Vec<Option<Address>>,
+    requesters: Vec<Option<Address>>,
     recorder: N::Recorder,
-    /// Whether clients send a request again that got no answer.
-    is_asked_again: bool,
-    /// Decides how much survives of torn batches.
-    torn: Random,
-    /// How often mechanisms were used by nodes that have died since.
-    past: Vec<(&'static str, u64)>,
-    /// The work of nodes that have died since.
+    /// Whether clients retry a request after a timeout.
+    clients_retry: bool,
+    /// Decides how much of a torn batch survives.
+    torn_write_random: Random,
+    /// How often mechanisms were used by earlier incarnations of the nodes.
+    past_situations: Vec<(&'static str, u64)>,
+    /// The load on earlier incarnations of the nodes.
     past_load: Load,
     /// The total size of the messages between nodes, if their store reports it.
     bytes: Option<u64>,
@@ -273,18 +273,18 @@ pub struct InProcess<W: Workload, N: Serves<W>> {
 struct Node<N: StoreNode> {
     store: N,
     disk: Disk<N::Place, N::Record>,
-    /// The last copy of its disk, and how many changes had reached the disk by then.
-    copy: (Disk<N::Place, N::Record>, u64),
+    /// The latest backup of its disk, and the number of changes that had reached the disk by then.
+    backup: (Disk<N::Place, N::Record>, u64),
     starts: u64,
     clock: NodeClock,
     clock_used: bool,
 }
 
 /// The name of the total message size in reports.
-const BYTES: &str = "bytes of these messages, as JSON";
+const MESSAGE_BYTES: &str = "bytes of these messages, as JSON";
 
 /// Adds counts that always come in the same order.
-fn add(all: &mut Vec<(&'static str, u64)>, counts: Vec<(&'static str, u64)>) {
+fn add_counts(all: &mut Vec<(&'static str, u64)>, counts: Vec<(&'static str, u64)>) {
     if all.is_empty() {
         *all = counts;
     } else {
@@ -305,7 +305,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
         Self::of_store(store.into(), plan)
     }
 
-    /// The nodes of a plan's run. Only built-in nodes look at `store`.
+    /// Creates the nodes of a plan's run. Only built-in nodes use `store`.
     pub fn of_store(store: Store, plan: &Plan) -> Self {
         let cluster: Arc<[Actor]> = (0..plan.nodes).map(node_name).collect();
         let setting = |position: u32| Setting {
@@ -318,7 +318,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
         let node = |setting: &Setting| Node {
             store: N::build(store, setting.clone()),
             disk: Disk::default(),
-            copy: (Disk::default(), 0),
+            backup: (Disk::default(), 0),
             starts: 0,
             clock: NodeClock::default(),
             clock_used: false,
@@ -329,20 +329,20 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
             settings,
             now: Nanos::ZERO,
             effects: Vec::new(),
-            asked: Vec::new(),
+            requesters: Vec::new(),
             recorder: N::recorder(plan),
-            is_asked_again: store.profile().clients_retry(),
-            torn: Random::new(plan.network.seed, Purpose::Storage),
-            past: Vec::new(),
+            clients_retry: store.profile().clients_retry(),
+            torn_write_random: Random::new(plan.network.seed, Purpose::Storage),
+            past_situations: Vec::new(),
             past_load: Load::default(),
             bytes: None,
         }
     }
 
-    /// Lets clients send a request again that got no answer, through another node.
+    /// Makes clients retry a request at another node after a timeout.
     #[must_use]
     pub fn asked_again(mut self) -> Self {
-        self.is_asked_again = true;
+        self.clients_retry = true;
         self
     }
 
@@ -351,31 +351,31 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
         Some(&self.nodes.get(node as usize)?.store)
     }
 
-    /// Carries out the effects that a node requested, in order.
-    fn carry_out(&mut self, node: u32, out: &mut Vec<Output<PacketOf<W, N>>>) {
+    /// Applies the effects that a node requested, in order.
+    fn apply_effects(&mut self, node: u32, out: &mut Vec<Output<PacketOf<W, N>>>) {
         let Self {
             nodes,
-            asked,
+            requesters,
             bytes,
             ..
         } = self;
-        let mut leaves = |outgoing| match outgoing {
+        let mut emit = |outgoing| match outgoing {
             Outgoing::Send(peer, message) => {
-                if let Some(more) = N::bytes(&message) {
-                    *bytes = Some(bytes.unwrap_or(0).saturating_add(more));
+                if let Some(size) = N::bytes(&message) {
+                    *bytes = Some(bytes.unwrap_or(0).saturating_add(size));
                 }
                 out.push(Output::Send(Address::Node(peer), Packet::Peer(message)));
             }
             Outgoing::SetTimer(after, timer) => out.push(Output::SetTimer(after, timer)),
             Outgoing::Reply(request, answer) => {
                 let to = u32::try_from(request).unwrap_or(u32::MAX);
-                if let Some(&Some(client)) = asked.get(to as usize) {
+                if let Some(&Some(client)) = requesters.get(to as usize) {
                     out.push(Output::Send(client, Packet::Answer { to, answer }));
                 }
             }
         };
         let disk = &mut nodes[node as usize].disk;
-        let Ok(()) = carry_out::<N, _>(&mut self.effects, disk, &mut leaves);
+        let Ok(()) = carry_out::<N, _>(&mut self.effects, disk, &mut emit);
     }
 }
 
@@ -392,8 +392,8 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         let effects = &mut self.effects;
         *starts += 1;
         store.mark_start(*starts);
-        let Ok(()) = Storage::recover(disk, &mut |found| store.start(found, effects));
-        self.carry_out(node, out);
+        let Ok(()) = Storage::recover(disk, &mut |recovered| store.start(recovered, effects));
+        self.apply_effects(node, out);
     }
 
     fn request(&mut self, request: Request<W>) -> Self::Message {
@@ -430,21 +430,21 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
         match (message, from) {
             (Packet::Request(request), _) => {
                 let id = request.id;
-                let place = id as usize;
-                if self.asked.len() <= place {
-                    self.asked.resize(place + 1, None);
+                let index = id as usize;
+                if self.requesters.len() <= index {
+                    self.requesters.resize(index + 1, None);
                 }
-                self.asked[place] = Some(from);
+                self.requesters[index] = Some(from);
                 let mut wall_ns = || {
                     *clock_used = true;
                     clock.wall(self.now.0)
                 };
-                let asked = if self.is_asked_again {
+                let store_request = if self.clients_retry {
                     N::asked_again(request)
                 } else {
                     N::asked(request)
                 };
-                store.request(id.into(), asked, &mut wall_ns, &mut self.effects);
+                store.request(id.into(), store_request, &mut wall_ns, &mut self.effects);
             }
             (Packet::Peer(message), Address::Node(peer)) => {
                 store.message(peer, &message, &mut self.effects);
@@ -452,13 +452,13 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
             // No other combination is ever sent.
             (Packet::Peer(_) | Packet::Answer { .. }, _) => {}
         }
-        self.carry_out(node, out);
+        self.apply_effects(node, out);
     }
 
     fn timer(&mut self, node: u32, timer: u32, out: &mut Vec<Output<Self::Message>>) {
         let store = &mut self.nodes[node as usize].store;
         store.timer(timer, &mut self.effects);
-        self.carry_out(node, out);
+        self.apply_effects(node, out);
     }
 
     fn set_time(&mut self, now: Nanos) {
@@ -473,13 +473,13 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
     fn change_members(&mut self, node: u32, change: Change, out: &mut Vec<Output<Self::Message>>) {
         let store = &mut self.nodes[node as usize].store;
         store.change_members(change, &mut self.effects);
-        self.carry_out(node, out);
+        self.apply_effects(node, out);
     }
 
     fn remove_member(&mut self, by: u32, node: u32, out: &mut Vec<Output<Self::Message>>) {
         let store = &mut self.nodes[by as usize].store;
         store.remove_member(node, &mut self.effects);
-        self.carry_out(by, out);
+        self.apply_effects(by, out);
     }
 
     fn clock_was_used(&mut self, node: u32) -> bool {
@@ -487,8 +487,8 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
     }
 
     fn back_up(&mut self, node: u32) {
-        let Node { disk, copy, .. } = &mut self.nodes[node as usize];
-        *copy = (disk.durable_copy(), disk.changes());
+        let Node { disk, backup, .. } = &mut self.nodes[node as usize];
+        *backup = (disk.durable_copy(), disk.changes());
     }
 
     fn die(&mut self, node: u32, death: Death) -> Option<u64> {
@@ -498,22 +498,22 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
             setting.disk += 1;
             node.disk = Disk::default();
         }
-        let mut set_back = 0;
+        let mut rolled_back = 0;
         if death == Death::OldDisk {
-            let (copy, changes) = &node.copy;
-            set_back = node.disk.changes().saturating_sub(*changes);
-            node.disk.put_back(copy);
+            let (backup, changes) = &node.backup;
+            rolled_back = node.disk.changes().saturating_sub(*changes);
+            node.disk.put_back(backup);
         }
-        add(&mut self.past, node.store.situations());
+        add_counts(&mut self.past_situations, node.store.situations());
         self.past_load.add(&node.store.load());
         node.store = N::build(self.store, setting.clone());
-        let survive = match node.disk.unsynced() as u64 {
-            unsynced @ 1.. if N::BATCHES_TEAR => self.torn.below(unsynced + 1),
+        let surviving = match node.disk.unsynced() as u64 {
+            unsynced @ 1.. if N::BATCHES_TEAR => self.torn_write_random.below(unsynced + 1),
             _ => 0,
         };
-        let survive = usize::try_from(survive).unwrap_or(0);
-        let lost = node.disk.crash(survive) as u64;
-        (death != Death::DiskLoss).then_some(lost + set_back)
+        let surviving = usize::try_from(surviving).unwrap_or(0);
+        let lost = node.disk.crash(surviving) as u64;
+        (death != Death::DiskLoss).then_some(lost + rolled_back)
     }
 
     fn stop(&mut self, node: u32, _: &mut Vec<Output<Self::Message>>) {
@@ -523,7 +523,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
 
     fn behaviour(&self) -> W::Behaviour {
         let nodes = u32::try_from(self.nodes.len()).unwrap_or(u32::MAX);
-        if self.is_asked_again {
+        if self.clients_retry {
             N::behaviour_if_asked_again(nodes)
         } else {
             N::behaviour(nodes)
@@ -531,9 +531,9 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
     }
 
     fn situations(&self) -> Vec<(&'static str, u64)> {
-        let mut all = self.past.clone();
+        let mut all = self.past_situations.clone();
         for node in &self.nodes {
-            add(&mut all, node.store.situations());
+            add_counts(&mut all, node.store.situations());
         }
         all
     }
@@ -544,7 +544,7 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
             all.add(&node.store.load());
         }
         if let Some(bytes) = self.bytes {
-            all.add(&Load::of(vec![(BYTES, Amount::Sum(bytes))]));
+            all.add(&Load::of(vec![(MESSAGE_BYTES, Amount::Sum(bytes))]));
         }
         all
     }

@@ -1,7 +1,7 @@
-//! The nodes under test, and those of a reference store in this process.
+//! The interface of nodes under test, and its implementation for in-process stores.
 //!
-//! The runner drives all kinds of nodes through [`Nodes`]. It never looks into messages: the
-//! implementations encode requests and decode answers, and messages between nodes are opaque.
+//! The runner drives all kinds of nodes through [`Nodes`]. It never inspects messages: the implementations encode
+//! requests and decode responses, and messages between nodes are opaque.
 
 mod in_process;
 
@@ -24,36 +24,36 @@ pub enum Output<M> {
     SetTimer(Nanos, u32),
 }
 
-/// Extra time for the nodes' own timers, such as those for gossip, before the final reads are repeated.
+/// A grace period for the nodes' own timers, such as those for gossip, before the final reads are repeated.
 #[derive(Clone, Debug)]
 pub struct Grace<M> {
-    /// What the nodes output while real time passed.
+    /// The nodes' output while real time passed.
     pub outputs: Vec<(u32, Output<M>)>,
-    /// How much longer than the plan says the healed cluster is to be left alone.
+    /// The time that the healed cluster gets to settle beyond the plan's settling time.
     pub settle: Nanos,
 }
 
-/// What comes next in the simulation. Until then, nodes go on by themselves.
+/// The next event of the simulation. Until then, nodes run on their own.
 #[derive(Clone, Copy, Debug)]
 pub struct Next {
-    /// How many nodes there are.
+    /// The number of nodes.
     pub nodes: u32,
     /// The current time of the simulation.
     pub now: Nanos,
     /// The time of its next event, if there is one.
     pub at: Option<Nanos>,
-    /// The request on which a client gives up at that time, if it does.
+    /// The id of the request that times out at that time, if any.
     pub given_up: Option<u32>,
 }
 
-/// What nodes did by themselves, see [`Nodes::go_on`].
+/// The activity of nodes between events; see [`Nodes::go_on`].
 #[derive(Clone, Debug)]
 pub struct Progress<M> {
-    /// When they had done it.
+    /// The time at which it ended.
     pub at: Nanos,
     /// The nodes that acted, with their output, which may be empty.
     pub acted: Vec<(u32, Vec<Output<M>>)>,
-    /// Whether the next event is due meanwhile. Real time does not wait for it.
+    /// Whether the next event has become due meanwhile, which happens in real time.
     pub event_is_due: bool,
 }
 
@@ -66,8 +66,8 @@ impl<M> Progress<M> {
         }
     }
 
-    /// `None` if there is no output.
-    fn of(at: Nanos, outputs: Vec<(u32, Output<M>)>) -> Option<Self> {
+    /// Wraps each output as the activity of its node. Returns `None` if there is no output.
+    fn from_outputs(at: Nanos, outputs: Vec<(u32, Output<M>)>) -> Option<Self> {
         let acted = outputs.into_iter();
         let acted: Vec<_> = acted.map(|(node, output)| (node, vec![output])).collect();
         (!acted.is_empty()).then(|| Self::new(at, acted))
@@ -88,8 +88,8 @@ pub trait Nodes<W: Workload = Siblings> {
     /// The request id of a message, if it is a client's request.
     fn request_id(&self, message: &Self::Message) -> Option<u32>;
 
-    /// Decodes a message that arrived at a client into the id of the answered request and the answer.
-    /// `None` when it is no answer.
+    /// Decodes a message that arrived at a client into a request id and the response to that request. Returns `None` if
+    /// the message is not a response.
     fn reply(&mut self, client: u32, message: Self::Message) -> Option<(u32, W::Reply)>;
 
     /// Delivers a message to a node.
@@ -101,22 +101,21 @@ pub trait Nodes<W: Workload = Siblings> {
         out: &mut Vec<Output<Self::Message>>,
     );
 
-    /// Lets the nodes act by themselves until one of them has done something, or until the next event of the
-    /// simulation; then it returns `None`. This is how time passes for them during a run, whichever kind of time they
-    /// live in. The methods that it calls are its parts.
+    /// Runs the nodes until one of them has acted, or returns `None` if the next event of the simulation comes first.
+    /// This advances their time during a run, in every time mode. The methods that it calls are its steps.
     fn go_on(&mut self, next: Next) -> Option<Progress<Self::Message>> {
         if self.wall_time().is_some() {
             return self.listen_until(next.at?);
         }
-        // Nodes that still have something to do before the timeout may yet answer.
+        // Nodes with work due before the timeout may still respond.
         let is_idle = || !self.are_busy() && self.due().is_none_or(|(due, _)| next.at <= Some(due));
         if let Some(request) = next.given_up.filter(|_| is_idle()) {
             let outputs = self.await_answer(request);
             if !outputs.is_empty() {
-                return Progress::of(next.now, outputs);
+                return Progress::from_outputs(next.now, outputs);
             }
         }
-        // Messages of the same moment are all delivered before the nodes run until they are idle.
+        // All messages with the same arrival time are delivered before the nodes run until they are idle.
         if self.are_busy() && next.at != Some(next.now) {
             self.set_time(next.now);
             let mut acted = Vec::new();
@@ -137,15 +136,16 @@ pub trait Nodes<W: Workload = Siblings> {
         Some(Progress::new(due, vec![(node, out)]))
     }
 
-    /// Waits in real time until nodes output something or this time has come. No operation may seem shorter than it
-    /// was: completions are stamped after their answers arrived, and invocations before their requests were sent.
+    /// Waits in real time until nodes produce output or the time `due` is reached. No operation may seem shorter than
+    /// it was: completions are timestamped after their responses arrived, and invocations before their requests were
+    /// sent.
     fn listen_until(&mut self, due: Nanos) -> Option<Progress<Self::Message>> {
         while !self.failed() {
-            let up_to = due.0.saturating_sub(self.wall_time()?.0);
-            let outputs = self.listen(Nanos(up_to));
+            let timeout = due.0.saturating_sub(self.wall_time()?.0);
+            let outputs = self.listen(Nanos(timeout));
             let now = self.wall_time()?;
             let event_is_due = now >= due;
-            if let Some(progress) = Progress::of(now, outputs) {
+            if let Some(progress) = Progress::from_outputs(now, outputs) {
                 return Some(Progress {
                     event_is_due,
                     ..progress
@@ -158,8 +158,7 @@ pub trait Nodes<W: Workload = Siblings> {
         None
     }
 
-    /// True while a node that receives messages in batches has not been allowed to [`Nodes::rest`] since
-    /// the last message.
+    /// Whether a node that receives messages in batches has received one since the last call of [`Nodes::rest`].
     fn are_busy(&self) -> bool {
         false
     }
@@ -174,17 +173,17 @@ pub trait Nodes<W: Workload = Siblings> {
     /// or files that lost data, if known. For nodes whose files are not tracked, a power loss is a crash.
     fn die(&mut self, node: u32, death: Death) -> Option<u64>;
 
-    /// Copies what a node has on storage, which [`Death::OldDisk`] puts back.
+    /// Backs up a node's storage, which [`Death::OldDisk`] restores.
     fn back_up(&mut self, _node: u32) {}
 
-    /// Makes a node die in this way just before its n-th file operation from now; `None` cancels that.
-    /// Returns false where this is not supported.
+    /// Sets a crash point: the node dies in this way just before its n-th file operation from now. `None` clears it.
+    /// Returns false if crash points are not supported.
     fn doom(&mut self, _node: u32, _at: Option<(u32, Death)>) -> bool {
         false
     }
 
-    /// The nodes that died because of [`Nodes::doom`] since the last call, and how many files of each
-    /// were set back, if known.
+    /// Takes the nodes that reached a crash point ([`Nodes::doom`]) since the last call, each with the number of files
+    /// that were rolled back, if known.
     fn take_fallen(&mut self) -> Vec<(u32, Option<u64>)> {
         Vec::new()
     }
@@ -195,14 +194,14 @@ pub trait Nodes<W: Workload = Siblings> {
     /// Pauses a node until [`Nodes::resume`]; it gets no messages meanwhile.
     fn pause(&mut self, _node: u32) {}
 
-    /// Lets a paused node continue.
+    /// Resumes a paused node.
     fn resume(&mut self, _node: u32, _out: &mut Vec<Output<Self::Message>>) {}
 
     /// Makes a node's wall clock jump, and all its clocks run too fast by `drift_ppm` parts per million
     /// from now on. Only for nodes on simulated clocks.
     fn change_clock(&mut self, _node: u32, _jump_ns: i64, _drift_ppm: i32) {}
 
-    /// Tells a node to leave the cluster or to join it again.
+    /// Requests that a node leave or rejoin the cluster.
     fn change_members(
         &mut self,
         _node: u32,
@@ -211,7 +210,7 @@ pub trait Nodes<W: Workload = Siblings> {
     ) {
     }
 
-    /// Tells the node `by` that another one never comes back, so that it is removed from the cluster.
+    /// Requests that the node `by` remove another node from the cluster as permanently failed.
     fn remove_member(&mut self, _by: u32, _node: u32, _out: &mut Vec<Output<Self::Message>>) {}
 
     /// True when a node has used its clock since the last call, in a way that a wrong clock affects.
@@ -219,7 +218,7 @@ pub trait Nodes<W: Workload = Siblings> {
         false
     }
 
-    /// The JSON form of a message in the trace.
+    /// Encodes a message as JSON for the trace.
     fn shown(&self, message: &Self::Message) -> String;
 
     /// The name of a node.
@@ -227,7 +226,7 @@ pub trait Nodes<W: Workload = Siblings> {
         node_name(node)
     }
 
-    /// How clients have to treat these nodes.
+    /// The client profile that these nodes require.
     fn behaviour(&self) -> W::Behaviour {
         W::Behaviour::default()
     }
@@ -252,20 +251,20 @@ pub trait Nodes<W: Workload = Siblings> {
         false
     }
 
-    /// True when the nodes may act by themselves while real time passes.
+    /// Whether the nodes may act on their own while real time passes.
     fn live_in_real_time(&self) -> bool {
         false
     }
 
-    /// Called when a client is about to give up on this request. Nodes that run in real time may still be
-    /// working on it: lets some time pass and returns what they output meanwhile.
+    /// Called when this request is about to time out. Nodes that run in real time may still be processing it, so this
+    /// waits briefly and returns their output.
     fn await_answer(&mut self, _request: u32) -> Vec<(u32, Output<Self::Message>)> {
         Vec::new()
     }
 
-    /// Called when the final reads differ between nodes; `changed` tells whether they also differ from
-    /// the previous final reads. Lets real time pass for the nodes' own timers, or returns how long to
-    /// wait; `None` when further waiting is useless.
+    /// Called when the final reads differ between nodes; `changed` is whether they also differ from the previous final
+    /// reads. Lets real time pass for the nodes' own timers, or returns how long to wait. Returns `None` if further
+    /// waiting is useless.
     fn await_timers(&mut self, _changed: bool) -> Option<Grace<Self::Message>> {
         None
     }
@@ -292,12 +291,12 @@ pub trait Nodes<W: Workload = Siblings> {
         None
     }
 
-    /// The next time at which a node on a simulated clock acts by itself, and that node.
+    /// The next time at which a node on a simulated clock wakes up on its own, and that node.
     fn due(&self) -> Option<(Nanos, u32)> {
         None
     }
 
-    /// Lets a node do what is due now.
+    /// Wakes a node up to do the work that is due now.
     fn fire(&mut self, _node: u32, _out: &mut Vec<Output<Self::Message>>) {}
 
     /// The real time since [`Nodes::begin`], if the run takes place in real time.
@@ -305,8 +304,8 @@ pub trait Nodes<W: Workload = Siblings> {
         None
     }
 
-    /// Lets real time pass until nodes output something or `up_to` has elapsed, and returns the output.
-    fn listen(&mut self, _up_to: Nanos) -> Vec<(u32, Output<Self::Message>)> {
+    /// Waits in real time until nodes produce output or the timeout has elapsed, and returns the output.
+    fn listen(&mut self, _timeout: Nanos) -> Vec<(u32, Output<Self::Message>)> {
         Vec::new()
     }
 }

@@ -1,4 +1,4 @@
-//! Runs on the built-in stores.
+//! Runs plans on the built-in stores.
 
 use sibcheck_checkers_core::{calls, registers};
 use sibcheck_stores::{Store, raft::Raft, with_store};
@@ -19,7 +19,7 @@ pub enum AnyRecorded {
     Transactions(Recorded<calls::Action>),
 }
 
-/// Runs a plan on a built-in store. If `traced`, the text has one JSON object for each message; else it is empty.
+/// Runs a plan on a built-in store. If `traced`, the text has one JSON object per message; otherwise it is empty.
 #[doc(hidden)]
 pub fn run_store(store: Store, plan: &Plan, traced: bool) -> (AnyRecorded, String) {
     with_store!(store.profile(),

@@ -1,4 +1,4 @@
-//! The faults of a plan, each with a begin and an end time.
+//! The faults of a plan, each with a start and an end time.
 
 use serde::{Deserialize, Serialize};
 use sibcheck_base::{fault_name::FaultName, names::variants, sorting::Order, time::Nanos};
@@ -12,7 +12,7 @@ use super::Leadership;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Fault {
-    /// What goes wrong.
+    /// The kind of fault and its parameters.
     pub what: FaultKind,
     /// When it begins.
     pub begin_ns: Nanos,
@@ -21,13 +21,13 @@ pub struct Fault {
 }
 
 impl Fault {
-    /// Whether it hits the node that leads when it begins.
+    /// Whether it targets the node that is the leader when it begins.
     pub fn hits_leader(&self) -> bool {
         matches!(self.what, FaultKind::Leader(_) | FaultKind::LeaderAt(..))
     }
 }
 
-/// What goes wrong.
+/// A kind of fault and its parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum FaultKind {
@@ -38,13 +38,12 @@ pub enum FaultKind {
         /// Parts per million.
         probability_ppm: u32,
     },
-    /// Messages between clients and nodes, both requests and answers, are lost with this probability.
+    /// Messages between clients and nodes, both requests and responses, are lost with this probability.
     ClientLoss {
         /// Parts per million.
         probability_ppm: u32,
     },
-    /// Messages between nodes and the services that they ask are lost with this probability, both requests and
-    /// answers.
+    /// Messages between nodes and services, both requests and responses, are lost with this probability.
     ServiceLoss {
         /// Parts per million.
         probability_ppm: u32,
@@ -67,14 +66,13 @@ pub enum FaultKind {
         /// The node's position, from 0.
         node: u32,
     },
-    /// The node dies just before its n-th write, sync, rename or removal of a file, and restarts at the end;
-    /// if it does not get that far, it survives. This needs programs on simulated clocks: others die at the
-    /// begin.
+    /// The node dies just before its n-th write, sync, rename or removal of a file, and restarts at the end; if it does
+    /// not get that far, it survives. This needs programs on simulated clocks: others die at the start of the fault.
     #[serde(rename = "crash-at-deed")]
     CrashAtFileOperation {
         /// The node's position, from 0.
         node: u32,
-        /// Which file operation since the begin, counted from 1.
+        /// Which file operation since the start of the fault, counted from 1.
         #[serde(rename = "deeds")]
         nth: u32,
     },
@@ -84,7 +82,8 @@ pub enum FaultKind {
     PowerLoss {
         /// The node's position, from 0.
         node: u32,
-        /// Just before which file operation since the begin, counted from 1; `None` for the begin itself.
+        /// The file operation just before which power is lost, counted from 1 since the start of the fault; `None` for
+        /// the start itself.
         #[serde(rename = "deeds", default, skip_serializing_if = "Option::is_none")]
         nth: Option<u32>,
         /// Whether changes of file names survive even if they were not synced.
@@ -95,69 +94,69 @@ pub enum FaultKind {
         /// The node's position, from 0.
         node: u32,
     },
-    /// The node is paused, and then continues with all messages that arrived meanwhile.
+    /// The node is paused, and then resumes with all messages that arrived meanwhile.
     Pause {
         /// The node's position, from 0.
         node: u32,
     },
-    /// The node dies at the begin, its disk is lost, and it restarts at the end with an empty one.
+    /// The node dies at the start, its disk is lost, and it restarts at the end with an empty one.
     DiskLoss {
         /// The node's position, from 0.
         node: u32,
     },
-    /// The node dies at the begin, and restarts at the end with its disk as it was some time before the begin, as if
-    /// somebody had put a backup back.
+    /// The node dies at the start, and restarts at the end with its disk as it was some time before the start, as if a
+    /// backup had been restored.
     OldDisk {
         /// The node's position, from 0.
         node: u32,
-        /// How long before the begin the copy was made.
+        /// The age of the backup at the start of the fault.
         age_ns: Nanos,
     },
-    /// The node leaves the cluster at the begin and hands over its data; it joins again at the end and gets
-    /// it back. A node that is down or paused at the begin stays a member.
+    /// The node leaves the cluster at the start and hands off its data; it rejoins at the end and gets the data back. A
+    /// node that is down or paused at the start stays a member.
     Leave {
         /// The node's position, from 0.
         node: u32,
     },
-    /// Another node is told at the begin that this one never comes back, and removes it from the cluster by force. The
-    /// node joins again at the end. Few stores have this.
+    /// At the start, another node is requested to forcibly remove this one from the cluster as permanently failed. The
+    /// node rejoins at the end. Few stores support this.
     Remove {
         /// The node's position, from 0.
         node: u32,
     },
-    /// The node's clock is wrong: its wall clock jumps at the begin and back at the end, and in between all
-    /// its clocks run at a wrong rate. This needs nodes on simulated clocks.
+    /// The node's clock is skewed: its wall clock jumps at the start and back at the end, and in between all its clocks
+    /// drift. This needs nodes on simulated clocks.
     Clock {
         /// The node's position, from 0.
         node: u32,
         /// How far the wall clock jumps, in nanoseconds; backwards if negative.
         jump_ns: i64,
-        /// How much too fast the clocks run, in parts per million; too slow if negative.
+        /// The drift in parts per million: the clocks run fast if it is positive, and slow if negative.
         drift_ppm: i32,
     },
-    /// The fault hits the node that the others follow when it begins, see [`Leadership`]. It does not happen
-    /// if the nodes have not exchanged any messages by then.
+    /// The fault hits the node that is the leader when it begins; see [`Leadership`]. It does not happen if the nodes
+    /// have not exchanged any messages by then.
     Leader(LeaderFault),
-    /// The same, but only at the next such moment after the begin, and for as long as it would have lasted
-    /// else. What other nodes suffer ends then.
+    /// Like [`FaultKind::Leader`], but delayed until the trigger next occurs after the start; it keeps its planned
+    /// duration. Partitions, pauses, stops and crashes that are active end then.
     LeaderAt(Moment, LeaderFault),
 }
 
-/// When a fault hits a leader: right then it knows something that the others do not know yet.
+/// The trigger of a leader fault: a point at which the leader knows something that the others do not know yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, VariantArray, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Moment {
     /// A client's request has reached the leader.
     Request,
-    /// A client's request that changes something has reached the leader.
+    /// A client's write request has reached the leader.
     Write,
-    /// The leader answers a client.
+    /// The leader responds to a client.
     Answer,
-    /// A node that the others do not follow yet takes over, see [`Leadership::takes_over`].
+    /// A node that the others do not follow yet becomes the leader; see [`Leadership::takes_over`].
     Takeover,
 }
 
-/// What happens to a leader.
+/// A fault that targets the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, VariantArray, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LeaderFault {
@@ -172,7 +171,7 @@ pub enum LeaderFault {
 }
 
 impl LeaderFault {
-    /// The same fault of a given node in a cluster of this size.
+    /// The corresponding fault of a given node in a cluster of this size.
     pub fn of(self, leader: u32, nodes: u32) -> FaultKind {
         match self {
             Self::Partition => {
@@ -190,7 +189,7 @@ impl LeaderFault {
         }
     }
 
-    /// A fault that takes less from the node; `None` for the gentlest of their kind.
+    /// The next milder fault; `None` for the mildest of their kind.
     pub const fn gentler(self) -> Option<Self> {
         match self {
             Self::Crash => Some(Self::Stop),
@@ -223,7 +222,7 @@ pub enum Death {
     },
     /// Its process is killed and its storage is lost.
     DiskLoss,
-    /// Its process is killed, and its storage has what it had when it was last copied.
+    /// Its process is killed, and its storage is restored from the latest backup.
     OldDisk,
 }
 
@@ -269,7 +268,7 @@ impl FaultKind {
         }
     }
 
-    /// True when it cuts this link.
+    /// Whether this fault cuts the link.
     pub(super) fn cuts(&self, from: Address, to: Address) -> bool {
         match (self, from, to) {
             (Self::Partition { cut, .. }, Address::Node(from), Address::Node(to)) => {
@@ -279,32 +278,32 @@ impl FaultKind {
         }
     }
 
-    /// True when it may lose messages on this link.
+    /// Whether this fault may lose messages on the link.
     pub(super) fn loses(&self, from: Address, to: Address) -> bool {
-        let (probability_ppm, may_touch) = match self {
-            Self::Loss { probability_ppm } => (probability_ppm, Self::is_between(from, to)),
+        let (probability_ppm, applies_to_link) = match self {
+            Self::Loss { probability_ppm } => (probability_ppm, Self::is_between_nodes(from, to)),
             Self::ClientLoss { probability_ppm } => {
-                let of_client = |end| matches!(end, Address::Client(_));
-                (probability_ppm, of_client(from) || of_client(to))
+                let is_client = |end| matches!(end, Address::Client(_));
+                (probability_ppm, is_client(from) || is_client(to))
             }
-            // A node that asks a service sends a message to itself.
+            // A request to a service is a message from a node to itself.
             Self::ServiceLoss { probability_ppm } => (probability_ppm, from == to),
             _ => return false,
         };
-        may_touch && *probability_ppm > 0
+        applies_to_link && *probability_ppm > 0
     }
 
     /// True for a link between two nodes.
-    fn is_between(from: Address, to: Address) -> bool {
+    fn is_between_nodes(from: Address, to: Address) -> bool {
         matches!((from, to), (Address::Node(one), Address::Node(other)) if one != other)
     }
 
-    /// True when it may duplicate messages.
-    pub(super) fn doubles(&self) -> bool {
+    /// Whether this fault may duplicate messages.
+    pub(super) fn duplicates(&self) -> bool {
         matches!(self, Self::Duplication { probability_ppm } if *probability_ppm > 0)
     }
 
-    /// True when this node is down because of it.
+    /// Whether this fault takes the node down.
     pub(super) fn takes_down(&self, node: Address) -> bool {
         match self {
             Self::Crash { node: down }
@@ -317,15 +316,15 @@ impl FaultKind {
         }
     }
 
-    /// The same fault with each node position replaced by `moved`, which may map several nodes to one; `None`
-    /// when nothing is left of the fault.
+    /// The same fault with each node position replaced by `map_node`, which may map several nodes to one; `None` when
+    /// nothing is left of the fault.
     #[must_use]
-    pub fn with_nodes(&self, moved: impl Fn(u32) -> u32) -> Option<Self> {
+    pub fn with_nodes(&self, map_node: impl Fn(u32) -> u32) -> Option<Self> {
         Some(match *self {
             Self::Partition { shape, ref cut } => {
                 let mut cut: Vec<_> = cut
                     .iter()
-                    .map(|&(from, to)| (moved(from), moved(to)))
+                    .map(|&(from, to)| (map_node(from), map_node(to)))
                     .filter(|(from, to)| from != to)
                     .collect();
                 cut.order();
@@ -335,9 +334,11 @@ impl FaultKind {
                 }
                 Self::Partition { shape, cut }
             }
-            Self::Crash { node } => Self::Crash { node: moved(node) },
+            Self::Crash { node } => Self::Crash {
+                node: map_node(node),
+            },
             Self::CrashAtFileOperation { node, nth } => Self::CrashAtFileOperation {
-                node: moved(node),
+                node: map_node(node),
                 nth,
             },
             Self::PowerLoss {
@@ -345,29 +346,39 @@ impl FaultKind {
                 nth,
                 keeps_names,
             } => Self::PowerLoss {
-                node: moved(node),
+                node: map_node(node),
                 nth,
                 keeps_names,
             },
-            Self::DiskLoss { node } => Self::DiskLoss { node: moved(node) },
+            Self::DiskLoss { node } => Self::DiskLoss {
+                node: map_node(node),
+            },
             Self::OldDisk { node, age_ns } => Self::OldDisk {
-                node: moved(node),
+                node: map_node(node),
                 age_ns,
             },
-            Self::Stop { node } => Self::Stop { node: moved(node) },
-            Self::Pause { node } => Self::Pause { node: moved(node) },
-            Self::Leave { node } => Self::Leave { node: moved(node) },
-            Self::Remove { node } => Self::Remove { node: moved(node) },
+            Self::Stop { node } => Self::Stop {
+                node: map_node(node),
+            },
+            Self::Pause { node } => Self::Pause {
+                node: map_node(node),
+            },
+            Self::Leave { node } => Self::Leave {
+                node: map_node(node),
+            },
+            Self::Remove { node } => Self::Remove {
+                node: map_node(node),
+            },
             Self::Clock {
                 node,
                 jump_ns,
                 drift_ppm,
             } => Self::Clock {
-                node: moved(node),
+                node: map_node(node),
                 jump_ns,
                 drift_ppm,
             },
-            ref everywhere => everywhere.clone(),
+            ref global => global.clone(),
         })
     }
 
@@ -418,7 +429,7 @@ impl PartitionShape {
         let majority = nodes / 2 + 1;
         let severed = |from: usize, to: usize| match self {
             Self::Halves => (from < nodes / 2) != (to < nodes / 2),
-            // The node at `to` receives from itself and from the next ones, a majority in all.
+            // The node at `to` receives from itself and from the next ones, a majority in total.
             Self::MajorityRing => (from + nodes - to) % nodes >= majority,
             Self::OneWay => from < nodes / 2 && to >= nodes / 2,
             Self::SingleNode => (from == 0) != (to == 0),
@@ -438,7 +449,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shapes_cut_what_they_say() {
+    fn each_shape_cuts_the_expected_links() {
         assert_eq!(
             PartitionShape::Halves.cut(&[0, 1, 2]),
             [(0, 1), (0, 2), (1, 0), (2, 0)]
@@ -452,11 +463,11 @@ mod tests {
     }
 
     #[test]
-    fn in_a_majority_ring_each_node_hears_its_own_majority() {
+    fn in_a_majority_ring_each_node_receives_from_a_different_majority() {
         let cut = PartitionShape::MajorityRing.cut(&[0, 1, 2, 3, 4]);
-        let heard =
+        let senders =
             |to: u32| -> Vec<u32> { (0..5).filter(|&from| !cut.contains(&(from, to))).collect() };
-        let majorities: Vec<_> = (0..5).map(heard).collect();
+        let majorities: Vec<_> = (0..5).map(senders).collect();
         assert!(majorities.iter().all(|nodes| nodes.len() == 3));
         for (i, a) in majorities.iter().enumerate() {
             assert!(majorities[i + 1..].iter().all(|b| a != b));

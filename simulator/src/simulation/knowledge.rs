@@ -1,4 +1,4 @@
-//! An upper bound of what each node can know about the others.
+//! An upper bound on what each node can know about the others.
 //!
 //! Node A can know what node B did up to time t only if a chain of delivered messages leads from B at
 //! t or later to A. So each node has a row with the latest such time for every other node. A message
@@ -16,7 +16,7 @@ use sibcheck_base::time::Nanos;
 pub(super) struct Snapshot(u32);
 
 impl Snapshot {
-    /// For a message that carries no row.
+    /// The snapshot of a message that carries no row.
     pub(super) const NONE: Self = Self(u32::MAX);
 }
 
@@ -40,8 +40,8 @@ impl Knowledge {
         }
     }
 
-    /// The snapshot for a message that a node sends now.
-    pub(super) fn leave(&mut self, node: u32, now: Nanos) -> Snapshot {
+    /// Takes the snapshot for a message that a node sends now.
+    pub(super) fn snapshot(&mut self, node: u32, now: Nanos) -> Snapshot {
         if self.nodes == 1 {
             return Snapshot::NONE;
         }
@@ -59,7 +59,7 @@ impl Knowledge {
     }
 
     /// Merges the snapshot of a delivered message into the receiver's row, and frees its slot.
-    pub(super) fn arrive(&mut self, node: u32, snapshot: Snapshot) {
+    pub(super) fn merge(&mut self, node: u32, snapshot: Snapshot) {
         if snapshot == Snapshot::NONE {
             return;
         }
@@ -68,11 +68,11 @@ impl Knowledge {
         for (mine, theirs) in self.rows[row..row + self.nodes].iter_mut().zip(theirs) {
             *mine = (*mine).max(*theirs);
         }
-        self.drop(snapshot);
+        self.release(snapshot);
     }
 
     /// Frees the snapshot of a message that will not be delivered.
-    pub(super) fn drop(&mut self, snapshot: Snapshot) {
+    pub(super) fn release(&mut self, snapshot: Snapshot) {
         if snapshot != Snapshot::NONE {
             self.free.push(snapshot.0);
         }
@@ -80,7 +80,7 @@ impl Knowledge {
 
     /// The latest time up to which `node` can know what `other` did; `None` when no chain of messages
     /// leads from `other` to it.
-    pub(super) fn of(&self, node: u32, other: u32) -> Option<Nanos> {
+    pub(super) fn latest_known(&self, node: u32, other: u32) -> Option<Nanos> {
         let at = node as usize * self.nodes + other as usize;
         let time = self.rows.get(at)?.checked_sub(1)?;
         Some(Nanos(time))
@@ -92,30 +92,33 @@ mod tests {
     use super::*;
 
     #[test]
-    fn word_travels_along_chains_of_messages() {
+    fn knowledge_propagates_along_chains_of_messages() {
         let mut knowledge = Knowledge::new(3);
-        let first = knowledge.leave(0, Nanos(5));
-        let second = knowledge.leave(0, Nanos(9));
-        knowledge.arrive(1, first);
-        assert_eq!(knowledge.of(1, 0), Some(Nanos(5)));
-        assert_eq!((knowledge.of(2, 0), knowledge.of(0, 1)), (None, None));
-        let on = knowledge.leave(1, Nanos(20));
-        knowledge.drop(second);
-        knowledge.arrive(2, on);
-        assert_eq!(knowledge.of(2, 0), Some(Nanos(5)));
-        assert_eq!(knowledge.of(2, 1), Some(Nanos(20)));
+        let first = knowledge.snapshot(0, Nanos(5));
+        let second = knowledge.snapshot(0, Nanos(9));
+        knowledge.merge(1, first);
+        assert_eq!(knowledge.latest_known(1, 0), Some(Nanos(5)));
+        assert_eq!(
+            (knowledge.latest_known(2, 0), knowledge.latest_known(0, 1)),
+            (None, None)
+        );
+        let relayed = knowledge.snapshot(1, Nanos(20));
+        knowledge.release(second);
+        knowledge.merge(2, relayed);
+        assert_eq!(knowledge.latest_known(2, 0), Some(Nanos(5)));
+        assert_eq!(knowledge.latest_known(2, 1), Some(Nanos(20)));
         // An older snapshot changes nothing, and slots are reused.
-        let third = knowledge.leave(0, Nanos(0));
-        knowledge.arrive(1, third);
-        assert_eq!(knowledge.of(1, 0), Some(Nanos(5)));
+        let third = knowledge.snapshot(0, Nanos(0));
+        knowledge.merge(1, third);
+        assert_eq!(knowledge.latest_known(1, 0), Some(Nanos(5)));
         assert_eq!(knowledge.slots.len(), 2 * 3);
     }
 
     #[test]
-    fn one_node_alone_needs_none_of_it() {
+    fn a_single_node_stores_no_snapshots() {
         let mut knowledge = Knowledge::new(1);
-        assert_eq!(knowledge.leave(0, Nanos(1)), Snapshot::NONE);
-        knowledge.arrive(0, Snapshot::NONE);
-        assert_eq!(knowledge.of(0, 0), None);
+        assert_eq!(knowledge.snapshot(0, Nanos(1)), Snapshot::NONE);
+        knowledge.merge(0, Snapshot::NONE);
+        assert_eq!(knowledge.latest_known(0, 0), None);
     }
 }

@@ -1,4 +1,4 @@
-//! How long messages take.
+//! Distributions of message latency.
 
 use std::{fmt, str::FromStr};
 
@@ -10,16 +10,16 @@ use strum::{IntoStaticStr, VariantArray};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Latency {
-    /// Always the same.
+    /// Constant.
     Constant {
         /// The latency.
         ns: Nanos,
     },
     /// Uniform between two bounds, both included.
     Uniform {
-        /// The shortest.
+        /// The minimum.
         min_ns: Nanos,
-        /// The longest.
+        /// The maximum.
         max_ns: Nanos,
     },
     /// Exponential, capped at ten times the mean.
@@ -27,13 +27,13 @@ pub enum Latency {
         /// The mean.
         mean_ns: Nanos,
     },
-    /// Uniform from zero, and now and then much longer.
+    /// Uniform from zero, with rare outliers that are much longer.
     SeldomLate {
-        /// The longest of the usual ones.
+        /// The maximum latency apart from outliers.
         max_ns: Nanos,
-        /// The longest of the others.
+        /// The maximum latency of outliers.
         late_ns: Nanos,
-        /// How many are late, in parts per million.
+        /// The probability of an outlier, in parts per million.
         late_ppm: u32,
     },
 }
@@ -60,7 +60,7 @@ impl Latency {
         }
     }
 
-    /// How long a question and its answer typically take.
+    /// The typical round-trip time.
     pub fn round_trip(self) -> Nanos {
         match self {
             Self::Constant { ns } => ns.times(2),
@@ -70,7 +70,7 @@ impl Latency {
         }
     }
 
-    /// The longest latency that can be drawn.
+    /// The maximum latency that can be drawn.
     pub fn longest(self) -> Nanos {
         match self {
             Self::Constant { ns } => ns,
@@ -82,7 +82,7 @@ impl Latency {
         }
     }
 
-    /// The longest latency that is not an exception.
+    /// The maximum latency apart from outliers.
     pub fn usually_longest(self) -> Nanos {
         match self {
             Self::SeldomLate { max_ns, .. } => max_ns,
@@ -91,23 +91,23 @@ impl Latency {
     }
 }
 
-/// How latencies lie around a given mean, as in Maelstrom.
+/// The distribution of latencies around a given mean, as in Maelstrom.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr, VariantArray,
 )]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Distribution {
-    /// All are the same.
+    /// All latencies equal the mean.
     #[default]
     Constant,
-    /// They are uniform from nothing to twice the mean.
+    /// Uniform from zero to twice the mean.
     Uniform,
-    /// They are exponential: most are short, and a few are long.
+    /// Exponential: most latencies are short, and a few are long.
     Exponential,
 }
 
-/// An unknown distribution.
+/// The error for an unknown distribution name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("there is no distribution {0:?}; it is constant, uniform or exponential")]
 pub struct UnknownDistribution(String);
@@ -126,7 +126,7 @@ impl Distribution {
         self == Self::default()
     }
 
-    /// The latencies with this mean.
+    /// The latency distribution of this kind with the given mean.
     pub fn around(self, mean: Nanos) -> Latency {
         match self {
             Self::Constant => Latency::Constant { ns: mean },

@@ -1,8 +1,8 @@
 //! Finds the leader of a cluster from outside, without any knowledge of its protocol.
 //!
-//! Where nodes follow a leader, nearly every message between nodes is sent by it or to it. So the node
-//! that takes part in most of the latest messages is taken for the leader. Only messages that arrive count:
-//! a leader that is cut off goes on sending, and is soon replaced by the node that the others talk to.
+//! Where nodes follow a leader, nearly every message between nodes is sent by it or to it. So the node that takes part
+//! in most of the latest messages is assumed to be the leader. Only delivered messages count: a leader that is cut off
+//! keeps sending, and is soon replaced by the node that the others communicate with.
 //!
 //! The history names the node that a fault has hit, not "the leader".
 
@@ -10,42 +10,42 @@ use std::collections::VecDeque;
 
 use super::Nanos;
 
-/// How many of the latest messages count, for each node: few, so that a new leader is soon noticed.
-const MESSAGES_EACH: usize = 2;
+/// The size of the sliding window, in messages per node. It is small so that a new leader is soon detected.
+const WINDOW_PER_NODE: usize = 2;
 
-/// Within this time, what a node sends is its reaction to what it received.
-const REACTION: Nanos = Nanos::from_millis(5);
+/// A message that a node sends within this time of receiving one counts as its reaction.
+const MAX_REACTION_TIME: Nanos = Nanos::from_millis(5);
 
-/// What a node has done since the latest message of another node reached it.
+/// The messages that a node has sent since it last received one from another node.
 #[derive(Clone, Debug, Default)]
 struct Reaction {
-    /// When that message came.
+    /// When that message arrived.
     at: Option<Nanos>,
-    /// Whom it has sent something.
+    /// The nodes that it has sent to since then.
     recipients: Vec<u32>,
 }
 
-/// The latest messages between nodes.
+/// Infers the leader from a sliding window of messages between nodes.
 #[derive(Clone, Debug)]
 pub struct Leadership {
-    /// The sender and the receiver of each, the latest last.
-    latest: VecDeque<(u32, u32)>,
-    /// In how many of them each node takes part.
-    shares: Vec<u32>,
-    /// What each node does at the moment.
+    /// The sender and the receiver of each message, oldest first.
+    window: VecDeque<(u32, u32)>,
+    /// The number of those messages that each node sent or received.
+    message_counts: Vec<u32>,
+    /// The current reaction of each node.
     reactions: Vec<Reaction>,
     /// The node that took over most recently.
-    newest: Option<u32>,
+    last_takeover: Option<u32>,
 }
 
 impl Leadership {
-    /// For a cluster of this size, before any message.
+    /// Creates the state for a cluster of this size, before any message.
     pub fn new(nodes: u32) -> Self {
         Self {
-            latest: VecDeque::new(),
-            shares: vec![0; nodes as usize],
+            window: VecDeque::new(),
+            message_counts: vec![0; nodes as usize],
             reactions: vec![Reaction::default(); nodes as usize],
-            newest: None,
+            last_takeover: None,
         }
     }
 
@@ -57,49 +57,51 @@ impl Leadership {
         reaction.recipients.clear();
     }
 
-    /// Notes that one node sends a message to another. True if the sender seems to take over: it reacts to
-    /// another node by telling all others something, as one does that has just got the last vote it needed,
-    /// and was not the last one to do so. O(1).
+    /// Notes that one node sends a message to another. Returns true if the sender seems to take over: it reacts to
+    /// another node with a broadcast, like a candidate that has just won an election, and was not the last node to do
+    /// so. O(1).
     pub fn takes_over(&mut self, from: u32, to: u32, now: Nanos) -> bool {
         let reaction = &mut self.reactions[from as usize];
-        let reacts = reaction.at.is_some_and(|at| now.since(at) <= REACTION);
+        let reacts = reaction
+            .at
+            .is_some_and(|at| now.since(at) <= MAX_REACTION_TIME);
         if !reacts || reaction.recipients.contains(&to) {
             return false;
         }
         reaction.recipients.push(to);
-        let takes_over =
-            reaction.recipients.len() + 1 == self.shares.len() && self.newest != Some(from);
+        let takes_over = reaction.recipients.len() + 1 == self.message_counts.len()
+            && self.last_takeover != Some(from);
         if takes_over {
-            self.newest = Some(from);
+            self.last_takeover = Some(from);
         }
         takes_over
     }
 
     /// Notes that a message from one node has arrived at another. O(1).
     pub fn note(&mut self, from: u32, to: u32) {
-        if self.latest.len() >= MESSAGES_EACH * self.shares.len()
-            && let Some((from, to)) = self.latest.pop_front()
+        if self.window.len() >= WINDOW_PER_NODE * self.message_counts.len()
+            && let Some((from, to)) = self.window.pop_front()
         {
-            self.shares[from as usize] -= 1;
-            self.shares[to as usize] -= 1;
+            self.message_counts[from as usize] -= 1;
+            self.message_counts[to as usize] -= 1;
         }
-        self.latest.push_back((from, to));
-        self.shares[from as usize] += 1;
-        self.shares[to as usize] += 1;
+        self.window.push_back((from, to));
+        self.message_counts[from as usize] += 1;
+        self.message_counts[to as usize] += 1;
     }
 
-    /// The node that the others follow, as far as their messages tell. `None` before any message. O(nodes).
+    /// The leader, as inferred from the messages. `None` before any message. O(nodes).
     pub fn leader(&self) -> Option<u32> {
-        let most = *self.shares.iter().max().filter(|most| **most > 0)?;
-        // If only two nodes hear each other, both take part in all messages.
-        if let Some(newest) = self.newest
-            && self.shares[newest as usize] == most
+        let max = *self.message_counts.iter().max().filter(|max| **max > 0)?;
+        // If only two nodes are connected, both take part in all messages.
+        if let Some(last_takeover) = self.last_takeover
+            && self.message_counts[last_takeover as usize] == max
         {
-            return Some(newest);
+            return Some(last_takeover);
         }
         (0..)
-            .zip(&self.shares)
-            .find_map(|(node, share)| (*share == most).then_some(node))
+            .zip(&self.message_counts)
+            .find_map(|(node, count)| (*count == max).then_some(node))
     }
 }
 
@@ -108,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_leader_is_the_node_that_the_others_talk_to() {
+    fn the_leader_is_the_node_in_most_recent_messages() {
         let mut leadership = Leadership::new(3);
         assert_eq!(leadership.leader(), None);
         for peer in [0, 2, 0, 2] {

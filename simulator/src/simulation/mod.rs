@@ -1,10 +1,9 @@
 //! The simulation: virtual time, one event queue, the network and the nemesis.
 //!
-//! It depends neither on the store under test nor on whether nodes run in this process: it handles
-//! only messages, timers and faults. The runner asks for the next [`Event`] and passes back the
-//! messages and timers that result from it. A run is a function of its plan: time is a counter, events
-//! at the same time come in the order in which they were scheduled, and randomness is seeded by
-//! purpose.
+//! It depends neither on the store under test nor on whether nodes run in this process: it handles only messages,
+//! timers and faults. The runner takes the next [`Event`] and passes back the messages and timers that result from it.
+//! A run is a function of its plan: time is a counter, events at the same time come in the order in which they were
+//! scheduled, and randomness is seeded by purpose.
 
 mod faults;
 mod knowledge;
@@ -35,12 +34,12 @@ pub use trace::{Fate, Happening, Traced};
 use self::{
     knowledge::{Knowledge, Snapshot},
     nemesis::{Epoch, Nemesis},
-    network::{Arrival, Carriage, Network, Stamp},
+    network::{Arrival, MessageTag, Network, SendOutcome},
     queue::Queue,
 };
 
 /// The limit for the sum of all drifts of one clock, in parts per million: a clock never stops.
-const MOST_DRIFT_PPM: i64 = 900_000;
+const MAX_DRIFT_PPM: i64 = 900_000;
 
 /// The sender or receiver of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,21 +55,21 @@ pub enum Address {
 pub enum Event<M> {
     /// A message arrives.
     Deliver {
-        /// Who sent it.
+        /// The sender.
         from: Address,
-        /// Who receives it.
+        /// The receiver.
         to: Address,
         /// The message.
         message: M,
     },
-    /// A timer that a node had set goes off.
+    /// A timer that a node had set fires.
     Timer {
         /// The node's position.
         node: u32,
-        /// The node's own number for it.
+        /// The node's own id for the timer.
         timer: u32,
     },
-    /// An alarm of the runner goes off.
+    /// An alarm of the runner fires.
     Alarm(u64),
     /// A node dies.
     Die {
@@ -79,7 +78,7 @@ pub enum Event<M> {
         /// How it dies.
         death: Death,
     },
-    /// A node must die just before its n-th file operation from now.
+    /// Sets a crash point: a node must die just before its n-th file operation from now.
     Doom {
         /// The node's position.
         node: u32,
@@ -88,17 +87,17 @@ pub enum Event<M> {
         /// How it dies.
         death: Death,
     },
-    /// Cancels [`Event::Doom`] for a node that has not died yet.
+    /// Clears the crash point ([`Event::Doom`]) of a node that has not reached it.
     Spare(u32),
-    /// A node's disk is copied, for a later [`Death::OldDisk`].
+    /// A node's disk is backed up, for a later [`Death::OldDisk`].
     BackUp(u32),
-    /// A node is told to shut down cleanly.
+    /// A node must shut down cleanly.
     Stop(u32),
-    /// A dead node comes back.
+    /// A dead node restarts.
     Restart(u32),
     /// A node is paused.
     Pause(u32),
-    /// A paused node continues; messages and timers held back meanwhile come next.
+    /// A paused node resumes; messages and timers held back meanwhile come next.
     Resume(u32),
     /// A fault of a node's clock begins or ends.
     Clock {
@@ -106,62 +105,62 @@ pub enum Event<M> {
         node: u32,
         /// How far its wall clock jumps, in nanoseconds.
         jump_ns: i64,
-        /// How much too fast its clocks run from now on, in parts per million.
+        /// The drift of its clocks from now on, in parts per million; positive if they run fast.
         drift_ppm: i32,
     },
-    /// A node is told to leave the cluster.
+    /// A node is requested to leave the cluster.
     Leave(u32),
-    /// A node is told to remove another one from the cluster by force.
+    /// A node is requested to forcibly remove another one from the cluster.
     Remove {
         /// The position of the node that is removed.
         node: u32,
-        /// The position of the node that is told.
+        /// The position of the node that receives the request.
         by: u32,
     },
-    /// A node is told to join the cluster again.
+    /// A node is requested to rejoin the cluster.
     Join(u32),
 }
 
-/// The delay before retrying to tell a node to join that is down or paused.
-const JOIN_RETRY: Nanos = Nanos::from_millis(1);
+/// The delay before a join request is retried if the node is down or paused.
+const JOIN_RETRY_DELAY: Nanos = Nanos::from_millis(1);
 
 enum Scheduled<M> {
     Message {
         from: Address,
         to: Address,
-        stamp: Stamp,
-        known: Snapshot,
+        tag: MessageTag,
+        snapshot: Snapshot,
         message: M,
     },
     Timer {
         node: u32,
         timer: u32,
-        /// The life in which the timer was set; a crash ends all timers of a life.
-        life: u32,
+        /// The incarnation that set the timer; a crash cancels all timers of an incarnation.
+        incarnation: u32,
     },
     Alarm(u64),
     FaultBegins(usize),
     FaultEnds(usize),
-    /// A node that has left the cluster must join again.
+    /// A node that has left the cluster must rejoin.
     Join(u32),
-    /// The disk of a node is copied.
+    /// The disk of a node is backed up.
     BackUp(u32),
 }
 
-/// A node as the simulation sees it.
+/// The simulation's state of one node.
 struct NodeState<M> {
-    life: u32,
+    incarnation: u32,
     crashed: u32,
     paused: u32,
     /// The fault that will kill it at one of its next file operations.
-    will_crash_by: Option<usize>,
+    pending_crash: Option<usize>,
     /// The fault that killed it at a file operation, until it restarts.
     crashed_by: Option<usize>,
     /// The number of active faults of its clock, and the sum of their drifts in parts per million.
-    wrong_clocks: u32,
+    clock_faults: u32,
     drift_ppm: i64,
-    /// The active faults that told it to leave.
-    left: Vec<usize>,
+    /// The active faults that made it leave the cluster.
+    leave_faults: Vec<usize>,
     /// Messages and timers held back during a pause, in order.
     backlog: Vec<Scheduled<M>>,
 }
@@ -169,14 +168,14 @@ struct NodeState<M> {
 impl<M> Default for NodeState<M> {
     fn default() -> Self {
         Self {
-            life: 0,
+            incarnation: 0,
             crashed: 0,
             paused: 0,
-            will_crash_by: None,
+            pending_crash: None,
             crashed_by: None,
-            wrong_clocks: 0,
+            clock_faults: 0,
             drift_ppm: 0,
-            left: Vec::new(),
+            leave_faults: Vec::new(),
             backlog: Vec::new(),
         }
     }
@@ -191,8 +190,8 @@ pub struct Simulation<M> {
     network: Network,
     knowledge: Knowledge,
     leadership: Leadership,
-    /// The faults that wait for a moment of the leader's, the oldest first. `None` if no fault hits leaders.
-    until: Option<VecDeque<(Moment, usize)>>,
+    /// The leader faults that wait for their trigger, oldest first. `None` if no fault targets leaders.
+    awaiting_trigger: Option<VecDeque<(Moment, usize)>>,
     nodes: Vec<NodeState<M>>,
     nemesis: Nemesis,
     /// Set by [`Simulation::heal`]: no more faults begin.
@@ -226,7 +225,7 @@ impl<M: Clone> Simulation<M> {
             network: Network::new(network, nodes),
             knowledge: Knowledge::new(nodes),
             leadership: Leadership::new(nodes),
-            until: faults.iter().any(Fault::hits_leader).then(VecDeque::new),
+            awaiting_trigger: faults.iter().any(Fault::hits_leader).then(VecDeque::new),
             nodes: (0..nodes).map(|_| NodeState::default()).collect(),
             nemesis: Nemesis::new(faults),
             healed: false,
@@ -252,7 +251,7 @@ impl<M: Clone> Simulation<M> {
 
     fn note_message(
         &mut self,
-        (fate, stamp): (Fate, Option<Stamp>),
+        (fate, tag): (Fate, Option<MessageTag>),
         from: Address,
         to: Address,
         message: &M,
@@ -261,7 +260,7 @@ impl<M: Clone> Simulation<M> {
             let message = message.clone();
             self.note(Happening::Message {
                 fate,
-                number: stamp.map(Stamp::number),
+                number: tag.map(MessageTag::number),
                 from,
                 to,
                 message,
@@ -280,7 +279,7 @@ impl<M: Clone> Simulation<M> {
         self.now
     }
 
-    /// What the network has done so far.
+    /// The message counts so far.
     pub fn traffic(&self) -> Traffic {
         self.network.traffic
     }
@@ -290,10 +289,10 @@ impl<M: Clone> Simulation<M> {
         self.nemesis.records()
     }
 
-    /// Notes that a node's death, of this kind and at the current time, lost this many unsynced
-    /// records or set back this many unsynced files.
+    /// Notes that a node's death, of this kind and at the current time, lost this many unsynced records or rolled back
+    /// this many unsynced files.
     pub fn note_unsynced(&mut self, node: u32, by: FaultName, records: u64) {
-        self.nemesis.charge_unsynced(node, by, records);
+        self.nemesis.attribute_unsynced(node, by, records);
     }
 
     /// The faults of the plan. Those that have hit the leader name its node.
@@ -301,8 +300,8 @@ impl<M: Clone> Simulation<M> {
         self.nemesis.faults()
     }
 
-    /// Charges what happened to a message to the faults that could have caused it.
-    fn charge(
+    /// Attributes an effect on a message to the faults that could have caused it.
+    fn attribute(
         &mut self,
         epoch: Epoch,
         from: Address,
@@ -311,35 +310,31 @@ impl<M: Clone> Simulation<M> {
     ) {
         let at = self.now;
         let message = AffectedMessage { at, from, to };
-        self.nemesis.charge(epoch, message, could_cause);
+        self.nemesis.attribute(epoch, message, could_cause);
     }
 
     /// Sends a message now. The network decides whether, when and how often it arrives.
     pub fn send(&mut self, from: Address, to: Address, message: M) {
-        self.note_sending(from, to);
+        self.note_send(from, to);
         let epoch = self.nemesis.epoch();
         match self.network.send(self.now, epoch, from, to) {
-            Carriage::Cut => {
+            SendOutcome::Cut => {
                 self.note_message((Fate::Cut, None), from, to, &message);
-                self.charge(epoch, from, to, |fault| fault.cuts(from, to));
+                self.attribute(epoch, from, to, |fault| fault.cuts(from, to));
             }
-            Carriage::Lost => {
+            SendOutcome::Lost => {
                 self.note_message((Fate::Lost, None), from, to, &message);
-                self.charge(epoch, from, to, |fault| fault.loses(from, to));
+                self.attribute(epoch, from, to, |fault| fault.loses(from, to));
             }
-            Carriage::OnItsWay {
-                first,
-                second,
-                stamp,
-            } => {
-                self.note_message((Fate::Sent, Some(stamp)), from, to, &message);
+            SendOutcome::InFlight { first, second, tag } => {
+                self.note_message((Fate::Sent, Some(tag)), from, to, &message);
                 if let Some(at) = second {
                     let message = message.clone();
                     let copy = Scheduled::Message {
                         from,
                         to,
-                        stamp,
-                        known: self.snapshot(from, to),
+                        tag,
+                        snapshot: self.take_snapshot(from, to),
                         message,
                     };
                     self.queue.push(at, copy);
@@ -347,8 +342,8 @@ impl<M: Clone> Simulation<M> {
                 let message = Scheduled::Message {
                     from,
                     to,
-                    stamp,
-                    known: self.snapshot(from, to),
+                    tag,
+                    snapshot: self.take_snapshot(from, to),
                     message,
                 };
                 self.queue.push(first, message);
@@ -356,10 +351,10 @@ impl<M: Clone> Simulation<M> {
         }
     }
 
-    /// The sender's knowledge, which a message carries. Only messages between nodes carry any.
-    fn snapshot(&mut self, from: Address, to: Address) -> Snapshot {
+    /// Takes a snapshot of the sender's knowledge for a message to carry. Only messages between nodes carry one.
+    fn take_snapshot(&mut self, from: Address, to: Address) -> Snapshot {
         match (from, to) {
-            (Address::Node(node), Address::Node(_)) => self.knowledge.leave(node, self.now),
+            (Address::Node(node), Address::Node(_)) => self.knowledge.snapshot(node, self.now),
             _ => Snapshot::NONE,
         }
     }
@@ -370,14 +365,20 @@ impl<M: Clone> Simulation<M> {
         if node == other {
             return Some(self.now);
         }
-        self.knowledge.of(node, other)
+        self.knowledge.latest_known(node, other)
     }
 
     /// Sets a timer of a node; it is dropped if the node crashes first.
     pub fn set_timer(&mut self, node: u32, after: Nanos, timer: u32) {
-        let life = self.nodes[node as usize].life;
-        self.queue
-            .push(self.now + after, Scheduled::Timer { node, timer, life });
+        let incarnation = self.nodes[node as usize].incarnation;
+        self.queue.push(
+            self.now + after,
+            Scheduled::Timer {
+                node,
+                timer,
+                incarnation,
+            },
+        );
     }
 
     /// Sets an alarm of the runner.
@@ -412,8 +413,7 @@ impl<M: Clone> Simulation<M> {
         self.now = self.now.max(now);
     }
 
-    /// Like [`Simulation::advance_to`], for a time at which a node acts by itself; this counts as an
-    /// event.
+    /// Like [`Simulation::advance_to`], for a time at which a node acts on its own; this counts as an event.
     pub fn pass_to(&mut self, now: Nanos) {
         self.advance_to(now);
         self.events += 1;
@@ -433,24 +433,28 @@ impl<M: Clone> Simulation<M> {
             let (at, scheduled) = self.queue.pop()?;
             self.advance_to(at);
             self.events += 1;
-            if let Some(event) = self.happen(scheduled) {
+            if let Some(event) = self.dispatch(scheduled) {
                 return Some(event);
             }
         }
     }
 
-    fn happen(&mut self, scheduled: Scheduled<M>) -> Option<Event<M>> {
+    fn dispatch(&mut self, scheduled: Scheduled<M>) -> Option<Event<M>> {
         match scheduled {
             Scheduled::Message {
                 from,
                 to,
-                stamp,
-                known,
+                tag,
+                snapshot,
                 message,
-            } => self.arrive(from, to, (stamp, known), message),
-            Scheduled::Timer { node, timer, life } => {
+            } => self.arrive(from, to, (tag, snapshot), message),
+            Scheduled::Timer {
+                node,
+                timer,
+                incarnation,
+            } => {
                 let state = &mut self.nodes[node as usize];
-                if state.life != life || state.crashed > 0 {
+                if state.incarnation != incarnation || state.crashed > 0 {
                     return None;
                 }
                 if state.paused > 0 {
@@ -461,8 +465,8 @@ impl<M: Clone> Simulation<M> {
             }
             Scheduled::Alarm(token) => Some(Event::Alarm(token)),
             Scheduled::BackUp(node) => Some(Event::BackUp(node)),
-            Scheduled::FaultBegins(index) => self.fault(index, true),
-            Scheduled::FaultEnds(index) => self.fault(index, false),
+            Scheduled::FaultBegins(index) => self.switch_fault(index, true),
+            Scheduled::FaultEnds(index) => self.switch_fault(index, false),
             Scheduled::Join(node) => {
                 let event = self.join(node);
                 if event.is_some() {
@@ -479,80 +483,83 @@ impl<M: Clone> Simulation<M> {
         &mut self,
         from: Address,
         to: Address,
-        (stamp, known): (Stamp, Snapshot),
+        (tag, snapshot): (MessageTag, Snapshot),
         message: M,
     ) -> Option<Event<M>> {
         let epoch = self.nemesis.epoch();
         if let Address::Node(node) = to {
             if self.network.is_cut(from, to) {
                 self.network.traffic.cut += 1;
-                self.note_message((Fate::Cut, Some(stamp)), from, to, &message);
-                self.charge(epoch, from, to, |fault| fault.cuts(from, to));
-                self.knowledge.drop(known);
+                self.note_message((Fate::Cut, Some(tag)), from, to, &message);
+                self.attribute(epoch, from, to, |fault| fault.cuts(from, to));
+                self.knowledge.release(snapshot);
                 return None;
             }
             let state = &mut self.nodes[node as usize];
             if state.crashed > 0 {
-                self.die_with((from, to), stamp, &message);
-                self.knowledge.drop(known);
+                self.drop_at_dead_node((from, to), tag, &message);
+                self.knowledge.release(snapshot);
                 return None;
             }
             if state.paused > 0 {
                 state.backlog.push(Scheduled::Message {
                     from,
                     to,
-                    stamp,
-                    known,
+                    tag,
+                    snapshot,
                     message,
                 });
-                self.charge(epoch, from, to, |fault| *fault == FaultKind::Pause { node });
+                self.attribute(epoch, from, to, |fault| *fault == FaultKind::Pause { node });
                 return None;
             }
         }
         if let Address::Node(node) = to {
-            self.knowledge.arrive(node, known);
+            self.knowledge.merge(node, snapshot);
             self.note_arrival(from, node);
         }
-        let arrival = self.network.arrive(from, to, stamp);
+        let arrival = self.network.arrive(from, to, tag);
         let fate = match arrival {
-            Arrival { again: true, .. } => Fate::Again,
+            Arrival {
+                is_duplicate: true, ..
+            } => Fate::Again,
             Arrival {
                 overtaken_by: Some(_),
                 ..
             } => Fate::Late,
             _ => Fate::Delivered,
         };
-        self.note_message((fate, Some(stamp)), from, to, &message);
+        self.note_message((fate, Some(tag)), from, to, &message);
         if let Some(later) = arrival.overtaken_by {
-            self.charge(later, from, to, |fault| *fault == FaultKind::Reorder);
+            self.attribute(later, from, to, |fault| *fault == FaultKind::Reorder);
         }
-        if arrival.again {
-            self.charge(stamp.sent, from, to, FaultKind::doubles);
+        if arrival.is_duplicate {
+            self.attribute(tag.epoch, from, to, FaultKind::duplicates);
         }
         Some(Event::Deliver { from, to, message })
     }
 
     /// Records that a message was lost because its receiver is down.
-    fn die_with(&mut self, (from, to): (Address, Address), stamp: Stamp, message: &M) {
+    fn drop_at_dead_node(&mut self, (from, to): (Address, Address), tag: MessageTag, message: &M) {
         self.network.traffic.at_dead_node += 1;
-        self.note_message((Fate::AtDeadNode, Some(stamp)), from, to, message);
+        self.note_message((Fate::AtDeadNode, Some(tag)), from, to, message);
         let epoch = self.nemesis.epoch();
-        self.charge(epoch, from, to, |fault| fault.takes_down(to));
+        self.attribute(epoch, from, to, |fault| fault.takes_down(to));
     }
 
-    fn fault(&mut self, index: usize, begins: bool) -> Option<Event<M>> {
+    fn switch_fault(&mut self, index: usize, begins: bool) -> Option<Event<M>> {
         if begins && self.healed {
             return None;
         }
-        if begins && let Some((moment, fault)) = self.nemesis.of_leader(index) {
+        if begins && let Some((moment, fault)) = self.nemesis.unresolved_leader_fault(index) {
             if let Some(moment) = moment {
-                self.until
+                self.awaiting_trigger
                     .get_or_insert_default()
                     .push_back((moment, index));
                 return None;
             }
             let leader = self.leadership.leader()?;
-            self.nemesis.hit(index, fault.of(leader, self.size()));
+            self.nemesis
+                .resolve_leader_fault(index, fault.of(leader, self.node_count()));
         }
         let fault = self.nemesis.switch(index, begins, self.now)?;
         self.network.apply(fault, begins);
@@ -565,7 +572,7 @@ impl<M: Clone> Simulation<M> {
             | FaultKind::OldDisk { node, .. }
             | FaultKind::Stop { node } => {
                 let death = fault.death();
-                self.end_or_restart(node, begins, death)
+                self.stop_or_restart(node, begins, death)
             }
             FaultKind::CrashAtFileOperation { node, nth }
             | FaultKind::PowerLoss {
@@ -612,58 +619,63 @@ impl<M: Clone> Simulation<M> {
     ) -> Option<Event<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         if begins {
-            if state.will_crash_by.is_some() || state.crashed_by.is_some() {
-                self.nemesis.had_no_occasion(index);
+            if state.pending_crash.is_some() || state.crashed_by.is_some() {
+                self.nemesis.mark_not_triggered(index);
                 return None;
             }
-            state.will_crash_by = Some(index);
+            state.pending_crash = Some(index);
             return Some(Event::Doom { node, nth, death });
         }
         if state.crashed_by == Some(index) {
             state.crashed_by = None;
-            return self.end_or_restart(node, false, Some(death));
+            return self.stop_or_restart(node, false, Some(death));
         }
-        self.nemesis.had_no_occasion(index);
-        if state.will_crash_by != Some(index) {
+        self.nemesis.mark_not_triggered(index);
+        if state.pending_crash != Some(index) {
             return None;
         }
-        state.will_crash_by = None;
+        state.pending_crash = None;
         Some(Event::Spare(node))
     }
 
-    /// Records that a node has died because of [`Event::Doom`].
+    /// Records that a node has died at its crash point; see [`Event::Doom`].
     pub fn fall(&mut self, node: u32) {
         let Some(state) = self.nodes.get_mut(node as usize) else {
             return;
         };
-        let Some(index) = state.will_crash_by.take() else {
+        let Some(index) = state.pending_crash.take() else {
             return;
         };
         state.crashed_by = Some(index);
-        let death = self.nemesis.crashed(index, self.now);
-        if let Some(Event::Die { node, death }) = self.end_or_restart(node, true, death) {
+        let death = self.nemesis.note_crash(index, self.now);
+        if let Some(Event::Die { node, death }) = self.stop_or_restart(node, true, death) {
             self.note(Happening::Death(node, death));
         }
     }
 
-    /// Ends or restarts a node. It ends by this death, or by a clean shutdown if there is none.
-    fn end_or_restart(&mut self, node: u32, ends: bool, death: Option<Death>) -> Option<Event<M>> {
+    /// Stops or restarts a node. It stops by this death, or by a clean shutdown if there is none.
+    fn stop_or_restart(
+        &mut self,
+        node: u32,
+        stops: bool,
+        death: Option<Death>,
+    ) -> Option<Event<M>> {
         let state = self.nodes.get_mut(node as usize)?;
-        if ends {
+        if stops {
             state.crashed += 1;
             let first = state.crashed == 1;
-            state.life += u32::from(first);
+            state.incarnation += u32::from(first);
             for held in std::mem::take(&mut state.backlog) {
                 if let Scheduled::Message {
                     from,
                     to,
-                    stamp,
-                    known,
+                    tag,
+                    snapshot,
                     message,
                 } = held
                 {
-                    self.knowledge.drop(known);
-                    self.die_with((from, to), stamp, &message);
+                    self.knowledge.release(snapshot);
+                    self.drop_at_dead_node((from, to), tag, &message);
                 }
             }
             first.then_some(death.map_or(Event::Stop(node), |death| Event::Die { node, death }))
@@ -676,20 +688,20 @@ impl<M: Clone> Simulation<M> {
     fn set_clock(
         &mut self,
         node: u32,
-        wrong: bool,
+        begins: bool,
         (jump_ns, drift_ppm): (i64, i32),
     ) -> Option<Event<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         let drift_ppm = i64::from(drift_ppm);
-        let (jump_ns, drift_ppm) = if wrong {
-            state.wrong_clocks += 1;
+        let (jump_ns, drift_ppm) = if begins {
+            state.clock_faults += 1;
             (jump_ns, drift_ppm)
         } else {
-            state.wrong_clocks -= 1;
+            state.clock_faults -= 1;
             (jump_ns.saturating_neg(), -drift_ppm)
         };
         state.drift_ppm += drift_ppm;
-        let drift_ppm = state.drift_ppm.clamp(-MOST_DRIFT_PPM, MOST_DRIFT_PPM);
+        let drift_ppm = state.drift_ppm.clamp(-MAX_DRIFT_PPM, MAX_DRIFT_PPM);
         Some(Event::Clock {
             node,
             jump_ns,
@@ -700,30 +712,30 @@ impl<M: Clone> Simulation<M> {
     /// True while a fault makes the clock of a node wrong. O(1).
     pub fn clock_is_wrong(&self, node: u32) -> bool {
         let state = self.nodes.get(node as usize);
-        state.is_some_and(|state| state.wrong_clocks > 0)
+        state.is_some_and(|state| state.clock_faults > 0)
     }
 
     /// Notes that a node read or waited for its clock.
     pub fn note_clock_used(&mut self, node: u32) {
-        self.nemesis.charge_clock(node);
+        self.nemesis.attribute_clock_use(node);
     }
 
     fn leave_or_join(&mut self, index: usize, node: u32, leaves: bool) -> Option<Event<M>> {
         let state = self.nodes.get_mut(node as usize)?;
         if leaves {
             if state.crashed > 0 || state.paused > 0 {
-                self.nemesis.had_no_occasion(index);
+                self.nemesis.mark_not_triggered(index);
                 return None;
             }
-            state.left.push(index);
-            self.nemesis.asked_to_leave(index);
-            return (state.left.len() == 1).then_some(Event::Leave(node));
+            state.leave_faults.push(index);
+            self.nemesis.note_leave_requested(index);
+            return (state.leave_faults.len() == 1).then_some(Event::Leave(node));
         }
-        let before = state.left.len();
-        state.left.retain(|fault| *fault != index);
-        match (before - state.left.len(), state.left.len()) {
+        let before = state.leave_faults.len();
+        state.leave_faults.retain(|fault| *fault != index);
+        match (before - state.leave_faults.len(), state.leave_faults.len()) {
             (0, _) => {
-                self.nemesis.had_no_occasion(index);
+                self.nemesis.mark_not_triggered(index);
                 None
             }
             (_, 0) => self.join(node),
@@ -731,29 +743,29 @@ impl<M: Clone> Simulation<M> {
         }
     }
 
-    /// Tells the first other node that hears it to remove a node.
+    /// Requests that the first other node that is neither down nor paused remove a node.
     fn remove(&mut self, index: usize, node: u32) -> Option<Event<M>> {
-        let hears = |state: &NodeState<M>| state.crashed == 0 && state.paused == 0;
+        let is_running = |state: &NodeState<M>| state.crashed == 0 && state.paused == 0;
         let mut others = (0..).zip(&self.nodes).filter(|(other, _)| *other != node);
-        let Some((by, _)) = others.find(|(_, state)| hears(state)) else {
-            self.nemesis.had_no_occasion(index);
+        let Some((by, _)) = others.find(|(_, state)| is_running(state)) else {
+            self.nemesis.mark_not_triggered(index);
             return None;
         };
-        self.nodes.get_mut(node as usize)?.left.push(index);
-        self.nemesis.asked_to_leave(index);
+        self.nodes.get_mut(node as usize)?.leave_faults.push(index);
+        self.nemesis.note_leave_requested(index);
         Some(Event::Remove { node, by })
     }
 
-    /// Tells a node to join again; if it is down or paused, retries later.
+    /// Requests that a node rejoin; if it is down or paused, retries later.
     fn join(&mut self, node: u32) -> Option<Event<M>> {
         let state = self.nodes.get_mut(node as usize)?;
-        if !state.left.is_empty() {
-            // Another fault has told it to leave in the meantime.
+        if !state.leave_faults.is_empty() {
+            // Another fault has made it leave in the meantime.
             return None;
         }
         if state.crashed > 0 || state.paused > 0 {
-            let again = self.now + JOIN_RETRY;
-            self.queue.push(again, Scheduled::Join(node));
+            let retry_at = self.now + JOIN_RETRY_DELAY;
+            self.queue.push(retry_at, Scheduled::Join(node));
             return None;
         }
         Some(Event::Join(node))
@@ -814,7 +826,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_of_one_clock_add_up_and_are_taken_back() {
+    fn faults_of_one_clock_add_up_and_are_reverted() {
         let clock = |jump_ns, drift_ppm| FaultKind::Clock {
             node: 1,
             jump_ns,
@@ -822,7 +834,7 @@ mod tests {
         };
         let mut simulation =
             simulation(&[fault(clock(-7, 100), 5, 20), fault(clock(3, -40), 10, 30)]);
-        let mut told = Vec::new();
+        let mut changes = Vec::new();
         while let Some(event) = simulation.next_event() {
             let Event::Clock {
                 node: 1,
@@ -833,7 +845,7 @@ mod tests {
                 panic!("{event:?}");
             };
             let wrong = simulation.clock_is_wrong(1);
-            told.push((simulation.now().0, jump_ns, drift_ppm, wrong));
+            changes.push((simulation.now().0, jump_ns, drift_ppm, wrong));
             if simulation.now() == Nanos(20) {
                 simulation.note_clock_used(1);
             }
@@ -844,14 +856,14 @@ mod tests {
             (20, 7, -40, true),
             (30, -3, 0, false),
         ];
-        assert_eq!(told, expected);
+        assert_eq!(changes, expected);
         let used = simulation.fault_records();
         let used: Vec<u64> = used.iter().map(FaultRecord::affected).collect();
         assert_eq!(used, [0, 1], "only the one that was active then");
     }
 
     #[test]
-    fn a_crash_drops_messages_and_timers_of_that_life() {
+    fn a_crash_drops_messages_and_timers_of_that_incarnation() {
         let mut simulation = simulation(&[fault(FaultKind::Crash { node: 1 }, 5, 20)]);
         simulation.send(Address::Node(0), Address::Node(1), 7);
         simulation.set_timer(1, Nanos(30), 1);
@@ -867,7 +879,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stop_is_a_crash_in_good_order() {
+    fn a_stopped_node_restarts_after_an_overlapping_crash_ends() {
         let mut simulation = simulation(&[
             fault(FaultKind::Stop { node: 1 }, 5, 20),
             fault(FaultKind::Crash { node: 1 }, 7, 30),
@@ -878,7 +890,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_of_the_leader_finds_it() {
+    fn a_leader_fault_targets_the_current_leader() {
         let cut = FaultKind::Leader(LeaderFault::Partition);
         let crash = FaultKind::Leader(LeaderFault::Crash);
         let faults = [
@@ -911,7 +923,7 @@ mod tests {
     }
 
     #[test]
-    fn what_becomes_of_messages_is_recorded() {
+    fn the_trace_records_the_fate_of_messages() {
         let mut simulation = simulation(&[fault(FaultKind::Crash { node: 1 }, 15, 40)]);
         simulation.record();
         simulation.send(Address::Node(0), Address::Node(1), 1);
@@ -919,7 +931,7 @@ mod tests {
         simulation.send(Address::Node(0), Address::Node(1), 2);
         while simulation.next_event().is_some() {}
         let trace = simulation.take_trace();
-        let told: Vec<String> = trace
+        let lines: Vec<String> = trace
             .iter()
             .map(|traced| match &traced.what {
                 Happening::Message { fate, message, .. } => {
@@ -936,11 +948,11 @@ mod tests {
             "25 AtDeadNode 2",
             "40 Restart(1)",
         ];
-        assert_eq!(told, expected);
+        assert_eq!(lines, expected);
     }
 
     #[test]
-    fn what_is_late_happens_late() {
+    fn overdue_events_happen_at_the_current_time() {
         let mut simulation = simulation(&[]);
         simulation.set_alarm(Nanos(5), 1);
         simulation.advance_to(Nanos(8));
@@ -961,7 +973,7 @@ mod tests {
     }
 
     #[test]
-    fn what_arrives_when_a_pause_ends_comes_after_what_it_held_back() {
+    fn the_backlog_of_a_pause_is_delivered_before_new_messages() {
         let mut simulation = simulation(&[fault(FaultKind::Pause { node: 1 }, 5, 50)]);
         simulation.send(Address::Node(0), Address::Node(1), 1);
         simulation.set_alarm(Nanos(40), 0);
@@ -977,7 +989,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_swallows_what_is_on_its_way() {
+    fn a_partition_drops_messages_in_flight() {
         let cut = FaultKind::Partition {
             shape: PartitionShape::OneWay,
             cut: vec![(0, 1)],
@@ -990,7 +1002,7 @@ mod tests {
     }
 
     #[test]
-    fn healing_ends_what_is_active_and_lets_nothing_begin() {
+    fn healing_ends_active_faults_and_cancels_later_ones() {
         let mut simulation = simulation(&[
             fault(FaultKind::Crash { node: 0 }, 5, 90),
             fault(FaultKind::Crash { node: 1 }, 50, 60),

@@ -1,16 +1,16 @@
-//! Faults that wait for a moment at which a leader knows more than the others.
+//! Leader faults that wait for a trigger: a point at which the leader knows more than the others.
 
 use super::{Address, Moment, Scheduled, Simulation};
 
 impl<M: Clone> Simulation<M> {
     /// The number of nodes.
-    pub(super) fn size(&self) -> u32 {
+    pub(super) fn node_count(&self) -> u32 {
         u32::try_from(self.nodes.len()).unwrap_or(u32::MAX)
     }
 
-    /// Notes that a message leaves its sender, if that matters to any fault. O(1) unless a fault begins.
-    pub(super) fn note_sending(&mut self, from: Address, to: Address) {
-        if self.until.is_none() {
+    /// Notes that a message is sent, if any fault targets leaders. O(1) unless a fault begins.
+    pub(super) fn note_send(&mut self, from: Address, to: Address) {
+        if self.awaiting_trigger.is_none() {
             return;
         }
         match (from, to) {
@@ -18,53 +18,61 @@ impl<M: Clone> Simulation<M> {
             (Address::Node(from), Address::Node(to))
                 if self.leadership.takes_over(from, to, self.now) =>
             {
-                self.hit_at(Moment::Takeover, from);
+                self.trigger(Moment::Takeover, from);
             }
-            (Address::Node(node), Address::Client(_)) => self.hit_leader_at(Moment::Answer, node),
+            (Address::Node(node), Address::Client(_)) => {
+                self.trigger_if_leader(Moment::Answer, node)
+            }
             _ => {}
         }
     }
 
-    /// Notes that a message reaches a node, if that matters to any fault. O(1) unless a fault begins.
+    /// Notes that a message reaches a node, if any fault targets leaders. O(1) unless a fault begins.
     pub(super) fn note_arrival(&mut self, from: Address, to: u32) {
-        if self.until.is_none() {
+        if self.awaiting_trigger.is_none() {
             return;
         }
         match from {
             Address::Node(from) if from == to => {}
             Address::Node(from) => self.leadership.arrive(from, to, self.now),
-            Address::Client(_) => self.hit_leader_at(Moment::Request, to),
+            Address::Client(_) => self.trigger_if_leader(Moment::Request, to),
         }
     }
 
-    /// Notes that a client's request that changes something reaches a node. O(1) unless a fault begins.
+    /// Notes that a client's write request reaches a node. O(1) unless a fault begins.
     pub fn note_write(&mut self, node: u32) {
-        if self.until.is_some() {
-            self.hit_leader_at(Moment::Write, node);
+        if self.awaiting_trigger.is_some() {
+            self.trigger_if_leader(Moment::Write, node);
         }
     }
 
-    fn hit_leader_at(&mut self, moment: Moment, node: u32) {
+    fn trigger_if_leader(&mut self, moment: Moment, node: u32) {
         if self.leadership.leader() == Some(node) {
-            self.hit_at(moment, node);
+            self.trigger(moment, node);
         }
     }
 
-    /// Begins the oldest waiting fault if it waits for this moment, before anything else happens. What other
-    /// nodes suffer ends: the node before it is back at once, with all that it wrote.
-    fn hit_at(&mut self, moment: Moment, node: u32) {
-        let until = self.until.as_mut();
-        let next = until.and_then(|until| until.pop_front_if(|(next, _)| *next == moment));
+    /// Begins the oldest waiting fault if this is its trigger, before any other event. Active partitions, pauses, stops
+    /// and crashes end, so the previous target is back at once, with all that it wrote.
+    fn trigger(&mut self, moment: Moment, node: u32) {
+        let awaiting_trigger = self.awaiting_trigger.as_mut();
+        let next = awaiting_trigger.and_then(|awaiting_trigger| {
+            awaiting_trigger.pop_front_if(|(next, _)| *next == moment)
+        });
         let Some((_, index)) = next else { return };
-        let Some((_, fault)) = self.nemesis.of_leader(index) else {
+        let Some((_, fault)) = self.nemesis.unresolved_leader_fault(index) else {
             return;
         };
-        self.nemesis.hit(index, fault.of(node, self.size()));
-        let relieved = self.nemesis.active_at_nodes().map(Scheduled::FaultEnds);
-        for event in relieved.chain([Scheduled::FaultBegins(index)]) {
+        self.nemesis
+            .resolve_leader_fault(index, fault.of(node, self.node_count()));
+        let ending = self
+            .nemesis
+            .active_leader_capable()
+            .map(Scheduled::FaultEnds);
+        for event in ending.chain([Scheduled::FaultBegins(index)]) {
             self.queue.push_before(self.now, event);
         }
-        let end = self.now + self.nemesis.span(index);
+        let end = self.now + self.nemesis.duration(index);
         self.queue.push(end, Scheduled::FaultEnds(index));
     }
 }
@@ -109,24 +117,24 @@ mod tests {
                     return None;
                 };
                 assert_eq!(*shape, PartitionShape::SingleNode);
-                let alone =
+                let isolated =
                     (0..3).find(|node| cut.iter().all(|(from, to)| [from, to].contains(&node)));
-                Some((alone?, record.began?.0, record.ended.map(|end| end.0)))
+                Some((isolated?, record.began?.0, record.ended.map(|end| end.0)))
             });
         begun.collect()
     }
 
     #[test]
-    fn a_leader_is_hit_when_only_it_knows_and_the_one_before_it_is_back() {
+    fn a_trigger_isolates_the_leader_and_heals_the_previous_one() {
         let mut simulation = simulation(&[Moment::Answer, Moment::Takeover, Moment::Request]);
         let [a, b, c] = N;
         deliver(&mut simulation, &[(b, a)]);
         deliver(&mut simulation, &[(a, b), (a, c)]);
         let first = simulation.now().0;
-        // Its answer arrives, but not what it tells the others at the same time.
+        // Its response arrives, but not the messages that it sends to the others at the same time.
         assert_eq!(deliver(&mut simulation, &[(a, CLIENT), (a, b), (a, c)]), 1);
         assert_eq!(cut_off(&simulation), [(0, first, None)]);
-        // After some silence b asks for votes, gets one, and takes over.
+        // After an election timeout b requests votes, gets one, and takes over.
         simulation.advance_to(Nanos::from_millis(150));
         assert_eq!(deliver(&mut simulation, &[(b, a), (b, c)]), 1);
         assert_eq!(deliver(&mut simulation, &[(c, b)]), 1);
@@ -149,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_may_wait_for_a_request_that_changes_something() {
+    fn a_write_request_can_be_the_trigger() {
         let mut simulation = simulation(&[Moment::Write]);
         let [a, b, c] = N;
         deliver(&mut simulation, &[(a, b), (b, a), (a, c), (c, a)]);

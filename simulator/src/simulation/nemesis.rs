@@ -1,14 +1,14 @@
 //! The nemesis: applies the faults of a plan during a run, and counts what each of them affected.
 //!
-//! An active fault need not affect anything: perhaps no message is sent while links are cut. So every effect
-//! is charged, when it shows, to the faults that could have caused it. Effects are: a message that is lost,
-//! dropped at a cut link, overtaken, delivered twice, held back by a pause or sent to a dead node; a record
-//! that a crash loses; a use of a wrong clock. If several faults of a kind are active at once, each of them
-//! is charged.
+//! An active fault need not affect anything: perhaps no message is sent while links are cut. So every effect is
+//! attributed, when it is observed, to the faults that could have caused it. Effects are: a message that is lost,
+//! dropped at a cut link, overtaken, delivered twice, held back by a pause or sent to a dead node; a record that a
+//! crash loses; a use of a skewed clock. If several faults of a kind are active at once, the effect is attributed to
+//! each.
 //!
-//! Some effects show later than their cause: a message is overtaken when it arrives, by one that was sent
-//! while a fault was active. Messages therefore carry the *epoch* in which they were sent. A new epoch begins
-//! whenever a fault begins or ends, so a fault is active either throughout an epoch or not at all.
+//! Some effects are observed later than their cause: a message is overtaken when it arrives, by one that was sent while
+//! a fault was active. Messages therefore carry the *epoch* in which they were sent. A new epoch begins whenever a
+//! fault begins or ends, so a fault is active either throughout an epoch or not at all.
 //!
 //! Each effect costs O(faults); without effects there is no cost.
 
@@ -31,15 +31,14 @@ pub struct FaultRecord {
     pub messages: u64,
     /// The first of these messages, at most [`FaultRecord::SHOWN`].
     pub first: Vec<AffectedMessage>,
-    /// It killed a node at one of the node's file operations.
+    /// Whether it killed a node at a crash point, that is, at a file operation.
     pub fell: bool,
-    /// A node used its clock while this fault made it wrong.
+    /// Whether a node used its clock while this fault skewed it.
     pub clock_used: bool,
-    /// A node was told to leave the cluster.
+    /// Whether a node was requested to leave the cluster.
     pub told: bool,
-    /// The number of unsynced records that a crash lost, of unsynced files that a power loss set back, or of both that are
-    /// newer than the copy of a disk that was put back;
-    /// `None` where that is not known, and for other faults.
+    /// The number of unsynced records that a crash lost, of unsynced files that a power loss rolled back, or of both
+    /// that are newer than a restored backup. `None` where that is not known, and for other faults.
     pub unsynced: Option<u64>,
 }
 
@@ -57,28 +56,28 @@ impl FaultRecord {
 /// A message that a fault affected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AffectedMessage {
-    /// When the effect showed: at sending for what was lost, else at arrival.
+    /// When the effect was observed: at sending for lost messages, otherwise at arrival.
     pub at: Nanos,
-    /// Who sent it.
+    /// The sender.
     pub from: Address,
     /// The intended receiver.
     pub to: Address,
 }
 
-/// The number of a part of the run during which no fault begins or ends.
+/// The number of an interval of the run during which no fault begins or ends.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Epoch(u32);
 
 /// All faults of a run.
 #[derive(Debug)]
 pub(super) struct Nemesis {
-    faults: Vec<Tracked>,
+    faults: Vec<TrackedFault>,
     /// The current epoch.
     epoch: Epoch,
 }
 
 #[derive(Debug)]
-struct Tracked {
+struct TrackedFault {
     fault: Fault,
     /// The first epoch in which it is active, and the first in which it is no longer.
     active: std::ops::Range<Epoch>,
@@ -90,7 +89,7 @@ const NEVER: Epoch = Epoch(u32::MAX);
 impl Nemesis {
     /// The faults of a plan, none of them active yet.
     pub(super) fn new(faults: &[Fault]) -> Self {
-        let tracked = faults.iter().map(|fault| Tracked {
+        let tracked = faults.iter().map(|fault| TrackedFault {
             fault: fault.clone(),
             active: NEVER..NEVER,
             record: FaultRecord::default(),
@@ -108,20 +107,23 @@ impl Nemesis {
 
     /// The positions of the faults that are active. O(faults).
     pub(super) fn active(&self) -> impl Iterator<Item = usize> {
-        let active = |(index, tracked): (usize, &Tracked)| {
+        let active = |(index, tracked): (usize, &TrackedFault)| {
             tracked.active.contains(&self.epoch).then_some(index)
         };
         self.faults.iter().enumerate().filter_map(active)
     }
 
-    /// The positions of the active faults that a leader could have, too. O(faults).
-    pub(super) fn active_at_nodes(&self) -> impl Iterator<Item = usize> {
+    /// The positions of the active faults of the kinds that can target a leader. O(faults).
+    pub(super) fn active_leader_capable(&self) -> impl Iterator<Item = usize> {
         self.active()
             .filter(|index| self.faults[*index].fault.what.name().is_of_leaders())
     }
 
-    /// What is to happen to the leader, if the fault is to hit it and has not yet. O(1).
-    pub(super) fn of_leader(&self, index: usize) -> Option<(Option<Moment>, LeaderFault)> {
+    /// The trigger and kind of a leader fault; `None` for other faults, or once it is resolved to a node. O(1).
+    pub(super) fn unresolved_leader_fault(
+        &self,
+        index: usize,
+    ) -> Option<(Option<Moment>, LeaderFault)> {
         match self.faults[index].fault.what {
             FaultKind::Leader(fault) => Some((None, fault)),
             FaultKind::LeaderAt(moment, fault) => Some((Some(moment), fault)),
@@ -129,16 +131,16 @@ impl Nemesis {
         }
     }
 
-    /// How long a fault is planned to last. O(1).
-    pub(super) fn span(&self, index: usize) -> Nanos {
+    /// The planned duration of a fault. O(1).
+    pub(super) fn duration(&self, index: usize) -> Nanos {
         let Fault {
             begin_ns, end_ns, ..
         } = self.faults[index].fault;
         end_ns.since(begin_ns)
     }
 
-    /// Replaces a fault of the leader by the same fault of the node that is leading now. O(1).
-    pub(super) fn hit(&mut self, index: usize, what: FaultKind) {
+    /// Replaces a leader fault by the corresponding fault of the current leader. O(1).
+    pub(super) fn resolve_leader_fault(&mut self, index: usize, what: FaultKind) {
         self.faults[index].fault.what = what;
     }
 
@@ -165,33 +167,32 @@ impl Nemesis {
     }
 
     /// Records that a fault that was already active has now killed its node. Returns how the node dies.
-    pub(super) fn crashed(&mut self, index: usize, now: Nanos) -> Option<Death> {
-        let Tracked { fault, record, .. } = &mut self.faults[index];
+    pub(super) fn note_crash(&mut self, index: usize, now: Nanos) -> Option<Death> {
+        let TrackedFault { fault, record, .. } = &mut self.faults[index];
         record.began = Some(now);
         record.fell = true;
         fault.what.death()
     }
 
     /// Records that a fault made a node leave the cluster.
-    pub(super) fn asked_to_leave(&mut self, index: usize) {
+    pub(super) fn note_leave_requested(&mut self, index: usize) {
         self.faults[index].record.told = true;
     }
 
     /// Records that a fault never took effect, as if it had not begun.
-    pub(super) fn had_no_occasion(&mut self, index: usize) {
+    pub(super) fn mark_not_triggered(&mut self, index: usize) {
         let record = &mut self.faults[index].record;
         (record.began, record.ended) = (None, None);
     }
 
-    /// Charges an effect on a message to the faults that were active in `epoch` and could have caused it.
-    /// O(faults).
-    pub(super) fn charge(
+    /// Attributes an effect on a message to the faults that were active in `epoch` and could have caused it. O(faults).
+    pub(super) fn attribute(
         &mut self,
         epoch: Epoch,
         message: AffectedMessage,
         could_cause: impl Fn(&FaultKind) -> bool,
     ) {
-        for Tracked {
+        for TrackedFault {
             fault,
             active,
             record,
@@ -206,8 +207,8 @@ impl Nemesis {
         }
     }
 
-    /// Charges unsynced data that a node lost to the active faults of this kind that killed it. O(faults).
-    pub(super) fn charge_unsynced(&mut self, node: u32, by: FaultName, records: u64) {
+    /// Attributes unsynced data that a node lost to the active faults of this kind that killed it. O(faults).
+    pub(super) fn attribute_unsynced(&mut self, node: u32, by: FaultName, records: u64) {
         for tracked in &mut self.faults {
             let what = &tracked.fault.what;
             let kills = what.name() == by && what.takes_down(Address::Node(node));
@@ -217,8 +218,8 @@ impl Nemesis {
         }
     }
 
-    /// Charges a node's use of its clock to the faults that make it wrong. O(faults).
-    pub(super) fn charge_clock(&mut self, used_by: u32) {
+    /// Attributes a node's use of its clock to the faults that skew it. O(faults).
+    pub(super) fn attribute_clock_use(&mut self, used_by: u32) {
         for tracked in &mut self.faults {
             let wrong = matches!(tracked.fault.what, FaultKind::Clock { node, jump_ns, drift_ppm }
                     if node == used_by && (jump_ns, drift_ppm) != (0, 0));
@@ -245,11 +246,11 @@ mod tests {
     const N2: Address = Address::Node(1);
     const CLIENT: Address = Address::Client(0);
 
-    /// Two nodes with latencies from 10 ns to `longest`.
-    fn simulation(longest: u64, faults: &[(FaultKind, u64, u64)]) -> Simulation<u32> {
+    /// Two nodes with latencies from 10 ns to `max_latency`.
+    fn simulation(max_latency: u64, faults: &[(FaultKind, u64, u64)]) -> Simulation<u32> {
         let latency = Latency::Uniform {
             min_ns: Nanos(10),
-            max_ns: Nanos(longest),
+            max_ns: Nanos(max_latency),
         };
         let plan = NetworkPlan {
             seed: 1,
@@ -307,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn what_lasts_without_a_message_affects_nothing() {
+    fn faults_without_traffic_affect_nothing() {
         let duplication = FaultKind::Duplication {
             probability_ppm: CERTAIN,
         };
@@ -341,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_is_charged_to_every_active_fault_that_could_be_the_cause() {
+    fn a_message_is_attributed_to_every_active_fault_that_could_be_the_cause() {
         let faults = [
             (cut(), 20, 100),
             (cut(), 60, 200),
@@ -370,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn loss_is_charged_for_the_links_that_it_may_touch() {
+    fn loss_is_attributed_by_link() {
         let client_loss = FaultKind::ClientLoss {
             probability_ppm: CERTAIN,
         };
@@ -381,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn overtaken_is_what_arrives_after_a_later_message_of_its_link() {
+    fn a_message_is_reordered_if_it_arrives_after_a_later_one_of_its_link() {
         let sends: Vec<_> = (1..=50).map(|at| (at, N1, N2)).collect();
         let faults = [(FaultKind::Reorder, 0, 60), (FaultKind::Reorder, 600, 700)];
         let mut reordered = simulation(500, &faults);
@@ -397,13 +398,13 @@ mod tests {
         let sends: Vec<_> = (0..50u32)
             .map(|client| (1, Address::Client(client), N2))
             .collect();
-        let mut apart = simulation(500, &faults);
-        assert!(!run(&mut apart, &sends).is_sorted());
-        assert_eq!(affected(&apart), [0, 0]);
+        let mut separate_links = simulation(500, &faults);
+        assert!(!run(&mut separate_links, &sends).is_sorted());
+        assert_eq!(affected(&separate_links), [0, 0]);
     }
 
     #[test]
-    fn nothing_is_overtaken_that_never_arrives() {
+    fn undelivered_messages_do_not_count_as_reordered() {
         // The link is already cut when the overtaken messages arrive.
         let faults = [(FaultKind::Reorder, 0, 60), (cut(), 61, 5_000)];
         let mut simulation = simulation(4_000, &faults);
@@ -414,7 +415,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_counts_as_doubled_when_it_was_delivered_twice() {
+    fn a_message_counts_as_duplicated_when_it_was_delivered_twice() {
         let duplication = FaultKind::Duplication {
             probability_ppm: CERTAIN,
         };
@@ -430,7 +431,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_down_or_paused_is_affected_by_what_comes_for_it() {
+    fn messages_to_a_down_or_paused_node_count_as_affected() {
         let crash = (FaultKind::Crash { node: 1 }, 20, 100);
         let stop = (FaultKind::Stop { node: 0 }, 20, 100);
         let mut down = simulation(10, &[crash, stop]);
@@ -448,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_synced_is_charged_to_the_crash_that_lost_it() {
+    fn unsynced_records_are_attributed_to_the_crash_that_lost_them() {
         let faults = [
             (FaultKind::Crash { node: 1 }, 20, 100),
             (FaultKind::Crash { node: 0 }, 20, 100),
@@ -464,7 +465,7 @@ mod tests {
     }
 
     #[test]
-    fn files_that_were_set_back_are_charged_to_the_loss_of_power() {
+    fn rolled_back_files_are_attributed_to_the_power_loss() {
         let power_loss = |nth| FaultKind::PowerLoss {
             node: 1,
             nth,
@@ -476,7 +477,7 @@ mod tests {
             (power_loss(Some(2)), 200, 300),
         ];
         let mut simulation = simulation(10, &faults);
-        let happens = |event: &Option<Event<u32>>| {
+        let is_power_loss = |event: &Option<Event<u32>>| {
             matches!(
                 event,
                 Some(Event::Die {
@@ -485,7 +486,7 @@ mod tests {
                 })
             )
         };
-        while !happens(&simulation.next_event()) {}
+        while !is_power_loss(&simulation.next_event()) {}
         simulation.note_unsynced(1, FaultName::PowerLoss, 3);
         assert_eq!(affected(&simulation), [0, 3, 0]);
         // Two faults wait for a file operation; the first of them kills the node.
@@ -495,7 +496,7 @@ mod tests {
     }
 
     #[test]
-    fn what_never_began_has_no_times_and_what_heals_ends_early() {
+    fn healing_ends_active_faults_early_and_leaves_later_ones_without_times() {
         let mut simulation = simulation(10, &[(loss(), 5, 90), (loss(), 50, 60)]);
         simulation.set_alarm(Nanos(30), 0);
         assert!(matches!(simulation.next_event(), Some(Event::Alarm(0))));

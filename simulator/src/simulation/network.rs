@@ -31,8 +31,8 @@ pub struct NetworkPlan {
     /// a program receives them together and becomes idle only after all of them.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub together_ns: Nanos,
-    /// Whether the fate of a message follows from the moment at which it is sent and from its link. Otherwise the
-    /// messages before it count too, and a plan with one request less is quite another run.
+    /// Whether the fate of a message is a function of its send time and its link. Otherwise it also depends on all
+    /// earlier messages, and removing one request from a plan gives a very different run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub steady: bool,
 }
@@ -62,11 +62,11 @@ pub struct Link {
 pub struct Traffic {
     /// Messages handed to the network, copies not counted.
     pub sent: u64,
-    /// Those of them that a node sent to another one.
+    /// Of those, the messages from one node to another.
     pub between: u64,
     /// Messages that arrived, copies counted.
     pub delivered: u64,
-    /// Messages lost by chance.
+    /// Messages lost at random.
     pub lost: u64,
     /// Messages lost at a cut link.
     pub cut: u64,
@@ -92,36 +92,36 @@ impl Traffic {
     }
 }
 
-/// What the network does with a message that is sent.
+/// The outcome of sending a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Carriage {
+pub(super) enum SendOutcome {
     /// It is lost at a cut link.
     Cut,
-    /// It is lost by chance.
+    /// It is lost at random.
     Lost,
-    /// It is on its way.
-    OnItsWay {
+    /// It is in flight.
+    InFlight {
         /// When it arrives.
         first: Nanos,
         /// When its duplicate arrives, if there is one.
         second: Option<Nanos>,
         /// Identifies the message on arrival.
-        stamp: Stamp,
+        tag: MessageTag,
     },
 }
 
 /// Identifies a message on arrival, to detect duplicates and reordering.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Stamp {
+pub(super) struct MessageTag {
     /// Its number on its link, from 1; a duplicate has the same.
     number: u32,
-    /// When it was sent.
-    pub(super) sent: Epoch,
-    /// It was duplicated.
-    doubled: bool,
+    /// The epoch in which it was sent.
+    pub(super) epoch: Epoch,
+    /// Whether it was duplicated.
+    duplicated: bool,
 }
 
-impl Stamp {
+impl MessageTag {
     /// The message's number on its link, from 1.
     pub(super) const fn number(self) -> u32 {
         self.number
@@ -134,8 +134,8 @@ pub(super) struct Arrival {
     /// If a message sent later on the same link has arrived before: the epoch in which that one was
     /// sent.
     pub(super) overtaken_by: Option<Epoch>,
-    /// The same message has arrived before.
-    pub(super) again: bool,
+    /// Whether the same message has arrived before.
+    pub(super) is_duplicate: bool,
 }
 
 /// A directed link between two nodes, or between a client and a node.
@@ -149,29 +149,29 @@ struct LinkState {
     arrived: (u32, Epoch),
 }
 
-/// What the fates of messages follow from if nothing else is to change them.
+/// Derives a seed for each message, so that its fate does not depend on unrelated messages.
 #[derive(Clone, Copy, Debug, Default)]
-struct Steady {
+struct MessageSeeder {
     seed: u64,
-    /// When and on which link the last message was sent, and how many were before it then.
+    /// The time and link of the last message, and the number of consecutive messages before it with the same ones.
     last: (Nanos, [u64; 2], u64),
 }
 
-impl Steady {
-    /// The seed for the next message. Clients are all alike, since shrinking changes their numbers.
-    fn seed_of(&mut self, now: Nanos, from: Address, to: Address) -> u64 {
+impl MessageSeeder {
+    /// Returns the seed for the next message. All clients hash alike, since shrinking renumbers them.
+    fn next_seed(&mut self, now: Nanos, from: Address, to: Address) -> u64 {
         let link = [from, to].map(|end| match end {
             Address::Node(node) => u64::from(node) + 1,
             Address::Client(_) => 0,
         });
-        let (moment, last, before) = self.last;
-        let before = if (moment, last) == (now, link) {
-            before + 1
+        let (last_time, last_link, sequence) = self.last;
+        let sequence = if (last_time, last_link) == (now, link) {
+            sequence + 1
         } else {
             0
         };
-        self.last = (now, link, before);
-        [now.0, link[0], link[1], before]
+        self.last = (now, link, sequence);
+        [now.0, link[0], link[1], sequence]
             .into_iter()
             .fold(self.seed, mixed)
     }
@@ -182,11 +182,11 @@ impl Steady {
 pub(super) struct Network {
     nodes: usize,
     client_latency: Latency,
-    together: Nanos,
-    /// By sender × nodes + receiver.
+    batch_interval: Nanos,
+    /// The latency of each link, at index sender × nodes + receiver.
     node_latency: Vec<Latency>,
     /// The number of active partitions that cut each link, with the same index.
-    severed: Vec<u32>,
+    partition_counts: Vec<u32>,
     /// Every link; see [`Network::link`].
     links: Vec<LinkState>,
     /// Duplicated messages of which exactly one copy has arrived, by link and number.
@@ -200,8 +200,8 @@ pub(super) struct Network {
     latency: Random,
     loss: Random,
     duplication: Random,
-    /// If fates are [steady](NetworkPlan::steady), what they follow from.
-    steady: Option<Steady>,
+    /// The source of per-message seeds, if the network is [steady](NetworkPlan::steady).
+    seeder: Option<MessageSeeder>,
     /// The message counts so far.
     pub(super) traffic: Traffic,
 }
@@ -224,9 +224,9 @@ impl Network {
         Self {
             nodes,
             client_latency: plan.client_latency,
-            together: plan.together_ns,
+            batch_interval: plan.together_ns,
             node_latency,
-            severed: vec![0; nodes * nodes],
+            partition_counts: vec![0; nodes * nodes],
             links: vec![LinkState::default(); nodes * nodes],
             arrived_once: BTreeSet::new(),
             reorder: 0,
@@ -237,21 +237,21 @@ impl Network {
             latency: Random::new(plan.seed, Purpose::Latency),
             loss: Random::new(plan.seed, Purpose::Loss),
             duplication: Random::new(plan.seed, Purpose::Duplication),
-            steady: plan.steady.then(|| Steady {
+            seeder: plan.steady.then(|| MessageSeeder {
                 seed: plan.seed,
-                ..Steady::default()
+                ..MessageSeeder::default()
             }),
             traffic: Traffic::default(),
         }
     }
 
-    /// Applies the begin or end of a network fault; ignores faults of nodes.
+    /// Applies the start or end of a network fault; ignores faults of nodes.
     pub(super) fn apply(&mut self, fault: &FaultKind, begins: bool) {
-        let adjust = |level: &mut u32, by: u32| {
-            *level = if begins {
-                level.saturating_add(by)
+        let adjust = |total: &mut u32, by: u32| {
+            *total = if begins {
+                total.saturating_add(by)
             } else {
-                level.saturating_sub(by)
+                total.saturating_sub(by)
             };
         };
         match fault {
@@ -269,8 +269,8 @@ impl Network {
             FaultKind::Partition { cut, .. } => {
                 for &(from, to) in cut {
                     let link = from as usize * self.nodes + to as usize;
-                    if let Some(level) = self.severed.get_mut(link) {
-                        adjust(level, 1);
+                    if let Some(total) = self.partition_counts.get_mut(link) {
+                        adjust(total, 1);
                     }
                 }
             }
@@ -293,7 +293,7 @@ impl Network {
     pub(super) fn is_cut(&self, from: Address, to: Address) -> bool {
         match (from, to) {
             (Address::Node(from), Address::Node(to)) => {
-                self.severed[from as usize * self.nodes + to as usize] > 0
+                self.partition_counts[from as usize * self.nodes + to as usize] > 0
             }
             _ => false,
         }
@@ -306,10 +306,10 @@ impl Network {
         epoch: Epoch,
         from: Address,
         to: Address,
-    ) -> Carriage {
+    ) -> SendOutcome {
         self.traffic.sent += 1;
-        if let Some(steady) = &mut self.steady {
-            let seed = steady.seed_of(now, from, to);
+        if let Some(seeder) = &mut self.seeder {
+            let seed = seeder.next_seed(now, from, to);
             self.latency = Random::new(seed, Purpose::Latency);
             self.loss = Random::new(seed, Purpose::Loss);
             self.duplication = Random::new(seed, Purpose::Duplication);
@@ -319,47 +319,50 @@ impl Network {
         self.traffic.between += u64::from(between);
         if self.is_cut(from, to) {
             self.traffic.cut += 1;
-            return Carriage::Cut;
+            return SendOutcome::Cut;
         }
         let (loss_ppm, duplication_ppm) = match (from, to) {
-            // This is how a node asks a service.
+            // A message from a node to itself is for a service.
             (Address::Node(from), Address::Node(to)) if from == to => (self.service_loss_ppm, 0),
             (Address::Node(_), Address::Node(_)) => (self.loss_ppm, self.duplication_ppm),
             _ => (self.client_loss_ppm, 0),
         };
         if self.loss.chance_ppm(loss_ppm) {
             self.traffic.lost += 1;
-            return Carriage::Lost;
+            return SendOutcome::Lost;
         }
         let link = self.link(from, to);
         let latency = match (from, to) {
             (Address::Node(_), Address::Node(_)) => self.node_latency[link],
             _ => self.client_latency,
         };
-        let together = match to {
-            Address::Node(_) => self.together.0.max(1),
+        let batch_interval = match to {
+            Address::Node(_) => self.batch_interval.0.max(1),
             Address::Client(_) => 1,
         };
         // Rounding up keeps the order of arrivals.
-        let at = |arrival: Nanos| Nanos(arrival.0.div_ceil(together).saturating_mul(together));
-        let first = at(self.arrival(now, link, latency));
-        let doubled = self.duplication.chance_ppm(duplication_ppm);
-        let second = doubled.then(|| at(self.arrival(now, link, latency)));
+        let at = |arrival: Nanos| {
+            Nanos(
+                arrival
+                    .0
+                    .div_ceil(batch_interval)
+                    .saturating_mul(batch_interval),
+            )
+        };
+        let first = at(self.draw_arrival_time(now, link, latency));
+        let duplicated = self.duplication.chance_ppm(duplication_ppm);
+        let second = duplicated.then(|| at(self.draw_arrival_time(now, link, latency)));
         let number = &mut self.links[link].sent;
         *number += 1;
-        let stamp = Stamp {
+        let tag = MessageTag {
             number: *number,
-            sent: epoch,
-            doubled,
+            epoch,
+            duplicated,
         };
-        Carriage::OnItsWay {
-            first,
-            second,
-            stamp,
-        }
+        SendOutcome::InFlight { first, second, tag }
     }
 
-    fn arrival(&mut self, now: Nanos, link: usize, latency: Latency) -> Nanos {
+    fn draw_arrival_time(&mut self, now: Nanos, link: usize, latency: Latency) -> Nanos {
         let drawn = now + latency.draw(&mut self.latency);
         let latest = &mut self.links[link].latest;
         if self.reorder > 0 && drawn < *latest {
@@ -370,23 +373,23 @@ impl Network {
     }
 
     /// Records the delivery of a message. O(1), or O(log duplicates) for a duplicated one.
-    pub(super) fn arrive(&mut self, from: Address, to: Address, stamp: Stamp) -> Arrival {
+    pub(super) fn arrive(&mut self, from: Address, to: Address, tag: MessageTag) -> Arrival {
         self.traffic.delivered += 1;
         let link = self.link(from, to);
-        let again = stamp.doubled && {
-            let copy = (link, stamp.number);
+        let is_duplicate = tag.duplicated && {
+            let copy = (link, tag.number);
             !self.arrived_once.insert(copy) && self.arrived_once.remove(&copy)
         };
         let arrived = &mut self.links[link].arrived;
-        let overtaken_by = (stamp.number < arrived.0).then_some(arrived.1);
+        let overtaken_by = (tag.number < arrived.0).then_some(arrived.1);
         if overtaken_by.is_none() {
-            *arrived = (stamp.number, stamp.sent);
+            *arrived = (tag.number, tag.epoch);
         }
-        self.traffic.duplicated += u64::from(again);
+        self.traffic.duplicated += u64::from(is_duplicate);
         self.traffic.reordered += u64::from(overtaken_by.is_some());
         Arrival {
             overtaken_by,
-            again,
+            is_duplicate,
         }
     }
 
@@ -394,18 +397,18 @@ impl Network {
     /// client and every node, in both directions.
     fn link(&mut self, from: Address, to: Address) -> usize {
         let nodes = self.nodes;
-        let of_client = |client: u32, other: Address, back: usize| {
+        let client_link = |client: u32, other: Address, direction: usize| {
             // Clients never send messages to clients.
             let node = match other {
                 Address::Node(node) => node as usize,
                 Address::Client(_) => 0,
             };
-            nodes * nodes + 2 * (client as usize * nodes + node) + back
+            nodes * nodes + 2 * (client as usize * nodes + node) + direction
         };
         let link = match (from, to) {
             (Address::Node(from), Address::Node(to)) => from as usize * nodes + to as usize,
-            (Address::Client(client), other) => of_client(client, other, 0),
-            (other, Address::Client(client)) => of_client(client, other, 1),
+            (Address::Client(client), other) => client_link(client, other, 0),
+            (other, Address::Client(client)) => client_link(client, other, 1),
         };
         if link >= self.links.len() {
             self.links.resize(link + 1, LinkState::default());
@@ -444,9 +447,14 @@ mod tests {
 
     impl Network {
         /// Sends a message and returns the arrival times of its copies; `None` if it is lost.
-        fn carry(&mut self, at: u64, from: Address, to: Address) -> Option<(Nanos, Option<Nanos>)> {
+        fn send_at(
+            &mut self,
+            at: u64,
+            from: Address,
+            to: Address,
+        ) -> Option<(Nanos, Option<Nanos>)> {
             match self.send(Nanos(at), Epoch::default(), from, to) {
-                Carriage::OnItsWay { first, second, .. } => Some((first, second)),
+                SendOutcome::InFlight { first, second, .. } => Some((first, second)),
                 _ => None,
             }
         }
@@ -457,7 +465,7 @@ mod tests {
         let mut network = network();
         let arrivals = |network: &mut Network| -> Vec<Nanos> {
             (0..200)
-                .filter_map(|at| network.carry(at, ONE, TWO))
+                .filter_map(|at| network.send_at(at, ONE, TWO))
                 .map(|(first, _)| first)
                 .collect()
         };
@@ -469,41 +477,41 @@ mod tests {
     #[test]
     fn links_have_their_own_latency_and_direction() {
         let mut network = network();
-        assert_eq!(network.carry(100, TWO, ONE), Some((Nanos(177), None)));
+        assert_eq!(network.send_at(100, TWO, ONE), Some((Nanos(177), None)));
         let cut = FaultKind::Partition {
             shape: super::super::faults::PartitionShape::OneWay,
             cut: vec![(0, 1)],
         };
         network.apply(&cut, true);
-        assert_eq!(network.carry(0, ONE, TWO), None);
-        assert!(network.carry(200, TWO, ONE).is_some());
+        assert_eq!(network.send_at(0, ONE, TWO), None);
+        assert!(network.send_at(200, TWO, ONE).is_some());
         network.apply(&cut, false);
-        assert!(network.carry(0, ONE, TWO).is_some());
+        assert!(network.send_at(0, ONE, TWO).is_some());
         assert_eq!(network.traffic.cut, 1);
     }
 
     #[test]
-    fn loss_and_duplication_touch_only_their_links() {
+    fn loss_and_duplication_affect_only_their_links() {
         let mut network = network();
         let loss = FaultKind::Loss {
             probability_ppm: CERTAIN,
         };
         let client = Address::Client(3);
         network.apply(&loss, true);
-        assert_eq!(network.carry(0, ONE, TWO), None);
-        assert_eq!(network.carry(0, client, ONE), Some((Nanos(5), None)));
+        assert_eq!(network.send_at(0, ONE, TWO), None);
+        assert_eq!(network.send_at(0, client, ONE), Some((Nanos(5), None)));
         network.apply(&loss, false);
         let duplication = FaultKind::Duplication {
             probability_ppm: CERTAIN,
         };
         network.apply(&duplication, true);
-        let copies = network.carry(0, ONE, TWO);
+        let copies = network.send_at(0, ONE, TWO);
         assert!(copies.is_some_and(|(_, second)| second.is_some()));
-        assert_eq!(network.carry(0, ONE, client), Some((Nanos(5), None)));
+        assert_eq!(network.send_at(0, ONE, client), Some((Nanos(5), None)));
     }
 
     #[test]
-    fn what_a_node_asks_a_service_is_lost_only_on_request() {
+    fn only_service_loss_drops_requests_to_services() {
         let mut network = network();
         let certain = |probability_ppm| {
             [
@@ -515,23 +523,23 @@ mod tests {
         let [loss, client_loss, service_loss] = certain(CERTAIN);
         network.apply(&loss, true);
         network.apply(&client_loss, true);
-        assert!(network.carry(0, ONE, ONE).is_some());
+        assert!(network.send_at(0, ONE, ONE).is_some());
         network.apply(&loss, false);
         network.apply(&client_loss, false);
         network.apply(&service_loss, true);
-        assert_eq!(network.carry(0, ONE, ONE), None);
-        assert!(network.carry(0, ONE, TWO).is_some());
-        assert!(network.carry(0, ONE, Address::Client(0)).is_some());
+        assert_eq!(network.send_at(0, ONE, ONE), None);
+        assert!(network.send_at(0, ONE, TWO).is_some());
+        assert!(network.send_at(0, ONE, Address::Client(0)).is_some());
     }
 
     #[test]
-    fn a_client_does_not_wait_at_one_node_for_its_message_to_another() {
+    fn the_links_of_a_client_to_different_nodes_are_independent() {
         let mut network = network();
         let client = Address::Client(0);
         network.client_latency = Latency::Constant { ns: Nanos(900) };
-        assert_eq!(network.carry(0, client, ONE), Some((Nanos(900), None)));
+        assert_eq!(network.send_at(0, client, ONE), Some((Nanos(900), None)));
         network.client_latency = Latency::Constant { ns: Nanos(5) };
-        assert_eq!(network.carry(1, client, TWO), Some((Nanos(6), None)));
-        assert_eq!(network.carry(1, client, ONE), Some((Nanos(900), None)));
+        assert_eq!(network.send_at(1, client, TWO), Some((Nanos(6), None)));
+        assert_eq!(network.send_at(1, client, ONE), Some((Nanos(900), None)));
     }
 }

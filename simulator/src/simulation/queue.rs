@@ -17,7 +17,7 @@ pub(super) struct Queue<T> {
 }
 
 /// The sequence number of the first ordinary entry; entries of [`Queue::push_before`] have smaller ones.
-const ORDINARY: u64 = 1 << 32;
+const FIRST_ORDINARY_SEQUENCE: u64 = 1 << 32;
 
 /// Ordered by its fields from first to last. Sequence numbers are unique.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,14 +32,14 @@ impl<T> Default for Queue<T> {
         Self {
             heap: BinaryHeap::new(),
             items: Slab::new(),
-            next: ORDINARY,
+            next: FIRST_ORDINARY_SEQUENCE,
             next_before: 0,
         }
     }
 }
 
 impl<T> Queue<T> {
-    /// O(log n).
+    /// Schedules an item after all others of the same time. O(log n).
     pub(super) fn push(&mut self, at: Nanos, item: T) {
         let sequence = self.next;
         self.next += 1;
@@ -71,7 +71,7 @@ impl<T> Queue<T> {
         self.heap.peek().map(|Reverse(entry)| entry.at)
     }
 
-    /// O(log n).
+    /// Removes and returns the earliest item, with its time. O(log n).
     pub(super) fn pop(&mut self) -> Option<(Nanos, T)> {
         let Reverse(entry) = self.heap.pop()?;
         Some((entry.at, self.items.remove(entry.item)))

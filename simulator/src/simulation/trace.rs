@@ -4,16 +4,16 @@ use sibcheck_base::time::Nanos;
 
 use super::{Address, Death};
 
-/// Something that happened, and when.
+/// An entry of the trace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Traced<M> {
-    /// When it happened.
+    /// The time of the event.
     pub at: Nanos,
-    /// What happened.
+    /// The event.
     pub what: Happening<M>,
 }
 
-/// What happened.
+/// An event in the trace.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Happening<M> {
     /// A message was sent, lost or delivered.
@@ -22,7 +22,7 @@ pub enum Happening<M> {
         fate: Fate,
         /// Its number on its link, from 1, which a duplicate has too. `None` if it was lost at sending.
         number: Option<u32>,
-        /// Who sent it.
+        /// The sender.
         from: Address,
         /// The intended receiver.
         to: Address,
@@ -31,28 +31,28 @@ pub enum Happening<M> {
     },
     /// A node died in this way.
     Death(u32, Death),
-    /// A node was told to shut down.
+    /// A node was requested to shut down.
     Stop(u32),
-    /// A node came back.
+    /// A node restarted.
     Restart(u32),
     /// A node was paused.
     Pause(u32),
-    /// A paused node continued.
+    /// A paused node resumed.
     Resume(u32),
     /// A fault of a node's clock began or ended.
     Clock(u32),
-    /// A node was told to leave the cluster.
+    /// A node was requested to leave the cluster.
     Leave(u32),
-    /// A node was told to join the cluster again.
+    /// A node was requested to rejoin the cluster.
     Join(u32),
 }
 
-/// A stage in the life of a message.
+/// A stage in the lifecycle of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It was sent, and is on its way.
+    /// It was sent, and is in flight.
     Sent,
-    /// It will never arrive: it was lost by chance at sending.
+    /// It will never arrive: it was lost at random at sending.
     Lost,
     /// It will never arrive: its link was cut, at sending or when it would have arrived.
     Cut,
@@ -77,7 +77,7 @@ impl Fate {
         }
     }
 
-    /// The name in files of what is special about it, if anything is.
+    /// The detail that qualifies [`Fate::name`] in files, if there is one.
     pub const fn how(self) -> Option<&'static str> {
         match self {
             Self::Sent | Self::AtDeadNode | Self::Delivered => None,
