@@ -23,7 +23,6 @@ use sibcheck_stores::{Key, StoreName};
 
 use super::refusal::{LONGEST, Refusal};
 pub use requests::Asked;
-pub(super) use requests::Request;
 
 /// A store whose simulated nodes can be controlled step by step.
 pub trait Steppable: Serves<<Self as Steppable>::Workload> + Sized {
@@ -205,9 +204,12 @@ impl<N: Steppable> SteppedCluster<N> {
         self.nodes.situations()
     }
 
-    /// The state of a node, `None` if it is down.
-    pub(super) fn node(&self, node: u32) -> Option<&N> {
-        self.nodes.store(node).filter(|_| !self.is_down(node))
+    /// Applies `inspect` to the state of each node. Returns `None` for a node that is down.
+    pub(super) fn map_nodes<T>(&self, inspect: impl Fn(&N) -> T) -> Vec<Option<T>> {
+        let state = |node| self.nodes.store(node).filter(|_| !self.is_down(node));
+        (0..self.nodes())
+            .map(|node| state(node).map(&inspect))
+            .collect()
     }
 
     /// Crashes a node, which loses what it had not written to its storage.

@@ -7,13 +7,18 @@ use sibcheck_base::outside::Outside;
 use sibcheck_checkers_core::Outcome;
 use sibcheck_reports::words::wrapped;
 
-use super::session::{Playable, Session, Wrong};
+use super::{
+    cluster::SteppedCluster,
+    session::{Playable, Session, Wrong},
+};
 
 const BOLD: Style = Style::new().bold();
 
 /// Runs commands and collects the text of the play.
 pub(super) struct Narrator<N: Playable> {
     pub(super) session: Session<N>,
+    /// The subcommand that starts the same demo interactively.
+    interactive: String,
     width: usize,
     text: String,
     scenes: usize,
@@ -21,15 +26,22 @@ pub(super) struct Narrator<N: Playable> {
 }
 
 impl<N: Playable> Narrator<N> {
-    /// Begins a play whose text is wrapped to `width` columns.
-    pub(super) fn new(session: Session<N>, width: usize) -> Self {
-        Self {
-            session,
+    /// Begins a play with its introduction. The text is wrapped to `width` columns.
+    pub(super) fn new(play: SteppedCluster<N>, interactive: &str, width: usize) -> Self {
+        let store = play.store();
+        let mut narrator = Self {
+            session: Session::new(play),
+            interactive: interactive.to_owned(),
             width,
             text: String::new(),
             scenes: 0,
             outcome: Outcome::Unknown,
-        }
+        };
+        narrator.say(&format!(
+            "These are the nodes of the store {store} that sibcheck checks, in the simulation in which it does so. \
+             Only the commands are scripted: sibcheck {interactive} takes them from you."
+        ));
+        narrator
     }
 
     pub(super) fn scene(&mut self, title: &str) {
@@ -59,17 +71,28 @@ impl<N: Playable> Narrator<N> {
         Ok(())
     }
 
-    /// Names commands of the program with which readers can go on.
-    pub(super) fn go_on_with(&mut self, commands: &[(&str, &str)]) {
+    /// Ends the play with the verdict, an `explanation` of the checker, and subcommands to try next, among them the
+    /// store's `extra` one with its purpose. Returns the text of the play and the verdict.
+    pub(super) fn finish(
+        mut self,
+        explanation: &str,
+        extra: Option<(&str, &str)>,
+    ) -> Result<(String, Outcome), Wrong> {
+        self.scene("The verdict");
+        self.say(&format!(
+            "All that clients asked and were answered was recorded. {explanation}"
+        ));
+        self.commands(&["judge"])?;
         self.text += "\nGo on with\n";
-        for (command, what) in commands {
+        let check = format!("check --store {}", self.session.play().store());
+        let suggestions = [
+            (self.interactive.as_str(), "to try it yourself"),
+            (&check, "for thousands of runs like this, drawn at random"),
+        ];
+        for (command, what) in suggestions.into_iter().chain(extra) {
             let what = wrapped(what, "      ", "      ", self.width);
             let _ = writeln!(self.text, "  sibcheck {command}\n{what}");
         }
-    }
-
-    /// The text of the play, and the last verdict.
-    pub(super) fn end(self) -> (String, Outcome) {
-        (self.text, self.outcome)
+        Ok((self.text, self.outcome))
     }
 }

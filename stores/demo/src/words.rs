@@ -1,11 +1,12 @@
 //! Words that the demos of all stores need.
 
+use sibcheck_checkers_core::history::{Operation, Status};
 use sibcheck_reports::words::wrapped;
-use sibcheck_simulator::nodes::node_name;
+use sibcheck_simulator::{nodes::node_name, simulation::Nanos};
 use sibcheck_stores::Key;
 
 use super::{
-    cluster::{Steppable, SteppedCluster},
+    cluster::{OperationOf, Steppable, SteppedCluster},
     line::Usage,
 };
 
@@ -42,12 +43,29 @@ pub(super) fn apart(groups: &[Vec<u32>]) -> String {
     format!("{} no longer hear each other", groups.join(" | "))
 }
 
-/// What becomes of a client that does not know whether its request was done.
-pub(super) fn unsure<N: Steppable>(play: &SteppedCluster<N>, client: &Key) -> String {
-    format!(
+/// The latency of a successful operation, as a prefix for its result. Empty for other operations.
+pub(super) fn latency<A>(operation: &Operation<A>) -> String {
+    match (operation.status, operation.completed) {
+        (Status::Ok, Some(at)) => format!("in {}: ", Nanos(at).since(Nanos(operation.invoked))),
+        _ => String::new(),
+    }
+}
+
+/// A line that says what becomes of a client if the result of its `last` operation is unknown. Empty otherwise.
+pub(super) fn unsure<N: Steppable>(
+    play: &SteppedCluster<N>,
+    client: &Key,
+    last: Option<&OperationOf<N>>,
+    width: usize,
+) -> String {
+    if last.is_none_or(|operation| operation.status != Status::Info) {
+        return String::new();
+    }
+    let text = format!(
         "{client} cannot know whether it was done, and goes on as a new client, which judge calls {}",
         play.next_name(client)
-    )
+    );
+    line(&text, width)
 }
 
 /// The mechanisms of the nodes that were used between two counts.

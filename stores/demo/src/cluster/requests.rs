@@ -23,16 +23,6 @@ pub struct Asked<A = history::Action> {
     pub operations: Vec<history::Operation<A>>,
 }
 
-/// A request that a client is about to send.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Request<'r> {
-    pub(crate) client: &'r str,
-    pub(crate) key: &'r str,
-    pub(crate) node: u32,
-    /// Whether time passes until it is answered.
-    pub(crate) waits: bool,
-}
-
 /// What a client does at present.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Standing {
@@ -67,32 +57,36 @@ impl<N: Steppable> SteppedCluster<N> {
     }
 
     /// Sends a client's request, which consists of acts that follow each other at once. Lets time pass until the answer
-    /// or the timeout, if the request waits. Costs two runs then.
-    pub(crate) fn send(
+    /// or the timeout, if the request `waits`. Costs two runs then. Without `via`, it goes to the key's default node.
+    pub(crate) fn send<A: Into<Act>>(
         &mut self,
-        request: Request<'_>,
-        acts: impl FnOnce(&mut Plan) -> Vec<Act>,
+        client: &str,
+        key: &str,
+        via: Option<u32>,
+        waits: bool,
+        acts: impl FnOnce(&mut Plan) -> Vec<A>,
     ) -> Result<Asked<ObjectOf<N>>, Refusal> {
+        let node = via.unwrap_or_else(|| N::usual_node(self, key));
         let mut plan = self.plan.clone();
         let acts = acts(&mut plan);
         let at = self.next()?;
         let mut players = self.players.clone();
-        let (player, free) = self.player(request.client, &mut players)?;
+        let (player, free) = self.player(client, &mut players)?;
         plan.clients.resize(players.len(), Vec::new());
         let first = plan.clients[player].len();
-        let key = place(&mut plan.keys, Key::from(request.key));
+        let key = place(&mut plan.keys, Key::from(key));
         let mut think_ns = at.since(free);
         for act in acts {
             plan.clients[player].push(Step {
                 think_ns,
-                node: request.node,
+                node,
                 key,
-                act,
+                act: act.into(),
             });
             think_ns = Nanos::ZERO;
         }
         plan.validated()?;
-        let (ended, operations) = if request.waits {
+        let (ended, operations) = if waits {
             self.awaited(&mut plan, (player, first), at)?
         } else {
             (at, Vec::new())
@@ -101,9 +95,9 @@ impl<N: Steppable> SteppedCluster<N> {
         self.answered = ended;
         self.players = players;
         Ok(Asked {
-            client: request.client.into(),
-            node: request.node,
-            down: self.is_down(request.node),
+            client: client.into(),
+            node,
+            down: self.is_down(node),
             operations,
         })
     }

@@ -11,15 +11,13 @@ use sibcheck_simulator::{
     },
 };
 use sibcheck_stores::{
-    Key, StoreName,
+    StoreName,
     dynamo::{Dynamo, Inspected, Quorums},
     faulty::Basis,
 };
 
 use crate::{
-    cluster::{
-        Asked, Request, Steppable, SteppedCluster, Trouble, between, blank, shown_value, value,
-    },
+    cluster::{Asked, Steppable, SteppedCluster, Trouble, between, blank, shown_value, value},
     refusal::Refusal,
 };
 
@@ -103,10 +101,7 @@ impl SteppedCluster<Dynamo<TaggedValue>> {
 
     /// The state of a key at each node, `None` for a node that is down.
     pub fn inspected(&self, key: &str) -> Vec<Option<Inspected<TaggedValue>>> {
-        let key = Key::from(key);
-        let all = 0..self.nodes();
-        all.map(|node| Some(self.node(node)?.inspected(&key)))
-            .collect()
+        self.map_nodes(|node| node.inspected(&key.into()))
     }
 
     /// A stored value as text, or `None` for a tombstone.
@@ -127,13 +122,7 @@ impl SteppedCluster<Dynamo<TaggedValue>> {
         via: Option<u32>,
         what: &What,
     ) -> Result<Asked, Refusal> {
-        let request = Request {
-            client,
-            key,
-            node: via.unwrap_or_else(|| Dynamo::usual_node(self, key)),
-            waits: true,
-        };
-        self.send(request, |plan| vec![act(plan, what).into()])
+        self.send(client, key, via, true, |plan| vec![act(plan, what)])
     }
 
     /// Tells a node to leave the cluster.

@@ -39,14 +39,8 @@ pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong>
         owners,
         nodes: play.nodes(),
         quorums: play.quorums(),
-        store: play.store().to_string(),
     };
-    let mut narrator = Narrator::new(Session::new(play), width);
-    narrator.say(&format!(
-        "These are the nodes of the store {} that sibcheck checks, in the simulation in which it does so. \
-         Only the commands are scripted: sibcheck demo --interactive takes them from you.",
-        cast.store
-    ));
+    let mut narrator = Narrator::new(play, "demo --interactive", width);
     one_value(&mut narrator, &cast)?;
     two_values(&mut narrator)?;
     resolved(&mut narrator)?;
@@ -56,8 +50,12 @@ pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong>
     members_change(&mut narrator, &cast)?;
     deleted(&mut narrator, &cast)?;
     probed(&mut narrator, &cast)?;
-    verdict(&mut narrator, &cast)?;
-    Ok(narrator.end())
+    let explanation = format!(
+        "The checker has seen nothing else: it recomputes from the answers what each client can have known, and \
+         holds them against what {} claims.",
+        narrator.session.play().store()
+    );
+    narrator.finish(&explanation, None)
 }
 
 /// The nodes by their parts in the script.
@@ -68,7 +66,6 @@ struct Cast {
     others: Vec<u32>,
     nodes: u32,
     quorums: Quorums,
-    store: String,
 }
 
 impl Cast {
@@ -87,6 +84,15 @@ impl Cast {
     /// The command that gives each node time for anti-entropy with all others.
     fn turn(&self) -> String {
         format!("step {}", 50 * (self.nodes + 1))
+    }
+
+    /// The command that gives a node time to get what it missed: by hints, or by anti-entropy if there are none.
+    fn catch_up(&self) -> String {
+        if self.quorums.background {
+            self.turn()
+        } else {
+            "step 100".to_owned()
+        }
     }
 
     /// Whether this number of owners is enough for a write.
@@ -172,12 +178,7 @@ fn node_fails(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Resu
     });
     stand_in(narrator, cast)?;
     narrator.say(&format!("When {failed} is back, it gets what it missed."));
-    let step = if background {
-        cast.turn()
-    } else {
-        "step 100".to_owned()
-    };
-    narrator.commands(&[&format!("restart {failed}"), &step, &siblings])
+    narrator.commands(&[&format!("restart {failed}"), &cast.catch_up(), &siblings])
 }
 
 /// Shows a sloppy quorum, if the store has one: another node stands in for an owner.
@@ -237,12 +238,7 @@ fn partitioned(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Res
          repair); and in turn all owners compare what they have (anti-entropy)."
     });
     let get = format!("get {KEY} as carol");
-    let step = if cast.quorums.background {
-        cast.turn()
-    } else {
-        "step 100".to_owned()
-    };
-    narrator.commands(&["heal", &siblings, &get, &step, &siblings])?;
+    narrator.commands(&["heal", &siblings, &get, &cast.catch_up(), &siblings])?;
     narrator.say(
         "All owners have the same, and what was written on both sides stands side by side: the next \
          client resolves it.",
@@ -351,23 +347,6 @@ fn probed(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Result<(
     let wait = format!("step {}", 100 * (cast.nodes + 1));
     narrator.commands(&["kill n1", &wait, "ring", "restart n1", &wait, "ring"])?;
     narrator.session = session;
-    Ok(())
-}
-
-fn verdict(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Result<(), Wrong> {
-    narrator.scene("The verdict");
-    narrator.say(&format!(
-        "All that clients asked and were answered was recorded. The checker has seen nothing else: it \
-         recomputes from the answers what each client can have known, and holds them against what {} \
-         claims.",
-        cast.store
-    ));
-    narrator.commands(&["judge"])?;
-    let check = format!("check --store {}", cast.store);
-    narrator.go_on_with(&[
-        ("demo --interactive", "to try it yourself"),
-        (&check, "for thousands of runs like this, drawn at random"),
-    ]);
     Ok(())
 }
 

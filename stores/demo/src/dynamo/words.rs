@@ -6,12 +6,12 @@ use sibcheck_checkers_core::{
     history::{Action, Name, Read, ReportedClock, Sibling, Status, Version, Write},
     shown,
 };
-use sibcheck_simulator::{nodes::node_name, simulation::Nanos, workloads::siblings::TaggedValue};
+use sibcheck_simulator::{nodes::node_name, workloads::siblings::TaggedValue};
 use sibcheck_stores::dynamo::Inspected;
 
 use crate::{
     cluster::{Asked, shown_value},
-    words::{line, listed, row, unsure},
+    words::{latency, line, listed, row, unsure},
 };
 
 use super::play::{Operation, Play};
@@ -19,14 +19,10 @@ use super::play::{Operation, Play};
 /// A client's request and its answer, with a line for each operation.
 pub(super) fn asked(play: &Play, asked: &Asked, width: usize) -> String {
     let operations = asked.operations.iter();
-    let mut text: String = operations
+    let text: String = operations
         .map(|operation| line(&describe_operation(play, asked, operation), width))
         .collect();
-    let last = asked.operations.last();
-    if last.is_some_and(|operation| operation.status == Status::Info) {
-        text += &line(&unsure(play, &asked.client), width);
-    }
-    text
+    text + &unsure(play, &asked.client, asked.operations.last(), width)
 }
 
 fn describe_operation(play: &Play, asked: &Asked, operation: &Operation) -> String {
@@ -38,15 +34,10 @@ fn describe_operation(play: &Play, asked: &Asked, operation: &Operation) -> Stri
         ),
         Action::Read(read) => ("get".to_owned(), found(play, asked, operation.status, read)),
     };
-    let answered = operation
-        .completed
-        .filter(|_| operation.status == Status::Ok);
-    let took = answered.map(|answered| {
-        let took = Nanos(answered).since(Nanos(operation.invoked));
-        format!("in {took}: ")
-    });
-    let took = took.unwrap_or_default();
-    format!("{client} at {node}: {what} → {took}{answer}")
+    format!(
+        "{client} at {node}: {what} → {}{answer}",
+        latency(operation)
+    )
 }
 
 fn describe_write(write: &Write) -> String {
@@ -72,16 +63,18 @@ fn written(play: &Play, asked: &Asked, status: Status, write: &Write) -> String 
         }
         (Status::Ok, _) => "ok".to_owned(),
         (Status::Fail, _) => "refused".to_owned(),
-        (Status::Info, _) if asked.down => format!(
-            "no answer within {}: {} is down",
-            play.patience(),
-            node_name(asked.node)
-        ),
+        (Status::Info, _) if asked.down => timed_out(play, asked),
         (Status::Info, _) => format!(
             "unknown: {} confirmed in time that it is on storage. It is not undone, and may be read later",
             too_few(wanted)
         ),
     }
+}
+
+/// The result of a request to a node that is down.
+fn timed_out(play: &Play, asked: &Asked) -> String {
+    let node = node_name(asked.node);
+    format!("no answer within {}: {node} is down", play.patience())
 }
 
 /// Fewer nodes than were wanted.
@@ -97,8 +90,7 @@ fn too_few(wanted: u8) -> String {
 fn found(play: &Play, asked: &Asked, status: Status, read: &Read) -> String {
     if status != Status::Ok {
         if asked.down {
-            let node = node_name(asked.node);
-            return format!("no answer within {}: {node} is down", play.patience());
+            return timed_out(play, asked);
         }
         let wanted = play.quorums().reads;
         return format!("failed: {} answered in time", too_few(wanted));

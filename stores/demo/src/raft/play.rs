@@ -9,15 +9,13 @@ use sibcheck_simulator::{
     },
 };
 use sibcheck_stores::{
-    Key, StoreName,
+    StoreName,
     faulty::Basis,
     raft::{Inspected, NodeRole, Raft},
 };
 
 use crate::{
-    cluster::{
-        Asked, ObjectOf, Request, Steppable, SteppedCluster, Trouble, between, blank, value,
-    },
+    cluster::{Asked, ObjectOf, Steppable, SteppedCluster, Trouble, between, blank, value},
     refusal::Refusal,
 };
 
@@ -87,10 +85,7 @@ impl SteppedCluster<Raft> {
 
     /// What each node knows of the log and of a key, `None` for a node that is down.
     pub fn inspected(&self, key: &str) -> Vec<Option<Inspected>> {
-        let key = Key::from(key);
-        let all = 0..self.nodes();
-        all.map(|node| Some(self.node(node)?.inspected(&key)))
-            .collect()
+        self.map_nodes(|node| node.inspected(&key.into()))
     }
 
     /// The node that leads in the latest term, if any node leads.
@@ -114,16 +109,8 @@ impl SteppedCluster<Raft> {
         via: Option<u32>,
         (what, waits): (&What, bool),
     ) -> Result<Asked<ObjectOf<Raft>>, Refusal> {
-        let request = Request {
-            client,
-            key,
-            node: via.unwrap_or_else(|| Raft::usual_node(self, key)),
-            waits: waits || matches!(what, What::Fill(_)),
-        };
-        self.send(request, |plan| {
-            let acts = acts(plan, what);
-            acts.into_iter().map(Into::into).collect()
-        })
+        let waits = waits || matches!(what, What::Fill(_));
+        self.send(client, key, via, waits, |plan| acts(plan, what))
     }
 
     /// The operations whose clients wait for an answer, by position.

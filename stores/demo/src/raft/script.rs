@@ -11,11 +11,7 @@ use sibcheck_stores::{
     raft::{Inspected, NodeRole, Raft, Reads},
 };
 
-use crate::{
-    narrator::Narrator,
-    refusal::Refusal,
-    session::{Session, Wrong},
-};
+use crate::{narrator::Narrator, refusal::Refusal, session::Wrong};
 
 use super::play::Play;
 
@@ -36,11 +32,7 @@ pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong>
         return Err(Refusal::NoMajority.into());
     }
     let store = play.store();
-    let mut narrator = Narrator::new(Session::new(play), width);
-    narrator.say(&format!(
-        "These are the nodes of the store {store} that sibcheck checks, in the simulation in which it does so. \
-         Only the commands are scripted: sibcheck demo --store {store} --interactive takes them from you.",
-    ));
+    let mut narrator = Narrator::new(play, &format!("demo --store {store} --interactive"), width);
     if let Some(flaw) = store.flaw() {
         narrator.say(&format!(
             "This store has a planted bug: {}. So not all happens as it is explained.",
@@ -53,8 +45,7 @@ pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong>
     cut_off(&mut narrator)?;
     far_behind(&mut narrator)?;
     costs(&mut narrator)?;
-    verdict(&mut narrator)?;
-    Ok(narrator.end())
+    verdict(narrator)
 }
 
 /// The leader and the others, in their present parts.
@@ -120,14 +111,19 @@ fn until_agreed(narrator: &Narrator<Raft>, nodes: &[u32]) -> String {
     format!("step {}", agreed.unwrap_or(LONGEST_MS) + STEP_MS)
 }
 
+/// The command that lets time pass until all nodes agree.
+fn until_all_agreed(narrator: &Narrator<Raft>) -> String {
+    let all: Vec<u32> = (0..narrator.session.play().nodes()).collect();
+    until_agreed(narrator, &all)
+}
+
 fn elected(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     narrator.scene("An election");
     narrator.say(
         "All nodes carry out the same requests in the same order: that of a log, of which each node has a copy. \
          One node, the leader, decides what comes next in the log. At the start there is none.",
     );
-    let all: Vec<u32> = (0..narrator.session.play().nodes()).collect();
-    let wait = until_agreed(narrator, &all);
+    let wait = until_all_agreed(narrator);
     narrator.commands(&["nodes", &wait, "nodes", "log"])?;
     narrator.say(
         "A node that hears of no leader for a while asks the others whether they do. If most hear of none either, it \
@@ -189,8 +185,7 @@ fn carried_out_once(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     narrator.say(&what_became_of_the_copy(narrator.session.play(), &follower));
     let restart = format!("restart {leader}");
     narrator.commands(&["read stock", &restart])?;
-    let all = [&[cast.leader][..], &cast.others].concat();
-    let wait = until_agreed(narrator, &all);
+    let wait = until_all_agreed(narrator);
     narrator.commands(&[&wait])
 }
 
@@ -253,8 +248,7 @@ fn cut_off(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
          the latest term counts, and {old} gets what it missed.",
     ));
     narrator.commands(&["heal"])?;
-    let all = [&[cast.leader][..], &cast.others].concat();
-    let wait = until_agreed(narrator, &all);
+    let wait = until_all_agreed(narrator);
     narrator.commands(&[&wait, "nodes cart"])
 }
 
@@ -272,8 +266,7 @@ fn far_behind(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
         "{late} lacks entries that nobody has any more. So the leader sends it the snapshot, and then the entries after \
          it.",
     ));
-    let all = [&[cast.leader][..], &cast.others].concat();
-    let wait = until_agreed(narrator, &all);
+    let wait = until_all_agreed(narrator);
     narrator.commands(&[&wait, "nodes visits"])
 }
 
@@ -292,21 +285,8 @@ fn costs(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     Ok(())
 }
 
-fn verdict(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
-    let store = narrator.session.play().store();
-    narrator.scene("The verdict");
-    narrator.say(
-        "All that clients asked and were answered was recorded. For the verdict, each key is also read at each node. \
-         The checker looks for an order \
-         of all requests in which each answer is right, and in which no request comes before one that had been answered \
-         when it began: then the store was linearizable.",
-    );
-    narrator.commands(&["judge"])?;
-    let (demo, check) = (
-        format!("demo --store {store} --interactive"),
-        format!("check --store {store}"),
-    );
-    let other = if store.flaw().is_some() {
+fn verdict(narrator: Narrator<Raft>) -> Result<(String, Outcome), Wrong> {
+    let other = if narrator.session.play().store().flaw().is_some() {
         ("demo --store raft", "for this play without the bug")
     } else {
         (
@@ -314,12 +294,12 @@ fn verdict(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
             "for this play with the stale read, and the proof of it",
         )
     };
-    narrator.go_on_with(&[
-        (&demo, "to try it yourself"),
-        (&check, "for thousands of runs like this, drawn at random"),
-        other,
-    ]);
-    Ok(())
+    narrator.finish(
+        "For the verdict, each key is also read at each node. The checker looks for an order of all requests in which \
+         each answer is right, and in which no request comes before one that had been answered when it began: then \
+         the store was linearizable.",
+        Some(other),
+    )
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use sibcheck_stores::raft::Raft;
 
 use crate::{
     cluster::{Asked, ObjectOf, OperationOf, shown_value},
-    words::{line, unsure},
+    words::{latency, line, unsure},
 };
 
 use super::play::Play;
@@ -34,10 +34,7 @@ pub(super) fn asked(play: &Play, asked: &Asked<ObjectOf<Raft>>, width: usize) ->
         let why = format!("{node} {state}: {remedy} {node}, or ask another node with via");
         text += &line(&why, width);
     }
-    if last.is_some_and(|operation| operation.status == Status::Info) {
-        text += &line(&unsure(play, &asked.client), width);
-    }
-    text
+    text + &unsure(play, &asked.client, last, width)
 }
 
 /// How many of several writes have which result.
@@ -79,8 +76,8 @@ pub(super) fn answered(play: &Play, operation: usize, width: usize) -> String {
         return String::new();
     };
     let mut text = line(&in_history(play, operation, found), width);
-    if let (Status::Info, Some(client)) = (found.status, play.client_of(operation)) {
-        text += &line(&unsure(play, client), width);
+    if let Some(client) = play.client_of(operation) {
+        text += &unsure(play, client, Some(found), width);
     }
     text
 }
@@ -148,18 +145,14 @@ fn described(play: &Play, operation: &Operation) -> String {
             (format!("cas {key} {from} {to}"), result)
         }
     };
-    let result = match (operation.status, operation.completed) {
-        (Status::Ok, Some(at)) => {
-            let took = Nanos(at).since(Nanos(operation.invoked));
-            format!("in {took}: {result}")
-        }
-        (Status::Ok, None) => result,
-        (Status::Fail, _) => "no answer: no leader that a majority follows was found".to_owned(),
-        (Status::Info, _) if play.is_open(operation) => "waits for the answer".to_owned(),
-        (Status::Info, _) => {
+    let result = match operation.status {
+        Status::Ok => result,
+        Status::Fail => "no answer: no leader that a majority follows was found".to_owned(),
+        Status::Info if play.is_open(operation) => "waits for the answer".to_owned(),
+        Status::Info => {
             "unknown: nobody has said in time that a majority has it. It may still be done"
                 .to_owned()
         }
     };
-    format!("{what} → {result}")
+    format!("{what} → {}{result}", latency(operation))
 }
