@@ -32,7 +32,7 @@ pub mod import;
 mod property_tests;
 
 pub use sibcheck_checkers_core::{
-    AnyJudged, Claim, History, HistoryFault, Invariant, Judged, Outcome, Promise, Verdict,
+    Anomaly, AnyJudged, Claim, History, HistoryFault, Invariant, Judged, Outcome, Promise, Verdict,
     Violation, calls, claim, format, history, invariant, judge, registers, strongest, verdict,
 };
 

@@ -26,7 +26,9 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
         caveats.push("replication was not tested on a single node: add --nodes 3".to_owned());
     }
     let coverage = checked.coverage();
-    if coverage.is_silent() && !coverage.needs_no_messages() && checked.outcome() == Outcome::Valid
+    if coverage.has_no_peer_traffic()
+        && !coverage.needs_no_messages()
+        && checked.outcome() == Outcome::Valid
     {
         caveats.push("the nodes exchanged no message through sibcheck".to_owned());
     }
@@ -57,7 +59,7 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
         .faults
         .get(&FaultName::Partition)
         .is_some_and(|count| count.planned > 0);
-    if had_partitions && !coverage.is_silent() && tally.writes_during_partition == 0 {
+    if had_partitions && !coverage.has_no_peer_traffic() && tally.writes_during_partition == 0 {
         caveats.push("nothing was written during a partition".to_owned());
     }
     caveats

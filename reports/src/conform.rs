@@ -84,7 +84,7 @@ impl Ran {
     pub(super) fn fault(&self) -> String {
         let violations = self.judged.told.violations();
         let (op, what) = match (self.denied, violations.first()) {
-            (None, Some(violation)) => return violation.invariant.to_string(),
+            (None, Some(violation)) => return violation.anomaly.to_string(),
             (None, None) => return String::new(),
             (Some(Denied::Refused(op)), _) => (op, "was refused"),
             (Some(Denied::Unanswered(op)), _) => (op, "got no answer that tells what happened"),

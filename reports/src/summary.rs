@@ -107,7 +107,7 @@ fn headline(judged: &dyn AnyJudged) -> Option<String> {
     } else {
         String::new()
     };
-    Some(format!("{}{of_key}: {}", first.invariant, first.sentence()))
+    Some(format!("{}{of_key}: {}", first.anomaly, first.sentence()))
 }
 
 fn check(checked: &Checked, report: &Report) -> Item {

@@ -140,7 +140,7 @@ fn why_differs(judgement: &Judgement, theirs: Outcome, results: &Json) -> String
         (_, Outcome::Violated, _) if has_nulls => "Knossos lets a read of nil match any value; for that, use --null unknown".to_owned(),
         (Found::Judged(judged), Outcome::Violated, _) => {
             let violations = judged.violations();
-            let first = violations.first().map(|violation| violation.invariant.to_string());
+            let first = violations.first().map(|violation| violation.anomaly.to_string());
             let first = first.unwrap_or_default();
             format!("its checker does not test \"{first}\", or knows less about the operations of the proof above")
         }

@@ -98,7 +98,7 @@ impl<A: Object> Violation<A> {
     pub fn to_json(&self, history: &History<A>) -> Json {
         let evidence = self.evidence.iter().take(MOST_STEPS);
         let evidence: Vec<Step> = evidence.map(|op| Teller(history).step(*op)).collect();
-        json!({
+        let mut json = json!({
             "invariant": self.invariant,
             "key": history.key_name(self.key),
             "sentence": self.sentence(history),
@@ -108,7 +108,12 @@ impl<A: Object> Violation<A> {
             "timeline": self.timeline_as_json(history),
             "more": self.more,
             "finding": self.finding,
-        })
+        });
+        let anomaly = A::anomaly(self);
+        if anomaly != self.invariant.into() {
+            json["anomaly"] = anomaly.name.into();
+        }
+        json
     }
 }
 

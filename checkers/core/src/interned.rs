@@ -10,25 +10,20 @@ use crate::{history::Name, index};
 /// The names that operations refer to, by number.
 #[derive(Debug, Default)]
 pub struct Interned {
-    #[doc(hidden)]
     pub clients: NameTable,
-    #[doc(hidden)]
     pub nodes: NameTable,
-    #[doc(hidden)]
     pub keys: NameTable,
 }
 
 /// Names, numbered in the order in which they first appear.
 #[derive(Debug, Default)]
 pub struct NameTable {
-    #[doc(hidden)]
     pub names: Vec<Name>,
     numbers: HashTable<u32>,
 }
 
 impl NameTable {
     /// The name that has a number. The number must have been assigned by this table.
-    #[doc(hidden)]
     pub fn name(&self, number: u32) -> &Name {
         &self.names[number as usize]
     }
@@ -40,7 +35,6 @@ impl NameTable {
     }
 
     /// The number of a name. A new name gets the next number.
-    #[doc(hidden)]
     pub fn number(&mut self, name: &str) -> u32 {
         let hash = |name: &str| {
             let mut hasher = FxHasher::default();

@@ -10,6 +10,7 @@ use std::{
 use serde_json::Value as Json;
 
 use crate::{
+    anomaly::Anomaly,
     claim::{Claim, Promise},
     explanation::{Timeline, told_operations},
     history::{self, Action, Fault, Header, History, Name, OpId, Status, TimeNs},
@@ -64,6 +65,8 @@ pub struct Violated<'j> {
     at: usize,
     /// The violated invariant.
     pub invariant: Invariant,
+    /// The kind of finding.
+    pub anomaly: Anomaly,
     /// The key's name.
     pub key: &'j Name,
     /// The operations that prove it, in the order of their invocation.
@@ -236,6 +239,7 @@ impl<A: Object> AnyJudged for Judged<A> {
             of: self,
             at,
             invariant: violation.invariant,
+            anomaly: A::anomaly(violation),
             key: self.history.key_name(violation.key),
             evidence: &violation.evidence,
         });

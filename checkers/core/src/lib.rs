@@ -4,23 +4,30 @@
 //! Users depend on `sibcheck-checkers`, which re-exports this crate and adds the importers of foreign formats. The
 //! simulator needs no importer, so it depends on this crate alone.
 
+mod anomaly;
+#[doc(hidden)]
 pub mod bounded;
 pub mod by_claim;
 pub mod calls;
 pub mod explanation;
 pub mod format;
 pub mod history;
+#[doc(hidden)]
 pub mod index;
+#[doc(hidden)]
 pub mod interned;
 pub mod judged;
+#[doc(hidden)]
 pub mod numbers;
 pub mod object;
 pub mod object_model;
 mod parallel;
+#[doc(hidden)]
 pub mod pieces;
 #[cfg(test)]
 #[path = "../../../tests/support/property_tests.rs"]
 mod property_tests;
+#[doc(hidden)]
 pub mod raw_json;
 pub mod registers;
 pub mod relations;
@@ -28,6 +35,7 @@ pub mod shown;
 mod siblings;
 pub mod verdict;
 
+pub use anomaly::Anomaly;
 pub use claim::{Claim, Promise};
 pub use explanation::told_operations;
 pub use history::History;

@@ -12,6 +12,7 @@ use std::{
 use serde_json::Value as Json;
 
 use crate::{
+    anomaly::Anomaly,
     claim::{Claim, Promise},
     history::{Clock, History, OpId, TimeNs},
     invariant::Invariant,
@@ -92,6 +93,11 @@ pub trait Object: Judgeable {
     /// The earlier operations whose answers the action's context was made of.
     fn sources(&self) -> &[OpId] {
         &[]
+    }
+
+    /// The kind of a violation, if the object tells more kinds apart than there are invariants.
+    fn anomaly(violation: &Violation<Self>) -> Anomaly {
+        violation.invariant.into()
     }
 
     /// A violation in one sentence.

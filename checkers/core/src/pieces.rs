@@ -16,16 +16,12 @@ const BATCH: usize = 8 * PIECE;
 
 /// Some whole lines.
 pub struct Piece {
-    #[doc(hidden)]
     pub text: Vec<u8>,
     /// The number of lines before it.
-    #[doc(hidden)]
     pub line: u64,
     /// Whether nothing follows it.
-    #[doc(hidden)]
     pub is_last: bool,
     /// Why reading ended behind it, if it failed, and on which line.
-    #[doc(hidden)]
     pub failure: Option<(u64, io::Error)>,
 }
 
@@ -49,14 +45,12 @@ pub struct Pieces<R> {
     /// The number of lines so far.
     pub(crate) line: u64,
     /// Whether a piece may end within a line that is very long. Otherwise lines have a limit.
-    #[doc(hidden)]
     pub splits_long_lines: bool,
     is_over: bool,
 }
 
 impl<R: BufRead> Pieces<R> {
     /// The rest of a text of which some lines were read.
-    #[doc(hidden)]
     pub fn after(line: u64, reader: R) -> Self {
         Self {
             reader,
@@ -124,7 +118,6 @@ impl<R: BufRead> Pieces<R> {
     /// # Errors
     ///
     /// The first of `join`, after which nothing is joined.
-    #[doc(hidden)]
     pub fn parse<T: Send, E>(
         &mut self,
         parse: impl Fn(&Piece) -> T + Sync,

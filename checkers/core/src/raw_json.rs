@@ -11,31 +11,25 @@ use crate::numbers::make_numbers_exact;
 pub struct Raw<'t>(pub &'t str);
 
 impl<'t> Raw<'t> {
-    #[doc(hidden)]
     pub const NULL: Self = Self("null");
 
-    #[doc(hidden)]
     pub const fn is_null(self) -> bool {
         matches!(self.0.as_bytes(), b"null")
     }
 
-    #[doc(hidden)]
     pub const fn is_string(self) -> bool {
         matches!(self.0.as_bytes(), [b'"', ..])
     }
 
-    #[doc(hidden)]
     pub const fn is_array(self) -> bool {
         matches!(self.0.as_bytes(), [b'[', ..])
     }
 
-    #[doc(hidden)]
     pub const fn is_object(self) -> bool {
         matches!(self.0.as_bytes(), [b'{', ..])
     }
 
     #[inline]
-    #[doc(hidden)]
     pub fn as_i64(self) -> Option<i64> {
         match self.0.as_bytes() {
             b"-0" => None,
@@ -44,13 +38,11 @@ impl<'t> Raw<'t> {
     }
 
     #[inline]
-    #[doc(hidden)]
     pub fn as_u64(self) -> Option<u64> {
         self.0.parse().ok()
     }
 
     #[inline]
-    #[doc(hidden)]
     pub fn as_str(self) -> Option<Cow<'t, str>> {
         let [b'"', inner @ .., b'"'] = self.0.as_bytes() else {
             return None;
@@ -63,7 +55,6 @@ impl<'t> Raw<'t> {
 
     /// The content of a string, and the JSON of anything else.
     #[inline]
-    #[doc(hidden)]
     pub fn as_name(self) -> Cow<'t, str> {
         match self.as_str() {
             Some(text) => text,
@@ -73,13 +64,11 @@ impl<'t> Raw<'t> {
     }
 
     /// The items of an array; none for other values.
-    #[doc(hidden)]
     pub fn items(self) -> impl Iterator<Item = Self> + Clone {
         self.members(self.is_array())
     }
 
     /// The items of an array that has exactly `N`.
-    #[doc(hidden)]
     pub fn tuple<const N: usize>(self) -> Option<[Self; N]> {
         let (mut items, mut tuple) = (self.items(), [Self::NULL; N]);
         for slot in &mut tuple {
@@ -89,7 +78,6 @@ impl<'t> Raw<'t> {
     }
 
     /// The names and values of an object; none for other values.
-    #[doc(hidden)]
     pub fn fields(self) -> impl Iterator<Item = (Cow<'t, str>, Self)> {
         let mut members = self.members(self.is_object());
         std::iter::from_fn(move || Some((members.next()?.as_name(), members.next()?)))
@@ -97,7 +85,6 @@ impl<'t> Raw<'t> {
 
     /// The value as a tree. What `serde_json` cannot hold, such as `1e999` or a value nested more than 127 deep, is a
     /// string of its text.
-    #[doc(hidden)]
     pub fn to_json(self) -> Json {
         match self.as_i64() {
             Some(integer) => integer.into(),
@@ -106,7 +93,6 @@ impl<'t> Raw<'t> {
     }
 
     /// The same, but if `exact` is set, `1.0` is `1`.
-    #[doc(hidden)]
     pub fn to_json_with(self, exact: bool) -> Json {
         let mut json = self.to_json();
         if exact {

@@ -64,6 +64,7 @@ pub use described::Described;
 pub use encoding::open;
 pub use notes::{Note, Remark};
 pub use plain::write_registers;
+#[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 
 use columns::{Column, Fields};

@@ -191,7 +191,10 @@ fn write_program(
     let coverage = checked.coverage();
     if checked.proof.is_none()
         && coverage.needs_no_messages()
-        && program.rungs.iter().any(|rung| coverage.is_dormant(rung))
+        && program
+            .rungs
+            .iter()
+            .any(|rung| coverage.has_nothing_to_affect(rung))
     {
         let text = "faults between nodes had nothing to act on: the nodes sent no messages to each other, and need none";
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
@@ -201,7 +204,7 @@ fn write_program(
     }
     if checked.proof.is_some()
         && !checked.failed()
-        && coverage.is_silent()
+        && coverage.has_no_peer_traffic()
         && !coverage.needs_no_messages()
     {
         let text = "the nodes sent no messages to each other; if the program is meant for one node, use --nodes 1";

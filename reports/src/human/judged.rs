@@ -99,7 +99,7 @@ pub(super) fn headline(violation: &Violated<'_>) -> String {
         String::new()
     };
     let sentence = violation.sentence();
-    format!("{}{of_key}: {sentence}", violation.invariant)
+    format!("{}{of_key}: {sentence}", violation.anomaly)
 }
 
 /// The operations of the proof, the faults between them and their relations, a paragraph each.
@@ -147,7 +147,7 @@ fn write_names(out: &mut String, others: &[Violated<'_>], width: usize) -> fmt::
     }
     let names = others.iter().map(|violation| {
         let key = shown::key(violation.key.as_str());
-        format!("{} ({key})", violation.invariant)
+        format!("{} ({key})", violation.anomaly)
     });
     let names = names.collect::<Vec<_>>().join(", ");
     let line = wrapped(&format!("also violated: {names}"), "  ", "    ", width);

@@ -54,7 +54,7 @@ impl Writer for HtmlReport {
             }
             ReportContent::Verify(verified, remarks) => {
                 self.parts
-                    .push(of_file(verified, remarks, self.parts.len()))
+                    .push(of_file(verified, remarks, self.parts.len()));
             }
             ReportContent::Failure(failure) => self.parts.push(Part {
                 title: "sibcheck could not finish".to_owned(),

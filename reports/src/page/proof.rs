@@ -39,10 +39,10 @@ fn subject(judged: &dyn AnyJudged, violation: &Violated<'_>) -> Markup {
     let key = shown::key(violation.key.as_str());
     html! {
         p.subject {
-            strong { (violation.invariant) }
+            strong { (violation.anomaly) }
             @if violation.is_of_a_key() { ", key " code { (key) } }
             " · claim " (judged.promise().claim)
-            " · " (violation.invariant.statement())
+            " · " (violation.anomaly.statement)
         }
     }
 }
@@ -180,7 +180,7 @@ fn others(judged: &dyn AnyJudged, violations: &[Violated<'_>], trace: &Trace, at
             h2 { "Also violated" }
             @for (place, other) in others {
                 details {
-                    summary { strong { (other.invariant) } ": " (other.sentence()) }
+                    summary { strong { (other.anomaly) } ": " (other.sentence()) }
                     @if place <= MOST_PICTURES {
                         (violation(judged, place, trace, &format!("p{at}v{place}")))
                     } @else {

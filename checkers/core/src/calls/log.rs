@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, ops::Range};
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::{Finding, History, Operation, few::Few, identities::Identities, tries::Tries};
+use super::{Finding, History, Operation, identities::Identities, tries::Tries};
 use crate::{
     history::{Data, OpId, TimeNs},
     index::number,
@@ -61,7 +61,7 @@ struct Message {
     /// The requests to send it.
     sent: Tries,
     /// The offsets at which it was shown, in order, each with the first operation that showed it there.
-    offsets: Few<(u64, OpId)>,
+    offsets: smallvec::SmallVec<[(u64, OpId); 1]>,
 }
 
 /// What an operation shows of a log.

@@ -35,7 +35,6 @@ mod counters;
 mod echo;
 mod expected;
 mod explanation;
-mod few;
 mod finding;
 pub(crate) mod history;
 mod identities;
@@ -51,9 +50,11 @@ mod witness;
 
 use std::collections::BTreeMap;
 
+#[doc(hidden)]
 pub use explanation::{ANSWERED, ELSEWHERE, RETURNED};
 pub use finding::Finding;
 pub use history::{Action, Call, History, Model, Operation, Tables};
+#[doc(hidden)]
 pub use transactions::has_results;
 
 use crate::{

@@ -1,15 +1,17 @@
 //! Requests for the same thing, and which of them can have taken effect by a time.
 
-use super::{Operation, few::Few};
+use smallvec::SmallVec;
+
+use super::Operation;
 use crate::history::{OpId, Status, TimeNs};
 
 /// Requests with the same argument, in the order of their invocation.
 #[derive(Default)]
 pub(super) struct Tries {
     /// All of them, also those that were refused.
-    pub(super) all: Few<OpId>,
+    pub(super) all: SmallVec<[OpId; 2]>,
     /// When those began that were not refused.
-    begun: Few<TimeNs>,
+    begun: SmallVec<[TimeNs; 2]>,
     /// When the last of these had ended; the end of time if one never did.
     over: TimeNs,
 }

@@ -61,7 +61,7 @@ pub fn read_recorded(reader: impl BufRead) -> Result<AnyHistory, FormatError> {
         return calls::read(header, lines).map(AnyHistory::Calls);
     }
     if first.object()?.is_some() {
-        let header = registers::header(&first)?;
+        let header = first.parse()?;
         return registers::read(header, lines).map(AnyHistory::Registers);
     }
     let header = read_header(&first)?;

@@ -16,12 +16,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     FormatError, Names, VERSION_OF_CALLS,
-    faults::FaultLine,
     lines::{ByName, ExpectLine},
     operations::{Lined, Operations},
     reader::read_faults,
-    registers::line,
     text::{Line, Lines},
+    writer::{line, write_faults},
 };
 use crate::{
     calls::history::{Action, Call, History, Model, Operation, Tables, is_keyed},
@@ -74,7 +73,7 @@ struct OperationLine {
 /// When the writer fails, or an operation or a fault refers to a name that the history does not have.
 pub fn write_calls(history: &History, writer: &mut dyn Write) -> io::Result<()> {
     let nameless = || {
-        let problem = "an operation or a fault refers to a client or node without a name";
+        let problem = "an operation refers to a client or node without a name";
         io::Error::new(io::ErrorKind::InvalidInput, problem)
     };
     let header = &history.header;
@@ -88,15 +87,7 @@ pub fn write_calls(history: &History, writer: &mut dyn Write) -> io::Result<()> 
         expect: header.expect.as_ref().map(ExpectLine::of),
     };
     line(writer, &first)?;
-    let names = Names {
-        clients: &history.clients,
-        nodes: &history.nodes,
-        keys: &history.keys,
-    };
-    for (number, fault) in (0..).zip(&history.faults) {
-        let told = FaultLine::of(names, number, fault).ok_or_else(nameless)?;
-        line(writer, &told)?;
-    }
+    write_faults(writer, Names::of(history), &history.faults)?;
     for (op, operation) in history.numbered() {
         let Action {
             call,
@@ -131,31 +122,19 @@ pub(super) fn read(
     let faults = read_faults(&mut lines, header.faults)?;
     let mut operations = Operations::after(0, Interned::default(), ());
     operations.read_all(lines, header.operations)?;
-    let Operations {
-        list, mut names, ..
-    } = operations;
-    let faults = faults.into_iter();
-    let faults = faults.map(|fault| fault.fault(&mut names)).collect();
-    if names.keys.names.is_empty() {
-        names.keys.number("");
+    if operations.names.keys.names.is_empty() {
+        operations.names.keys.number("");
     }
-    Ok(History {
-        header: Header {
-            origin: header.origin,
-            claim: header.claim.map(|ByName(claim)| claim),
-            expect: header.expect.map(ExpectLine::expectation),
-            ..Header::default()
-        },
-        clients: names.clients.names,
-        nodes: names.nodes.names,
-        keys: names.keys.names,
-        operations: list,
-        faults,
-        tables: Tables {
-            model: header.object.0,
-            clock: Clock::Nanoseconds,
-        },
-    })
+    let meta = Header {
+        origin: header.origin,
+        claim: header.claim.map(|ByName(claim)| claim),
+        expect: header.expect.map(ExpectLine::expectation),
+        ..Header::default()
+    };
+    Ok(operations.into_history(meta, faults, |()| Tables {
+        model: header.object.0,
+        clock: Clock::Nanoseconds,
+    }))
 }
 
 impl Lined for Action {

@@ -10,10 +10,11 @@ use serde::Deserialize;
 
 use super::{
     FormatError,
+    faults::FaultLine,
     text::{Line, Lines},
 };
 use crate::{
-    history::{Actions, Operation},
+    history::{Actions, Header, History, Operation},
     interned::Interned,
     pieces::Piece,
 };
@@ -53,6 +54,26 @@ impl<A: Lined> Operations<A> {
             list: Vec::new(),
             names,
             kept,
+        }
+    }
+
+    /// The history of these operations. `tables` converts what was kept from line to line.
+    pub(super) fn into_history(
+        self,
+        header: Header,
+        faults: Vec<FaultLine>,
+        tables: impl FnOnce(A::Kept) -> A::Tables,
+    ) -> History<A> {
+        let mut names = self.names;
+        let faults = faults.into_iter().map(|line| line.fault(&mut names));
+        History {
+            header,
+            faults: faults.collect(),
+            clients: names.clients.names,
+            nodes: names.nodes.names,
+            keys: names.keys.names,
+            operations: self.list,
+            tables: tables(self.kept),
         }
     }
 

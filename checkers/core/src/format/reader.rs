@@ -96,20 +96,7 @@ impl<R: BufRead> HistoryReader<R> {
             std::mem::take(&mut self.kept),
         );
         let fault = operations.read_all(self.lines, self.announced).err();
-        let Operations {
-            list, mut names, ..
-        } = operations;
-        let faults = self.faults.into_iter();
-        let faults = faults.map(|line| line.fault(&mut names)).collect();
-        let history = History {
-            header: self.header,
-            clients: names.clients.names,
-            nodes: names.nodes.names,
-            keys: names.keys.names,
-            operations: list,
-            faults,
-            tables: (),
-        };
+        let history = operations.into_history(self.header, self.faults, |_| ());
         ReadableHistory { history, fault }
     }
 

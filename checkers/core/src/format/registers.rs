@@ -26,12 +26,12 @@ use serde_json::Value as Json;
 
 use super::{
     FormatError, Names, OBJECT_OF_REGISTERS, VERSION_OF_REGISTERS,
-    faults::FaultLine,
     lines::{ByName, ExpectLine},
     operations::{Lined, Operations},
     plain::{Fields, Plain, once},
     reader::read_faults,
     text::{Line, Lines},
+    writer::{line, write_faults},
 };
 use crate::{
     claim::Claim,
@@ -187,28 +187,11 @@ pub fn write_registers(history: &History, writer: &mut dyn Write) -> io::Result<
             expect: header.expect.as_ref().map(ExpectLine::of),
         },
     )?;
-    let names = Names {
-        clients: &history.clients,
-        nodes: &history.nodes,
-        keys: &history.keys,
-    };
-    for (number, fault) in (0..).zip(&history.faults) {
-        let told = FaultLine::of(names, number, fault).ok_or_else(|| {
-            invalid(format!(
-                "fault {number} refers to a client or node without a name"
-            ))
-        })?;
-        line(writer, &told)?;
-    }
+    write_faults(writer, Names::of(history), &history.faults)?;
     for (op, operation) in history.numbered() {
         line(writer, &operation_line(history, op, operation))?;
     }
     writer.flush()
-}
-
-pub(super) fn line(writer: &mut dyn Write, line: &impl Serialize) -> io::Result<()> {
-    serde_json::to_writer(&mut *writer, line)?;
-    writer.write_all(b"\n")
 }
 
 fn operation_line(history: &History, op: OpId, operation: &Operation) -> OperationLine {
@@ -246,11 +229,6 @@ fn operation_line(history: &History, op: OpId, operation: &Operation) -> Operati
     }
 }
 
-/// Parses a header that declares a history of registers.
-pub(super) fn header(first: &Line<'_>) -> Result<HeaderLine, FormatError> {
-    first.parse()
-}
-
 /// Reads the lines after a header.
 pub(super) fn read(
     header: HeaderLine,
@@ -261,35 +239,19 @@ pub(super) fn read(
     let initial = equal(&mut kept.values, header.initial);
     let mut operations = Operations::<Action>::after(0, Interned::default(), kept);
     operations.read_all(lines, header.operations)?;
-    let Operations {
-        list,
-        mut names,
-        kept,
-        ..
-    } = operations;
-    let faults = faults.into_iter();
-    let faults = faults.map(|fault| fault.fault(&mut names)).collect();
-    let (final_reads, most_stale) = (kept.final_reads, kept.most_stale);
-    Ok(History {
-        header: Header {
-            origin: header.origin,
-            claim: header.claim.map(|ByName(claim)| claim),
-            expect: header.expect.map(ExpectLine::expectation),
-            ..Header::default()
-        },
-        clients: names.clients.names,
-        nodes: names.nodes.names,
-        keys: names.keys.names,
-        operations: list,
-        faults,
-        tables: Tables {
-            values: kept.values.into_values(),
-            initial,
-            clock: Clock::Nanoseconds,
-            final_reads,
-            most_stale,
-        },
-    })
+    let meta = Header {
+        origin: header.origin,
+        claim: header.claim.map(|ByName(claim)| claim),
+        expect: header.expect.map(ExpectLine::expectation),
+        ..Header::default()
+    };
+    Ok(operations.into_history(meta, faults, |kept| Tables {
+        values: kept.values.into_values(),
+        initial,
+        clock: Clock::Nanoseconds,
+        final_reads: kept.final_reads,
+        most_stale: kept.most_stale,
+    }))
 }
 
 /// What is kept from line to line.

@@ -8,7 +8,7 @@ use super::{
     faults::FaultLine,
     lines::{HeaderLine, OperationLine},
 };
-use crate::history::{Fault, Header, History, Name, OpId, Operation};
+use crate::history::{Actions, Fault, Header, History, Name, OpId, Operation};
 
 /// The size of the blocks that are written, in bytes.
 const BLOCK: usize = 1 << 16;
@@ -21,11 +21,7 @@ const BLOCK: usize = 1 << 16;
 /// When the writer fails, or an operation or fault refers to a name that the history does not have.
 pub fn write_history(history: &History, writer: impl IoWrite) -> io::Result<()> {
     let operations = history.operations.len() as u64;
-    let names = Names {
-        clients: &history.clients,
-        nodes: &history.nodes,
-        keys: &history.keys,
-    };
+    let names = Names::of(history);
     let (header, faults) = (&history.header, history.faults.as_slice());
     let mut writer = HistoryWriter::with_faults(writer, header, names, faults, operations)?;
     for operation in &history.operations {
@@ -43,6 +39,37 @@ pub struct Names<'n> {
     pub nodes: &'n [Name],
     /// The key names, which [`Operation::key`] indexes.
     pub keys: &'n [Name],
+}
+
+impl<'n> Names<'n> {
+    pub(super) fn of<A: Actions>(history: &'n History<A>) -> Self {
+        Self {
+            clients: &history.clients,
+            nodes: &history.nodes,
+            keys: &history.keys,
+        }
+    }
+}
+
+/// Writes one line of JSON.
+pub(super) fn line(writer: &mut (impl IoWrite + ?Sized), line: &impl Serialize) -> io::Result<()> {
+    serde_json::to_writer(&mut *writer, line)?;
+    writer.write_all(b"\n")
+}
+
+/// Writes the lines of the faults, which follow the header in every version of the format.
+pub(super) fn write_faults(
+    writer: &mut dyn IoWrite,
+    names: Names<'_>,
+    faults: &[Fault],
+) -> io::Result<()> {
+    (0..).zip(faults).try_for_each(|(number, fault)| {
+        let fault = FaultLine::of(names, number, fault).ok_or_else(|| {
+            let problem = format!("fault {number} refers to a client or node without a name");
+            io::Error::new(io::ErrorKind::InvalidInput, problem)
+        })?;
+        line(writer, &fault)
+    })
 }
 
 /// Writes a history operation by operation. Without a call of [`finish`](Self::finish) the file is
@@ -88,13 +115,7 @@ impl<W: IoWrite> HistoryWriter<W> {
             written: OpId(0),
         };
         begun.line(&HeaderLine::of(header, operations, faults.len() as u64))?;
-        for (number, fault) in (0..).zip(faults) {
-            let line = FaultLine::of(names, number, fault).ok_or_else(|| {
-                let problem = format!("fault {number} refers to a client or node without a name");
-                io::Error::new(io::ErrorKind::InvalidInput, problem)
-            })?;
-            begun.line(&line)?;
-        }
+        write_faults(&mut begun.block, names, faults)?;
         Ok(begun)
     }
 
@@ -131,8 +152,7 @@ impl<W: IoWrite> HistoryWriter<W> {
     }
 
     fn line(&mut self, line: &impl Serialize) -> io::Result<()> {
-        serde_json::to_writer(&mut self.block, line)?;
-        self.block.push(b'\n');
+        self::line(&mut self.block, line)?;
         if self.block.len() >= BLOCK {
             self.writer.write_all(&self.block)?;
             self.block.clear();

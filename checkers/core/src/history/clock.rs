@@ -5,6 +5,7 @@ use std::{fmt, hash::Hasher as _, iter::Zip, slice::Iter, sync::Arc};
 
 use hashbrown::{HashTable, hash_table::Entry};
 use rustc_hash::FxHasher;
+use smallvec::SmallVec;
 
 use super::Name;
 use crate::sorting::Order;
@@ -18,50 +19,12 @@ pub struct ReportedClock(Arc<Vector>);
 #[derive(Default)]
 struct Vector {
     names: Names,
-    counters: Counters,
+    /// One for each name.
+    counters: SmallVec<[u64; 3]>,
 }
 
 /// Sorted names. The inner box makes the outer pointer a thin one.
 type Names = Arc<Box<[Name]>>;
-
-/// The largest number of counters that is stored inline.
-const FEW: usize = 3;
-
-/// Counters, one for each name.
-enum Counters {
-    /// Few enough to be stored inline. Only as many are in use as there are names.
-    Few([u64; FEW]),
-    Many(Box<[u64]>),
-}
-
-impl Default for Counters {
-    fn default() -> Self {
-        Self::Few([0; FEW])
-    }
-}
-
-impl Counters {
-    fn of(counters: &[u64]) -> Self {
-        let mut few = [0; FEW];
-        match few.get_mut(..counters.len()) {
-            Some(used) => {
-                used.copy_from_slice(counters);
-                Self::Few(few)
-            }
-            None => Self::Many(counters.into()),
-        }
-    }
-}
-
-impl Vector {
-    #[inline]
-    fn counters(&self) -> &[u64] {
-        match &self.counters {
-            Counters::Few(few) => few.get(..self.names.len()).unwrap_or(few),
-            Counters::Many(many) => many,
-        }
-    }
-}
 
 impl ReportedClock {
     /// Builds a clock from entries in any order. Zeros are dropped, since they mean the same as no
@@ -88,9 +51,12 @@ impl ReportedClock {
     }
 
     fn new(names: Names, counters: &[u64]) -> Self {
-        debug_assert!(names.windows(2).all(|pair| pair[0] < pair[1]));
-        debug_assert!(names.len() == counters.len() && !counters.contains(&0));
-        let counters = Counters::of(counters);
+        // Too slow for every build. `debug_assert!` would not run in tests, whose profile turns it off.
+        if cfg!(any(test, debug_assertions)) {
+            assert!(names.windows(2).all(|pair| pair[0] < pair[1]));
+            assert!(names.len() == counters.len() && !counters.contains(&0));
+        }
+        let counters = SmallVec::from_slice(counters);
         Self(Arc::new(Vector { names, counters }))
     }
 
@@ -99,21 +65,21 @@ impl ReportedClock {
     pub fn entries(&self) -> Entries<'_> {
         Entries {
             names: &self.0.names,
-            counters: self.0.counters(),
+            counters: &self.0.counters,
         }
     }
 
     /// The counter of `name`; 0 without an entry.
     pub fn get(&self, name: &str) -> u64 {
         let names = &self.0.names;
-        let at = if names.len() <= FEW {
+        let at = if names.len() <= 3 {
             names.iter().position(|entry| entry.is(name.as_bytes()))
         } else {
             names
                 .binary_search_by(|entry| entry.as_str().cmp(name))
                 .ok()
         };
-        at.and_then(|at| self.0.counters().get(at).copied())
+        at.and_then(|at| self.0.counters.get(at).copied())
             .unwrap_or(0)
     }
 
@@ -127,7 +93,7 @@ impl PartialEq for ReportedClock {
     fn eq(&self, other: &Self) -> bool {
         let (a, b) = (&self.0, &other.0);
         let same_names = || Arc::ptr_eq(&a.names, &b.names) || a.names == b.names;
-        Arc::ptr_eq(a, b) || a.counters() == b.counters() && same_names()
+        Arc::ptr_eq(a, b) || a.counters == b.counters && same_names()
     }
 }
 
@@ -230,7 +196,7 @@ impl ClockPool {
         }
         let place = usize::try_from(hasher.finish() >> 32).unwrap_or(0) % self.recent.len();
         let recent = &mut self.recent[place];
-        if recent.0.counters().iter().eq(counters) && is(&recent.0.names) {
+        if recent.0.counters.iter().eq(counters) && is(&recent.0.names) {
             return Some(recent.clone());
         }
         if !is(&self.latest) {

@@ -2,47 +2,30 @@
 
 use std::{ops::Deref, sync::Arc};
 
+use smallvec::SmallVec;
+
 use super::{OpId, Sibling};
 
 /// The operations whose answers a context was made of: mostly none or one.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Sources(Held);
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Held {
-    Few(Option<OpId>),
-    Several(Box<[OpId]>),
-}
-
-impl Default for Sources {
-    fn default() -> Self {
-        Self::NONE
-    }
-}
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Sources(SmallVec<[OpId; 2]>);
 
 impl Sources {
     /// The sources of a blind write.
-    pub const NONE: Self = Self(Held::Few(None));
+    pub const NONE: Self = Self(SmallVec::new_const());
 }
 
 impl Deref for Sources {
     type Target = [OpId];
 
     fn deref(&self) -> &[OpId] {
-        match &self.0 {
-            Held::Few(source) => source.as_slice(),
-            Held::Several(sources) => sources,
-        }
+        &self.0
     }
 }
 
 impl From<&[OpId]> for Sources {
     fn from(sources: &[OpId]) -> Self {
-        Self(match sources {
-            [] => Held::Few(None),
-            [source] => Held::Few(Some(*source)),
-            sources => Held::Several(sources.into()),
-        })
+        Self(SmallVec::from_slice(sources))
     }
 }
 
@@ -54,7 +37,7 @@ impl From<Vec<OpId>> for Sources {
 
 impl FromIterator<OpId> for Sources {
     fn from_iter<I: IntoIterator<Item = OpId>>(sources: I) -> Self {
-        sources.into_iter().collect::<Vec<_>>().into()
+        Self(sources.into_iter().collect())
     }
 }
 

@@ -40,6 +40,7 @@ pub mod history;
 mod observed;
 mod replaced;
 mod search;
+#[doc(hidden)]
 pub mod situations;
 mod states;
 pub mod verdict;

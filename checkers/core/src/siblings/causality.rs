@@ -480,7 +480,7 @@ impl<'h> KeyView<'h> {
     fn push_read(&mut self, id: OpId, record: &OpRecord) {
         let returned = self.provenance.returned_places(self.key, record);
         let slots = returned.map(|write| Some(self.ops[write?.at()].slot.number()));
-        let siblings = Siblings::of(record.linked(), slots);
+        let siblings = Siblings::of(slots);
         self.reads.push(ReadView {
             id,
             op: self.operation(id),

@@ -146,11 +146,6 @@ impl OpRecord {
         }
     }
 
-    /// The number of sources or siblings.
-    pub(crate) const fn linked(&self) -> usize {
-        self.linked.1 as usize
-    }
-
     /// The time by which the operation should have no more effect. An operation that never
     /// completes counts as in progress only at its invocation, since the settling time is meant to
     /// outlast it.

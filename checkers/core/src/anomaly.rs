@@ -1,0 +1,43 @@
+//! Kinds of findings.
+
+use std::fmt;
+
+use crate::invariant::Invariant;
+
+/// A kind of finding, by which reports name a violation.
+///
+/// It is the open successor of [`Invariant`], which cannot grow: a checker defines its kinds as constants. Each
+/// refines an invariant, which is what released fields and the counts of tests have in its place.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Anomaly {
+    /// Its name in the literature.
+    pub name: &'static str,
+    /// The rule that it breaks, in one line.
+    pub statement: &'static str,
+    /// The invariant that it violates.
+    pub invariant: Invariant,
+}
+
+impl Anomaly {
+    /// A particular way to violate `invariant`.
+    pub const fn new(name: &'static str, statement: &'static str, invariant: Invariant) -> Self {
+        Self {
+            name,
+            statement,
+            invariant,
+        }
+    }
+}
+
+impl From<Invariant> for Anomaly {
+    fn from(invariant: Invariant) -> Self {
+        Self::new(invariant.name(), invariant.statement(), invariant)
+    }
+}
+
+impl fmt::Display for Anomaly {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name)
+    }
+}
