@@ -17,7 +17,7 @@ use std::{
 };
 
 use sibcheck::{
-    demo::COMMANDS, fuzzing::TARGETS, reports::FORMATS, simulation::FaultName, stores::StoreName,
+    demo::COMMANDS, fuzzing::TARGETS, reports::FORMATS, simulation::FaultName, stores::Store,
     workloads::Dialect,
 };
 
@@ -471,7 +471,7 @@ const LONG: [(&str, &str); 7] = [
     ),
     (
         "programs/process/src/idle.rs",
-        "one proof, of rest, with its tests",
+        "the proof that a program is idle, with its tests",
     ),
     (
         "checkers/core/src/explanation.rs",
@@ -509,7 +509,7 @@ fn what_has_a_name_is_documented() {
     let (readme, guide) = (read("README.md"), read("docs/check-your-node.md"));
     let dialects = read("docs/custom-dialects.md");
     let named = |text: &str, name: &str| text.contains(&format!("`{name}`"));
-    for dialect in Dialect::BUILT_IN {
+    for dialect in Dialect::all() {
         let (name, object) = (dialect.name(), dialect.workload().object());
         assert!(
             named(&dialects, name),
@@ -536,7 +536,7 @@ fn what_has_a_name_is_documented() {
             command.form
         );
     }
-    for store in StoreName::all() {
+    for store in Store::all() {
         assert!(
             store_page.contains(&store.to_string()),
             "the page of the stores does not name {store}"

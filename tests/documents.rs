@@ -15,11 +15,7 @@ use std::{
     sync::OnceLock,
 };
 
-use sibcheck::{
-    fuzzing::TARGETS,
-    stores::faulty::{Basis, Flaw},
-    workloads::glossary,
-};
+use sibcheck::{fuzzing::TARGETS, stores::Store, workloads::glossary};
 use sibcheck_checkers::{Claim, Invariant, Object, registers};
 
 use crate::support::{self, Said, have, of_each, sibcheck};
@@ -215,19 +211,10 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
 
     let mut flaws =
         "| `--store` | changes | what it does | breaks |\n| --- | --- | --- | --- |\n".to_owned();
-    for flaw in Flaw::ALL {
-        let basis = match flaw.basis() {
-            Basis::Versioned => "versioned",
-            Basis::Dotted => "dotted",
-            Basis::Dynamo => "dynamo",
-            Basis::Raft => "raft",
-        };
-        let (name, summary, breaks) = (flaw.name(), flaw.summary(), flaw.breaks());
-        writeln!(
-            flaws,
-            "| `faulty:{name}` | `{basis}` | {summary} | {breaks} |"
-        )
-        .unwrap();
+    for (store, bug) in Store::all().filter_map(|store| Some((store, store.bug()?))) {
+        let basis = format!("{:?}", store.base().basis()).to_lowercase();
+        let (summary, breaks) = (bug.summary, bug.breaks);
+        writeln!(flaws, "| `{store}` | `{basis}` | {summary} | {breaks} |").unwrap();
     }
     let path = root().join("docs/reference-store.md");
     compare(&path, "flaws", &flaws, same);

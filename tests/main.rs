@@ -1,5 +1,5 @@
-//! All tests from outside are one program: it is linked once, and the waiting times of some tests overlap with the
-//! computations of others.
+//! The tests from outside that `cargo test` runs. They are one program, so that it is linked once. Those that start many
+//! node programs are in `programs/`.
 
 mod support;
 
@@ -15,17 +15,14 @@ mod durable;
 mod dynamo;
 mod guide;
 mod node;
-mod orphans;
 mod page;
 mod parts;
 mod plans;
-mod processes;
-mod programs;
 mod raft;
 mod readme;
+mod registry;
 mod released;
 mod reports;
 mod shrinking;
 mod testing;
 mod verify;
-mod virtual_time;

@@ -13,6 +13,10 @@ use sibcheck_checkers::{Claim, Outcome};
 #[allow(dead_code, unreachable_pub, missing_docs)]
 mod data_types;
 
+#[path = "../examples/register_node.rs"]
+#[allow(dead_code, unreachable_pub)]
+mod register_node;
+
 use data_types::{DottedMap, RegisterMap};
 
 #[test]
@@ -41,9 +45,9 @@ fn a_correct_type_holds_and_one_for_other_uses_is_caught_with_a_proof() {
 
 /// A map that never tells others what it has.
 #[derive(Clone)]
-struct IsolatedBehaviour(DottedMap);
+struct Isolated(DottedMap);
 
-impl Replica for IsolatedBehaviour {
+impl Replica for Isolated {
     type Context = <DottedMap as Replica>::Context;
 
     fn new(node: &str) -> Self {
@@ -65,14 +69,14 @@ fn replicas_that_do_not_merge_are_right_alone_and_wrong_together() {
         Check::new()
             .nodes(1)
             .runs(50)
-            .replicas::<IsolatedBehaviour>()
+            .replicas::<Isolated>()
             .is_ok()
     );
     assert!(
         Check::new()
             .nodes(2)
             .runs(50)
-            .replicas::<IsolatedBehaviour>()
+            .replicas::<Isolated>()
             .is_err()
     );
 }
@@ -81,6 +85,17 @@ fn replicas_that_do_not_merge_are_right_alone_and_wrong_together() {
 fn a_cluster_of_registers_is_checked() {
     let held = Check::new().runs(30).registers::<Raft>().unwrap();
     assert!(held.runs(Outcome::Valid) > 0);
+}
+
+#[test]
+fn a_users_node_responds_with_register_answers() {
+    let check = || Check::new().runs(100);
+    let held = check().registers::<register_node::Node<true>>().unwrap();
+    assert_eq!(held.outcome(), Outcome::Valid);
+    let problem = check()
+        .registers::<register_node::Node<false>>()
+        .unwrap_err();
+    assert!(problem.to_string().contains("linearizability"), "{problem}");
 }
 
 #[test]

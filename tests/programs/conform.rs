@@ -4,10 +4,7 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 
-use std::{
-    fs,
-    path::{Path, PathBuf},
-};
+use std::{fs, path::PathBuf};
 
 use serde_json::Value as Json;
 
@@ -87,7 +84,7 @@ fn the_other_examples_conform_and_the_faulty_one_does_not() {
         assert_eq!(conform(&format!("{store}.js")), Some(0));
         assert_eq!(conform(&format!("{store}_dup_dots.js")), Some(1));
     }
-    let rust = Path::new(env!("CARGO_BIN_EXE_sibcheck")).with_file_name("examples/vc_store");
+    let rust = crate::support::rust_example("vc_store");
     assert_eq!(conform(rust.to_str().unwrap()), Some(0));
 }
 

@@ -179,7 +179,7 @@ fn a_program_for_one_node_is_told_the_option() {
 }
 
 #[test]
-#[ignore = "takes half a minute: cargo test --test all -- --ignored slower_than_real_time"]
+#[ignore = "takes half a minute: cargo test --test programs -- --ignored slower_than_real_time"]
 fn a_program_slower_than_real_time_gets_fewer_requests() {
     let options = "--dialect echo --faults none --runs 1 --steady-for 10s --ops 10000";
     expect_all(&[("echo computes", options, 0, &["slower than real time"])]);

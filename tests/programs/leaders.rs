@@ -67,7 +67,7 @@ fn classic_mistakes_are_found_in_the_first_runs() {
     assert_eq!(first_violation("", 1, 4), None);
 }
 
-/// `cargo test --test all -- --ignored --nocapture medians`, with the number of seeds in
+/// `cargo test --test programs -- --ignored --nocapture medians`, with the number of seeds in
 /// `SIBCHECK_SEEDS`, 20 by default.
 #[test]
 #[ignore = "takes an hour"]

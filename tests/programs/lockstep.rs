@@ -295,15 +295,15 @@ fn nodes_that_stay_apart_are_not_waited_for_long() {
         let argv = support::python(node.to_str().unwrap(), &[gossip]);
         let program = Program {
             timer_patience: Duration::from_mins(1),
+            // On a busy machine a node may take long to become idle.
+            patience: Duration::from_secs(30),
+            busy_patience: Duration::from_mins(1),
             ..Program::new(argv, Dialect::Vc, folder.clone())
         };
         let subject = ProgramUnderTest::new(program);
         let judged = subject.run(&plan, purpose).unwrap().judged;
         assert_eq!(judged.told.outcome(), Outcome::Violated);
-        if let Some(why) = subject.real_time_because() {
-            println!("skipped: this machine is too busy for such gossip: {why}");
-            return;
-        }
+        assert_eq!(subject.real_time_because(), None);
         let reads = judged.told.operations() - judged.run.planned;
         let rounds = reads / (plan.nodes as usize * plan.keys.len());
         // Two reads come before the wait, which takes ten rounds, or three while shrinking. On a busy machine
@@ -467,8 +467,7 @@ fn the_go_example_is_judged_right() {
 
 #[test]
 fn the_rust_example_is_judged_right() {
-    // Cargo builds the examples beside the binary before it runs tests.
-    let binary = Path::new(env!("CARGO_BIN_EXE_sibcheck")).with_file_name("examples/vc_store");
+    let binary = crate::support::rust_example("vc_store");
     assert_eq!(check_example("rust", binary.to_str().unwrap()), HOLDS);
 }
 

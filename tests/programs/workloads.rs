@@ -16,7 +16,7 @@ const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes");
 /// mistake and the invariant that it breaks.
 fn examples(folder: &Path) -> Vec<(String, &'static str, &'static str, &'static str)> {
     let mut all = Vec::new();
-    let built = Path::new(env!("CARGO_BIN_EXE_sibcheck")).with_file_name("examples/unique_ids");
+    let built = crate::support::rust_example("unique_ids");
     let ids = built.display().to_string();
     all.push((ids, "unique-ids", "--time", "unique ids"));
     if have("python3") {

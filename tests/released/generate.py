@@ -3,7 +3,7 @@
 In a clean checkout of the release, on Linux and x86-64:
 
     RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS='-Z unstable-options --output-format json --document-hidden-items' \
-        cargo doc --no-deps --lib -p sibcheck -p sibcheck-checkers -p sibcheck-simulator -p sibcheck-oracles -p sibcheck-ptrace
+        cargo doc --no-deps --lib --workspace
     python3 tests/released/generate.py target/doc COMMIT > tests/released/as_of_COMMIT.rs
 
 The output imports every public path, calls every function and method with its signature, matches every enum, builds
@@ -20,6 +20,8 @@ from collections import defaultdict, deque
 from pathlib import Path
 
 CRATES = ["sibcheck", "sibcheck_checkers", "sibcheck_simulator", "sibcheck_oracles", "sibcheck_ptrace"]
+# Crates whose items count only where one of the above re-exports them.
+INTERNAL = [f"sibcheck_{name}" for name in "base campaign checkers_core clocks demo process programs reports server stores".split()]
 PRELUDE = set(
     "AsRef Box Clone Copy Default DoubleEndedIterator Eq ExactSizeIterator Extend Fn FnMut FnOnce From FromIterator Into "
     "IntoIterator Iterator Option Ord PartialEq PartialOrd Send Sized String Sync TryFrom Vec".split()
@@ -57,7 +59,7 @@ class Api:
     """The rustdoc JSON of all crates. An item is identified by its crate and its id."""
 
     def __init__(self, folder):
-        self.docs = {crate: json.loads((folder / f"{crate}.json").read_text()) for crate in CRATES}
+        self.docs = {crate: json.loads((folder / f"{crate}.json").read_text()) for crate in CRATES + INTERNAL}
         self.definitions = {
             (tuple(summary["path"]), summary["kind"]): (crate, int(id))
             for crate, doc in self.docs.items()
@@ -66,7 +68,7 @@ class Api:
         }
         # The paths of each module's members, and the shortest path of each item.
         self.members, self.path = defaultdict(list), {}
-        queue = deque((crate, (crate, doc["root"])) for crate, doc in self.docs.items())
+        queue = deque((crate, (crate, self.docs[crate]["root"])) for crate in CRATES)
         while queue:
             path, module = queue.popleft()
             for name, key in sorted(self.children(module), key=lambda child: child[0]):

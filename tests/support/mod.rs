@@ -89,7 +89,6 @@ pub(crate) fn path() -> OsString {
 /// start scripts of version managers.
 #[cfg(unix)]
 fn interpreters() -> Option<PathBuf> {
-    const SHORT_LIVED: &str = include_str!("short_lived.py");
     let said = |python: &Path, program: &str| {
         let mut command = Command::new(python);
         let output = command.args(["-c", program]).output().ok()?;
@@ -103,14 +102,14 @@ fn interpreters() -> Option<PathBuf> {
         &format!("{real}; assert sys.version_info >= (3, 11)"),
     );
     let python = PathBuf::from(python.or_else(|| said("python3".as_ref(), real))?);
-    let environment = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("quick-python");
+    let environment = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("bare-python");
     let folder = environment.join("bin");
     let link = folder.join("python3");
     // Under nextest each test is a process. The lock keeps two from making the environment at once.
     let turn = fs::File::create(environment.with_extension("lock")).unwrap();
     turn.lock().unwrap();
     let stamp = environment.join("made-of");
-    let made_of = format!("{}\n{SHORT_LIVED}", python.display());
+    let made_of = python.display().to_string();
     if fs::read_to_string(&stamp).ok().as_ref() != Some(&made_of) {
         fs::create_dir_all(&folder).unwrap();
         let home = python.parent()?.display();
@@ -118,19 +117,6 @@ fn interpreters() -> Option<PathBuf> {
         fs::write(environment.join("pyvenv.cfg"), settings).unwrap();
         let _ = fs::remove_file(&link);
         std::os::unix::fs::symlink(&python, &link).ok()?;
-        let packages = PathBuf::from(said(
-            &link,
-            "import site; print(site.getsitepackages()[0])",
-        )?);
-        if packages.starts_with(&environment) {
-            fs::create_dir_all(&packages).unwrap();
-            fs::write(packages.join("short_lived.py"), SHORT_LIVED).unwrap();
-            fs::write(packages.join("short-lived.pth"), "import short_lived\n").unwrap();
-            said(
-                &link,
-                "import py_compile, short_lived; py_compile.compile(short_lived.__file__)",
-            )?;
-        }
         fs::write(stamp, made_of).unwrap();
     }
     // This does not work with every installation.
@@ -152,20 +138,35 @@ pub(crate) fn python(file: &str, flags: &[&str]) -> Vec<String> {
     words.into_iter().map(str::to_owned).collect()
 }
 
-/// The command that runs `sibcheck` in a folder. Unless a size is given, runs of a program get the default
-/// size, which would otherwise depend on how fast this machine starts the program.
+/// An example node in Rust, which is built first.
+pub(crate) fn rust_example(name: &str) -> PathBuf {
+    let mut build = Command::new(env!("CARGO"));
+    build.args(["build", "--quiet", "--example", name]);
+    let examples = Path::new(env!("CARGO_BIN_EXE_sibcheck")).with_file_name("examples");
+    if examples.ends_with("release/examples") {
+        build.arg("--release");
+    }
+    assert!(build.status().unwrap().success());
+    examples.join(name)
+}
+
+/// The command that runs `sibcheck` in a folder. Unless a size is given, runs of a program get 100 operations: the
+/// default depends on how fast this machine starts the program, and is tested in `programs/run_size.rs`.
 pub(crate) fn sibcheck(folder: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_sibcheck"));
+    let mut command = sibcheck_as_given(folder, arguments);
     let checks_program = arguments.first() == Some(&"check") && arguments.contains(&"--bin");
     let flags = ["--ops", "--clients", "--keys", "--groups"];
-    let usual: &[&str] = if checks_program && !flags.iter().any(|flag| arguments.contains(flag)) {
-        &["--ops", "100"]
-    } else {
-        &[]
-    };
+    if checks_program && !flags.iter().any(|flag| arguments.contains(flag)) {
+        command.args(["--ops", "100"]);
+    }
+    command
+}
+
+/// The command that runs `sibcheck` in a folder, with exactly these arguments.
+pub(crate) fn sibcheck_as_given(folder: &Path, arguments: &[&str]) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_sibcheck"));
     command
         .args(arguments)
-        .args(usual)
         .env("PATH", path())
         // With these, Node.js reads hundreds of certificates at each start.
         .env_remove("NODE_EXTRA_CA_CERTS")

@@ -18,7 +18,7 @@ pub(super) const BOTH: Promise = Promise {
 
 /// A history in short: an operation a line, as in `1-2 n1 add 3` and `3-4 n1 final read = [3]`. Its times may be equal.
 /// `failed` and `unknown` come before the call.
-fn history(model: Model, text: &str) -> History {
+pub(super) fn history(model: Model, text: &str) -> History {
     let mut operations = Vec::new();
     for line in text.lines().map(str::trim).filter(|line| !line.is_empty()) {
         let (asked, answered) = line.split_once(" = ").unwrap_or((line, "null"));

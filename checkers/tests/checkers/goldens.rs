@@ -1,13 +1,13 @@
 //! Golden verdicts: in each file of `goldens/`, histories with their claim, `----`, and the verdict
-//! as it is drawn.
+//! as it is drawn. A history is of siblings, unless a line `object NAME` names another one.
 //!
 //! `SIBCHECK_REGENERATE=1 cargo test -p sibcheck-checkers` rewrites what stands after each `----`.
 
 use std::{fmt::Write as _, fs, path::Path};
 
-use sibcheck_checkers::{Claim, History, Promise, Verdict};
+use sibcheck_checkers::{Claim, History, Object, Promise};
 
-use crate::support::{history, verdict};
+use crate::{calls, registers::notation::register, support::history};
 
 #[test]
 fn verdicts_are_drawn_as_recorded() {
@@ -38,24 +38,32 @@ fn verdicts_are_drawn_as_recorded() {
 fn redraw(recorded: &str) -> String {
     let cases = recorded.trim_end().split("\n\n").map(|case| {
         let input = case.split_once("\n----").map_or(case, |(input, _)| input);
-        let (promised, lines): (Vec<_>, Vec<_>) = input
-            .lines()
-            .partition(|line| line.starts_with("claim ") || *line == "replica-monotonic");
+        let (promised, lines): (Vec<_>, Vec<_>) = input.lines().partition(|line| {
+            line.starts_with("claim ")
+                || line.starts_with("object ")
+                || *line == "replica-monotonic"
+        });
         let claim = promised.iter().find_map(|line| line.strip_prefix("claim "));
         let promise = Promise {
             claim: claim.map_or(Claim::Eventual, |name| name.parse().unwrap()),
             replica_monotonic: promised.contains(&"replica-monotonic"),
         };
-        let history = history(&lines.join("\n"));
-        format!(
-            "{input}\n----\n{}",
-            draw(&history, &verdict(&history, promise))
-        )
+        let text = lines.join("\n");
+        let drawn = match promised
+            .iter()
+            .find_map(|line| line.strip_prefix("object "))
+        {
+            None => draw(&history(&text), promise),
+            Some("register") => draw(&register(&serde_json::Value::Null, &text), promise),
+            Some(model) => draw(&calls::history(model.parse().unwrap(), &text), promise),
+        };
+        format!("{input}\n----\n{drawn}")
     });
     cases.collect::<Vec<_>>().join("\n")
 }
 
-fn draw(history: &History, verdict: &Verdict) -> String {
+fn draw<A: Object>(history: &History<A>, promise: Promise) -> String {
+    let verdict = A::judge(history, promise).unwrap();
     let mut drawn = format!("{}\n", verdict.outcome);
     for violation in &verdict.violations {
         let more = if violation.more > 0 {
@@ -64,9 +72,14 @@ fn draw(history: &History, verdict: &Verdict) -> String {
             String::new()
         };
         let key = &history.keys[violation.key as usize];
+        let of_key = if A::has_keys(history) {
+            format!(" of {key}")
+        } else {
+            String::new()
+        };
         writeln!(
             drawn,
-            "{} of {key}{more}: {}",
+            "{}{of_key}{more}: {}",
             violation.invariant,
             violation.sentence(history)
         )

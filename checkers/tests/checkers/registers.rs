@@ -8,7 +8,7 @@ mod cases;
 mod coverage;
 mod drawing;
 mod exhaustive;
-mod notation;
+pub(super) mod notation;
 mod weaker;
 mod writing;
 

@@ -17,7 +17,7 @@ use sibcheck_checkers::registers::{
 };
 
 /// Reads the notation; `initial` is what the register holds at first.
-pub(super) fn register(initial: &Json, text: &str) -> History {
+pub(crate) fn register(initial: &Json, text: &str) -> History {
     let mut names = Interner::default();
     let initial = names.value(initial);
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());

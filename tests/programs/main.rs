@@ -1,6 +1,9 @@
-//! Tests of external programs, and of the real binary where it waits for them.
+//! The tests that start many node programs or servers: `cargo test --test programs`.
 //!
 //! A test whose interpreter is missing is skipped with a message; continuous integration installs it.
+
+#[path = "../support/mod.rs"]
+mod support;
 
 mod commands;
 mod conform;
@@ -13,12 +16,17 @@ mod formats;
 mod leaders;
 mod library;
 mod lockstep;
+mod orphans;
 mod outside;
 mod power;
+mod processes;
 mod real_time;
 mod registers;
+mod run_size;
+mod served_raft;
 mod strata;
 mod time;
+mod virtual_time;
 mod vocabulary;
 mod wild;
 mod workloads;

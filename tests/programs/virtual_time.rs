@@ -131,7 +131,7 @@ impl Traced {
 }
 
 fn file(name: &str) -> String {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/virtual_time");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs/virtual_time");
     folder.join(name).to_string_lossy().into_owned()
 }
 

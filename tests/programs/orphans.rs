@@ -1,6 +1,6 @@
 //! Tests that no process of a node, nor any of its descendants, outlives the run, however the run ends.
 //!
-//! `cargo test --release --test all orphans:: -- --ignored --nocapture` does a hundred runs in lockstep and as many
+//! `cargo test --release --test programs orphans:: -- --ignored --nocapture` does a hundred runs in lockstep and as many
 //! in virtual time, and prints what was left over, by kind of end.
 
 #![cfg(target_os = "linux")]

@@ -909,7 +909,7 @@ fn no_answer_is_missed_while_all_cores_burn() {
     stress(4, 2_000);
 }
 
-/// `cargo test --test all processes:: -- --ignored`
+/// `cargo test --test programs processes:: -- --ignored`
 #[test]
 #[ignore = "a minute of deliveries"]
 fn no_answer_is_missed_in_100_000() {

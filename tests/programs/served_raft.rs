@@ -1,0 +1,58 @@
+//! Tests the store `raft` as a cluster of programs.
+
+use crate::support;
+
+/// Its nodes have timers, keep their data in a folder, and are killed.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[test]
+fn served_nodes_are_linearizable_in_virtual_time() {
+    let folder = support::empty_folder("raft-served");
+    let bin = format!("{} node --store raft", env!("CARGO_BIN_EXE_sibcheck"));
+    let check = [
+        "check", "--bin", &bin, "--nodes", "3", "--seed", "1", "--runs", "2",
+    ];
+    let faults = ["--faults", "partition,crash,power-loss", "--no-ladder"];
+    let said = support::Said::by(&mut support::sibcheck(
+        &folder,
+        &[&check[..], &faults].concat(),
+    ));
+    said.expect(0, &["VALID (claim linearizable)", "dialect store-retries"]);
+}
+
+/// Any node answers reads whose clients accept an older value, or only want their own writes.
+#[test]
+fn older_values_are_no_older_than_asked_for() {
+    let folder = support::empty_folder("raft-older");
+    for (store, dialect, code, told) in [
+        ("raft", "store-follower-reads", 0, "VALID"),
+        ("raft", "store-own-writes", 0, "VALID"),
+        (
+            "faulty:follower-reads",
+            "store-follower-reads",
+            1,
+            "VIOLATED: bounded staleness",
+        ),
+    ] {
+        let bin = format!("{} node --store {store}", env!("CARGO_BIN_EXE_sibcheck"));
+        let check = ["check", "--bin", &bin, "--nodes", "3", "--seed", "1"];
+        let brief = ["--runs", "1", "--no-ladder", "--shrink-for", "0s"];
+        let how = [
+            "--faults",
+            "partition",
+            "--dialect",
+            dialect,
+            "--leave-out",
+            "all",
+        ];
+        let times = [
+            "--time",
+            "virtual",
+            "--period",
+            "20ms",
+            "--recovery",
+            "340ms",
+        ];
+        let words = [&check[..], &brief, &how, &times].concat();
+        support::Said::by(&mut support::sibcheck(&folder, &words)).expect(code, &[told]);
+    }
+}

@@ -1,0 +1,145 @@
+//! Tests the successors of closed lists with what no released enum names: a planted bug, and a kind of finding.
+
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::{convert::Infallible, fs, io, sync::Arc};
+
+use serde_json::Value as Json;
+use sibcheck::{plans::read_plan, reports, stores::Store};
+use sibcheck_checkers::{
+    Anomaly, AnyJudged, Claim, History, Invariant, Judged, Object, Outcome, Promise, Verdict,
+    Violation,
+    history::{Actions, Header, OpId},
+    object::Numbers,
+    relations::Link,
+    verdict::{Exercised, Judgeable},
+};
+
+use crate::support::{Said, empty_folder, sibcheck};
+
+#[test]
+fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
+    let later: Vec<_> = Store::all()
+        .filter(|store| store.released().is_none())
+        .collect();
+    assert!(!later.is_empty());
+    for store in later {
+        let (name, breaks) = (store.to_string(), store.bug().unwrap().breaks.name());
+        let folder = empty_folder("registry");
+        let run = |words: &[&str]| Said::by(&mut sibcheck(&folder, words));
+        let check = ["check", "--store", &name, "--seed", "1", "--runs", "200"];
+        run(&check).expect(1, &[&format!("{name}: VIOLATED"), breaks]);
+
+        let mut saved = fs::read_dir(folder.join("sibcheck-results")).unwrap();
+        let plan = saved.next().unwrap().unwrap().path().join("plan.json");
+        let replay = ["replay", plan.to_str().unwrap()];
+        run(&replay).expect(1, &[breaks]);
+        let text = fs::read_to_string(&plan).unwrap();
+        let refused = read_plan(&text).unwrap_err().to_string();
+        assert!(refused.contains("PlanFile"), "{refused}");
+        fs::write(&plan, text.replace(&name, &store.profile().to_string())).unwrap();
+        assert_ne!(run(&replay).code, Some(1), "the correct store violates it");
+
+        for (shard, file) in [("1/2", "1.json"), ("2/2", "2.json")] {
+            run(&[
+                &check[..],
+                &["--shard", shard, "--format", "json", "--output", file],
+            ]
+            .concat());
+        }
+        let merged: Json =
+            serde_json::from_str(&run(&["merge", "1.json", "2.json"]).stdout).unwrap();
+        assert_eq!(merged["stores"][0]["store"], name);
+    }
+}
+
+/// An object whose checker finds a long fork in every history.
+#[derive(Clone, Debug, PartialEq)]
+struct Forking;
+
+impl Actions for Forking {
+    type Tables = ();
+}
+
+impl Judgeable for Forking {
+    type Finding = ();
+    type Figures = ();
+}
+
+impl Object for Forking {
+    type Fault = Infallible;
+    const NAME: &str = "forking";
+    const INVARIANTS: &[Invariant] = &[Invariant::Causality];
+
+    fn judge(_: &History<Self>, promise: Promise) -> Result<Verdict<Self>, Infallible> {
+        let violation = Violation {
+            invariant: Invariant::Causality,
+            key: 0,
+            evidence: Vec::new(),
+            more: 0,
+            finding: (),
+        };
+        Ok(Verdict {
+            outcome: Outcome::Violated,
+            claim: promise.claim,
+            replica_monotonic: false,
+            violations: vec![violation],
+            unknown: Vec::new(),
+            exercised: Exercised::default(),
+            figures: (),
+        })
+    }
+    fn anomaly(violation: &Violation<Self>) -> Anomaly {
+        Anomaly::new(
+            "long fork",
+            "readers agree on the order of writes",
+            violation.invariant,
+        )
+    }
+    fn is_write(&self) -> bool {
+        false
+    }
+    fn sentence(_: &History<Self>, _: &Violation<Self>) -> String {
+        "two readers disagree".to_owned()
+    }
+    fn told(_: &History<Self>, _: OpId) -> String {
+        String::new()
+    }
+    fn step(_: &History<Self>, _: OpId, _: Numbers<'_>) -> String {
+        String::new()
+    }
+    fn links(_: &History<Self>, _: &Violation<Self>) -> Vec<Link> {
+        Vec::new()
+    }
+    fn why_nothing_was_tested(_: &History<Self>) -> &'static str {
+        ""
+    }
+    fn situations(_: &History<Self>, _: &Verdict<Self>) -> Vec<(&'static str, u64)> {
+        Vec::new()
+    }
+    fn write_history(_: &History<Self>, _: &mut dyn io::Write) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn a_later_kind_of_finding_is_reported_under_its_name() {
+    let history = Arc::new(History::<Forking> {
+        header: Header::default(),
+        clients: Vec::new(),
+        nodes: Vec::new(),
+        keys: vec!["x".into()],
+        operations: Vec::new(),
+        faults: Vec::new(),
+        tables: (),
+    });
+    let verdict = Forking::judge(&history, Claim::Causal.into()).unwrap();
+    let judged = Judged { history, verdict };
+    let text = reports::verdict(&judged, 100);
+    assert!(text.contains("long fork, key x: two readers"), "{text}");
+    let json = &judged.to_json()["violations"][0];
+    assert_eq!(
+        [&json["anomaly"], &json["invariant"]],
+        ["long fork", "causality"]
+    );
+}
