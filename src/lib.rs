@@ -1,10 +1,12 @@
 //! sibcheck: tells whether a replicated store really keeps what was written to it.
 //!
-//! It runs concurrent clients against stores that keep concurrent writes as *siblings*, tracked by
-//! vector clocks or dotted version vectors, under simulated faults, and judges the recorded
-//! histories. The data flows in one direction: [`runner::run`] runs a [`plans::Plan`] on [`nodes`]
-//! in the [`simulation`] and returns a history; `sibcheck_checkers::judge` gives a verdict;
-//! [`reports`] renders it. `ARCHITECTURE.md` describes all parts.
+//! It runs concurrent clients against a store under simulated faults, and checks the recorded histories.
+//!
+//! - [`testing`] checks a data type, a node, a program or a history from a Rust test.
+//! - [`stores`] has the interface of a node, and the reference stores.
+//! - [`clocks`] has vector clocks and dotted versions.
+//!
+//! Other modules are internal, and hidden here. `ARCHITECTURE.md` describes them.
 //!
 //! # Features
 //!
@@ -12,7 +14,7 @@
 //!
 //! - `command-line`: the program `sibcheck`, with its reports, the built-in stores and the fuzz targets.
 //! - `programs`: checks of programs, which run as processes.
-//! - `virtual-time`: [virtual time](nodes::process) for programs under test.
+//! - `virtual-time`: virtual time for programs under test.
 
 #![cfg_attr(
     not(feature = "command-line"),

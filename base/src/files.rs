@@ -221,6 +221,10 @@ fn make(folder: &Path) -> io::Result<()> {
 }
 
 /// Removes a folder with all that is in it, if it exists.
+///
+/// # Errors
+///
+/// When it exists and cannot be removed.
 pub fn remove_folder(folder: &Path) -> io::Result<()> {
     match fs::remove_dir_all(folder) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),

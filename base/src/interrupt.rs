@@ -77,7 +77,6 @@ impl Interrupt {
     }
 
     /// Does a task that [`Interrupt::cancel`] may end early.
-    #[doc(hidden)]
     pub fn cancellable<T>(&self, task: impl FnOnce() -> T) -> T {
         let deadline = self.0.deadline.load(Ordering::Relaxed);
         let done = task();
@@ -86,7 +85,6 @@ impl Interrupt {
     }
 
     /// Ends the present task of [`Interrupt::cancellable`].
-    #[doc(hidden)]
     pub fn cancel(&self) {
         self.0.deadline.store(1, Ordering::Relaxed);
     }

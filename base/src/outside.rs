@@ -176,6 +176,11 @@ impl Write for Escaping<'_, '_> {
 }
 
 /// A character escaped as in JSON: `\u001b`, or two surrogates for one beyond the first 65,536.
+///
+/// # Errors
+///
+/// When the writer fails.
+#[doc(hidden)]
 pub fn write_units(out: &mut impl Write, letter: char) -> fmt::Result {
     let units = letter.encode_utf16(&mut [0; 2]).to_vec();
     units

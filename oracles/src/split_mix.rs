@@ -5,7 +5,7 @@
 /// for secrets.
 ///
 /// ```
-/// use crate::SplitMix64;
+/// use sibcheck_oracles::SplitMix64;
 ///
 /// let mut random = SplitMix64::new(1_234_567);
 /// assert_eq!(random.bits(), 6_457_827_717_110_365_317);

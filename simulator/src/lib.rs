@@ -1,6 +1,6 @@
 //! Runs plans on replicated stores, in one process and in virtual time.
 //!
-//! [`runner::run`] plays the clients of a [`plans::Plan`] against [`nodes`] over a network that [`simulation`] makes
+//! [`runner::drive`] plays the clients of a [`plans::Plan`] against [`nodes`] over a network that [`simulation`] makes
 //! faulty, and returns the history. Users depend on `sibcheck`.
 
 #![cfg_attr(

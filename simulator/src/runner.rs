@@ -1116,7 +1116,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             .go_on(call, status, &self.history.operations)
         {
             Some(invocation) => {
-                self.invoke(self.next_call(call.client, call.key), node, invocation)
+                self.invoke(self.next_call(call.client, call.key), node, invocation);
             }
             None => self.schedule_next_operation(call.client),
         }

@@ -262,7 +262,8 @@ impl Arguments {
     pub(super) fn schedule(&self) -> Schedule {
         let span = |span: GivenSpan| Nanos(nanos(span.0));
         let mut schedule = Schedule::default();
-        schedule.balanced = self.balanced || self.limits.is_some_and(|limits| limits.bound_costs());
+        schedule.balanced =
+            self.balanced || self.limits.is_some_and(|limits| limits.has_cost_limits());
         schedule.steady_for = self.steady_for.map(span);
         schedule.fault_interval = self.fault_interval.map(span);
         schedule.writes_per_key = self.writes_per_key;

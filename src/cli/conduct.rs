@@ -52,7 +52,7 @@ pub(super) fn conduct<S: Subject>(
         Err(RunError::Machine(why)) => (None, Some(why)),
     };
     let shortened = allowance
-        .for_shrinking()
+        .shrink_time_limit()
         .filter(|_| campaign.effort == Effort::Usual || arguments.steady_for.is_some());
     let handling = Handling {
         results: &arguments.results,

@@ -189,7 +189,7 @@ fn compare_habits(program: &Program, strict: bool, report: &mut Report) -> Resul
         return Ok(());
     }
     let name = program.dialect.to_string();
-    let built_in = !matches!(program.dialect, Dialect::Custom(_));
+    let built_in = program.dialect.is_built_in();
     let samples = samples_of(&name).filter(|_| built_in);
     for (number, sample) in samples.enumerate() {
         let (name, script) = parse(sample.name, sample.text)?;

@@ -23,7 +23,7 @@ pub(super) struct Arguments {
 
 pub(super) fn dialects(arguments: &Arguments) -> Result<Exit, Failure> {
     let dialects = match arguments.names.as_slice() {
-        [] => &Dialect::BUILT_IN,
+        [] => Dialect::all(),
         named => named,
     };
     let texts: Vec<String> = dialects.iter().map(messages).collect();

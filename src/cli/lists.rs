@@ -26,7 +26,7 @@ pub(super) fn stores() -> String {
 
 /// The help text of `--dialect`.
 pub(super) fn dialects() -> String {
-    let dialects = list(Dialect::BUILT_IN.iter().map(Dialect::name));
+    let dialects = list(Dialect::all().iter().map(Dialect::name));
     format!(
         "How the program words reads and writes: {dialects}, or a file that describes it \
          (docs/custom-dialects.md) [default: found out by asking]"

@@ -355,7 +355,7 @@ fn choose_time(
     // On the machine's clock a polling program is never idle. And a runtime that sleeps briefly before it starts a
     // handler, as Go's does, looks idle too early: with one client for each node that is a timeout.
     let is_steady = arguments.steady_for.is_some() && program.dialect.is_maelstrom_workload();
-    if (trials.polls_constantly || is_steady) && arguments.time.0.is_none() && settled.is_none() {
+    if (trials.is_busy_polling || is_steady) && arguments.time.0.is_none() && settled.is_none() {
         shape.time = Time::Virtual;
     }
     Ok((false, settled))

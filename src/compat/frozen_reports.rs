@@ -92,7 +92,8 @@ impl Checked {
     );
 
     pub fn tested(&self) -> impl Iterator<Item = (Invariant, u64)> {
-        Vec::from_iter(self.current().tested()).into_iter()
+        let tested: Vec<_> = self.current().tested().collect();
+        tested.into_iter()
     }
 
     pub fn interrupted_after(&self, report: &Report) -> Option<u64> {

@@ -68,6 +68,27 @@ pub mod nodes {
     /// The driver of programs.
     #[cfg(feature = "programs")]
     pub mod external {
+        use sibcheck_simulator::workloads::Dialect;
+
+        /// Detects which dialect a single node of a program speaks.
+        ///
+        /// # Errors
+        ///
+        /// As [`Prober::detect`].
+        #[deprecated = "use `Prober::detect`, which probes a whole cluster"]
+        pub fn detect(program: &Program) -> Result<Dialect, Undetected> {
+            Prober::new(program, 1).detect()
+        }
+
+        /// The kinds of keys and values that a single node of a program does not accept.
+        #[deprecated = "use `Prober::vocabulary`, which probes a whole cluster"]
+        pub fn kinds_not_taken(
+            program: &Program,
+            go_on: impl Fn() -> bool,
+        ) -> Vec<UnsupportedKind> {
+            Prober::new(program, 1).vocabulary(go_on).not_taken
+        }
+
         pub use sibcheck_programs::driver::*;
         #[deprecated = "renamed"]
         pub use sibcheck_programs::driver::{

@@ -41,6 +41,7 @@ mod program;
 mod replica;
 
 pub use replica::{Replica, Value};
+pub use sibcheck_campaign::Tally;
 pub use sibcheck_checkers::{Claim, Outcome};
 pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 
@@ -53,8 +54,7 @@ use std::{
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignOn, Effort, FirstFailure, Gap, Observed, Subject, Tally, reproduce_and_shrink,
-    single_level,
+    CampaignOn, Effort, FirstFailure, Gap, Observed, Subject, reproduce_and_shrink, single_level,
 };
 use sibcheck_checkers::{
     AnyJudged, Judged, Object, Promise,

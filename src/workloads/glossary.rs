@@ -14,7 +14,7 @@ use super::samples::{Sample, samples_of};
 pub fn glossary() -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
-    let _ = Dialect::BUILT_IN
+    let _ = Dialect::all()
         .iter()
         .try_for_each(|dialect| write_dialect(&mut text, dialect));
     text
@@ -100,9 +100,9 @@ mod tests {
     /// The documentation shows the samples, so they must have the fields that it describes.
     #[test]
     fn every_exchange_has_the_fields_of_its_dialect() {
-        for dialect in Dialect::BUILT_IN {
+        for dialect in Dialect::all() {
             let told = with_words!(dialect.words(), W, words => words.messages());
-            let sample = sample(&dialect).unwrap();
+            let sample = sample(dialect).unwrap();
             let mut met = 0;
             for (arrow, line) in exchange(sample.text) {
                 let message: Json = serde_json::from_str(line).unwrap();

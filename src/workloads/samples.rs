@@ -68,7 +68,7 @@ mod tests {
 
     #[test]
     fn every_dialect_has_samples() {
-        for dialect in Dialect::BUILT_IN {
+        for dialect in Dialect::all() {
             assert!(
                 samples_of(&dialect.to_string()).next().is_some(),
                 "{dialect}"

@@ -16,6 +16,7 @@
 mod compat;
 mod dotted;
 pub mod dynamo;
+#[doc(hidden)]
 pub mod faulty;
 mod load;
 mod name;
@@ -32,20 +33,25 @@ mod storage;
 mod store;
 mod versioned;
 
-pub use dotted::{DotCounter, DottedRules, DottedStore};
+pub use dotted::DottedStore;
 pub use load::{Amount, Load};
-pub use name::{StoreName, UnknownStore};
+pub use name::UnknownStore;
 pub use node::{Change, Effect, EffectsOf, Membership, RequestId, Setting, StoreNode};
 pub use registry::PlantedBug;
-pub use replica::{Replica, ReplicaMessage, ReplicaRules};
+pub use replica::Replica;
 pub use requests::{
     NumberedWrite, RegisterAct, RegisterAnswer, RegisterRequest, SiblingAnswer, SiblingRequest,
 };
 pub use siblings::{MaybeTombstone, Sibling, Siblings, Stamp, StoredValue};
-pub use storage::{Deferred, Found, Outgoing, OutgoingOf, Storage, carry_out};
 pub use store::Store;
-pub use versioned::{
-    ActorScheme, Advance, ClientWrite, StoreEvent, VersionedRules, VersionedStore,
+pub use versioned::VersionedStore;
+#[doc(hidden)]
+pub use {
+    dotted::{DotCounter, DottedRules},
+    name::StoreName,
+    replica::{ReplicaMessage, ReplicaRules},
+    storage::{Deferred, Found, Outgoing, OutgoingOf, Storage, carry_out},
+    versioned::{ActorScheme, Advance, ClientWrite, StoreEvent, VersionedRules},
 };
 
 use std::fmt::Debug;

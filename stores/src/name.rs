@@ -169,7 +169,7 @@ impl StoreName {
 
     /// How long its nodes need to go on without their leader, if they follow one.
     pub fn recovery(self, nodes: u32) -> Option<Nanos> {
-        (self.basis() == Basis::Raft && nodes > 1).then_some(raft::RECOVERY)
+        (self.basis() == Basis::Raft && nodes > 1).then_some(raft::FAILOVER_TIME)
     }
 
     /// How many disks a cluster of this size can lose, one after the other, without losing anything that was

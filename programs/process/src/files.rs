@@ -18,6 +18,10 @@ const MAX_TAIL_BYTES: u64 = 64 << 10;
 const MAX_TAIL_LINE_CHARS: usize = 300;
 
 /// Finds a program as a shell would, or returns the reason why it cannot be started.
+///
+/// # Errors
+///
+/// When the program is not found or not executable.
 pub fn locate(name: &str, program: &str) -> Result<PathBuf, ExternalError> {
     let not_found = |place: &str| ExternalError::NotFound {
         name: name.to_owned(),

@@ -315,9 +315,8 @@ impl Process {
     }
 
     /// Whether the program busy-polls for input, so that only a simulated clock lets it become idle.
-    #[doc(hidden)]
-    pub fn polls_constantly(&self) -> bool {
-        self.tracer.as_ref().is_some_and(Tracer::polls_constantly)
+    pub fn is_busy_polling(&self) -> bool {
+        self.tracer.as_ref().is_some_and(Tracer::is_busy_polling)
     }
 
     /// Whether the program crashed at the crash point set by [`Process::doom`].

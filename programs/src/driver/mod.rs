@@ -39,8 +39,6 @@ pub use names::{BadNames, NodeNames};
 pub use probes::{
     Followers, Prober, Survey, Uncheckable, Undetected, UnknownRequest, UnsupportedKind, Vocabulary,
 };
-#[expect(deprecated, reason = "they stay for those who use them")]
-pub use probes::{detect, kinds_not_taken};
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
 pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};

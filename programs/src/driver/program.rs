@@ -65,7 +65,7 @@ impl Program {
 
     /// The same program for a saved plan of this dialect. Unless it has node names of its own, it gets those with which
     /// the plan was generated.
-    #[doc(hidden)]
+    #[must_use]
     pub fn for_plan(&self, dialect: Dialect, plan: &Plan) -> Self {
         let recorded =
             NodeNames::in_command(&plan.origin).filter(|_| self.names == NodeNames::default());

@@ -390,7 +390,7 @@ impl<W: Workload> External<'_, W> {
         };
         // A dialect file may specify null as the response for an absent value.
         let dialect = &self.program.dialect;
-        let allows_null = matches!(dialect, Dialect::Custom(_)) && dialect.model().is_some();
+        let allows_null = !dialect.is_built_in() && dialect.model().is_some();
         let loose_code = kind == "error" && ErrorCode::of(body).is_none();
         for (deviation, found) in [
             (Deviation::NoType, kind.is_empty()),

@@ -6,13 +6,10 @@ use sibcheck_base::outside;
 #[derive(Clone, Copy, Debug)]
 pub struct Logging {
     /// Whether the nodes' stderr is printed.
-    #[doc(hidden)]
     pub stderr: bool,
     /// The events of the trace, such as `sent`.
-    #[doc(hidden)]
     pub events: &'static [&'static str],
     /// Prints a line.
-    #[doc(hidden)]
     pub print: fn(&str),
 }
 

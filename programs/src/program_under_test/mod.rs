@@ -1,28 +1,5 @@
 //! An external program under test: single runs, each with new processes in their own folders; campaigns over fault
 //! levels; and the reproduction and shrinking of findings.
-//!
-//! A store's own tests can use it in the same way as the command line:
-//!
-//! ```no_run
-//! use sibcheck::{
-//!     interrupt::Interrupt,
-//!     nodes::external::Program,
-//!     plans::Shape,
-//!     program_under_test::{ProgramCampaign, ProgramUnderTest, WantedFaults, fault_levels, settle_time},
-//!     workloads::Dialect,
-//! };
-//!
-//! let argv = vec!["target/debug/my-node".to_owned()];
-//! let mut program = Program::new(argv, Dialect::LinKv, std::env::temp_dir().join("my-node"));
-//! let mut shape = Shape::of_program(Dialect::LinKv, 1);
-//! settle_time(&mut program, None, &mut shape).expect("none of these faults needs virtual time");
-//! let subject = ProgramUnderTest::new(program);
-//! let levels = fault_levels(&WantedFaults::All, &shape.faults, false);
-//! let mut campaign = ProgramCampaign::new(&subject, shape, levels, 42);
-//! let found = campaign.run(&Interrupt::default(), |_, _| {}).expect("the machine refused");
-//! assert!(found.is_none(), "repeat it with {}", found.expect("just seen").command);
-//! assert!(campaign.tally.runs(sibcheck_checkers_core::Outcome::Valid) > 0);
-//! ```
 
 mod logging;
 mod run_size;
@@ -143,7 +120,6 @@ impl ProgramUnderTest {
     }
 
     /// Sets how the plans of its campaigns are generated, and what is printed of their runs.
-    #[doc(hidden)]
     pub fn configure(&mut self, schedule: Schedule, logging: Option<Logging>) {
         (self.schedule, self.logging) = (schedule, logging);
     }

@@ -28,13 +28,11 @@ pub struct TimeBudget {
 
 impl TimeBudget {
     /// The budget of a single campaign that begins now.
-    #[doc(hidden)]
     pub fn alone() -> Self {
         Self::of_check(Stopwatch::start(), 1, 1)
     }
 
     /// The budget of the next of `campaigns` campaigns, of which `remaining` still need much time.
-    #[doc(hidden)]
     pub fn of_check(started: Stopwatch, campaigns: usize, remaining: usize) -> Self {
         let count = |campaigns: usize| u32::try_from(campaigns).unwrap_or(u32::MAX).max(1);
         Self {
@@ -45,7 +43,6 @@ impl TimeBudget {
     }
 
     /// This campaign's share of a time that all campaigns divide.
-    #[doc(hidden)]
     pub fn share_of(self, time: Duration) -> Duration {
         time / self.campaigns
     }
@@ -56,8 +53,7 @@ impl TimeBudget {
     }
 
     /// The time limit for shrinking, if less than the default limit is left.
-    #[doc(hidden)]
-    pub fn for_shrinking(self) -> Option<Duration> {
+    pub fn shrink_time_limit(self) -> Option<Duration> {
         reduced_shrink_time(self.started.elapsed())
     }
 }

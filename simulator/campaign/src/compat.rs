@@ -42,6 +42,10 @@ impl Subject for StoreName {
         self.to_string()
     }
 
+    fn built_in(&self) -> Option<Store> {
+        Some((*self).into())
+    }
+
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
         Store::from(*self).command_of_run(seed, shape)
     }

@@ -51,16 +51,13 @@ pub struct Coverage<'a> {
     #[doc(hidden)]
     pub tally: &'a Tally,
     /// The fault levels, each of which has to be exercised.
-    #[doc(hidden)]
     pub levels: &'a [FaultLevel],
     /// Further faults that have to be exercised.
-    #[doc(hidden)]
     pub faults: &'a [FaultName],
 }
 
 impl Coverage<'_> {
     /// Returns what was not exercised. A valid campaign with any gap is inconclusive.
-    #[doc(hidden)]
     pub fn gaps(&self) -> Vec<Gap> {
         let Self { shape, tally, .. } = *self;
         let mut gaps = Vec::new();
@@ -75,7 +72,7 @@ impl Coverage<'_> {
             .filter_map(|level| self.level_gap(level))
             .collect();
         let lacks_messages = |gap: &Gap| matches!(gap, Gap::Faults(_, kinds) if kinds.iter().copied().any(needs_messages));
-        if self.is_silent() && level_gaps.iter().any(lacks_messages) {
+        if self.has_no_peer_traffic() && level_gaps.iter().any(lacks_messages) {
             gaps.push(Gap::Messages);
         }
         gaps.extend(level_gaps);
@@ -97,7 +94,7 @@ impl Coverage<'_> {
             return None;
         }
         let mut unexercised = level.idle();
-        if self.is_silent() && self.needs_no_messages() {
+        if self.has_no_peer_traffic() && self.needs_no_messages() {
             unexercised.retain(|fault| !needs_messages(*fault));
             if unexercised.is_empty() && level.done() > level.inconclusive {
                 return None;
@@ -129,8 +126,7 @@ impl Coverage<'_> {
     }
 
     /// Whether several nodes of a program have run, and none has sent a message to another.
-    #[doc(hidden)]
-    pub fn is_silent(&self) -> bool {
+    pub fn has_no_peer_traffic(&self) -> bool {
         let Self { shape, tally, .. } = *self;
         shape.program.is_some()
             && shape.nodes > 1
@@ -139,7 +135,6 @@ impl Coverage<'_> {
     }
 
     /// Whether the nodes have no state to share, or share it through sibcheck's services.
-    #[doc(hidden)]
     pub fn needs_no_messages(&self) -> bool {
         !self.has_shared_state() || self.uses_services()
     }
@@ -149,13 +144,12 @@ impl Coverage<'_> {
     }
 
     /// Whether the faults that a level adds can affect only messages between nodes, and there were none so far.
-    #[doc(hidden)]
-    pub fn is_dormant(&self, level: &FaultLevel) -> bool {
+    pub fn has_nothing_to_affect(&self, level: &FaultLevel) -> bool {
         // Requests to services are reordered, too.
         let has_target = |fault: &FaultName| {
             !needs_messages(*fault) || *fault == FaultName::Reorder && self.uses_services()
         };
-        self.is_silent() && !level.own.is_empty() && !level.own.iter().any(has_target)
+        self.has_no_peer_traffic() && !level.own.is_empty() && !level.own.iter().any(has_target)
     }
 }
 

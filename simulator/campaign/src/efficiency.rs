@@ -50,7 +50,6 @@ impl Tally {
     }
 
     /// The stable latencies at each of [`PERCENTILES`], by Jepsen's rule; `None` if none was measured.
-    #[doc(hidden)]
     pub fn stable_latencies(&self) -> Option<[Duration; 5]> {
         let last = self.delays.values().sum::<u64>().checked_sub(1)?;
         Some(PERCENTILES.map(|percent| {
@@ -65,7 +64,6 @@ impl Tally {
     }
 
     /// Messages per request as Maelstrom counts them: all, and those among servers, which include the services.
-    #[doc(hidden)]
     pub fn messages_per_operation(&self) -> [f64; 2] {
         let servers = self.traffic.between + 2 * self.situations.count(SERVICE_REQUESTS);
         [self.traffic.sent, servers]
@@ -73,7 +71,6 @@ impl Tally {
     }
 
     /// The fraction of requests that succeeded.
-    #[doc(hidden)]
     pub fn availability(&self) -> f64 {
         ratio(
             self.reads.ok + self.writes.ok,
@@ -164,13 +161,11 @@ impl Limits {
     }
 
     /// Whether messages or delays are limited.
-    #[doc(hidden)]
-    pub const fn bound_costs(&self) -> bool {
+    pub const fn has_cost_limits(&self) -> bool {
         self.messages.is_some() || self.median.is_some() || self.longest.is_some()
     }
 
     /// Returns a message if availability is below its limit.
-    #[doc(hidden)]
     pub fn unavailable(&self, tally: &Tally) -> Option<String> {
         let min = self
             .availability
@@ -188,7 +183,7 @@ impl Limits {
     pub fn exceeded(&self, measured: Option<Efficiency>) -> Vec<String> {
         let Some(measured) = measured else {
             let none = "nodes sent no messages to each other, so there is nothing to compare with the limits";
-            return Vec::from_iter(self.bound_costs().then(|| none.to_owned()));
+            return Vec::from_iter(self.has_cost_limits().then(|| none.to_owned()));
         };
         let mut exceeded = Vec::new();
         if let Some(max) = self.messages.filter(|max| measured.messages > *max) {

@@ -48,7 +48,6 @@ fn log_location_suffix(message: &str, log: Option<&Path>) -> String {
 
 impl NodeFailure {
     /// A failure with a complete message, and the file with the node's stderr.
-    #[doc(hidden)]
     pub fn with_message(kind: FailureKind, message: String, log: Option<PathBuf>) -> Self {
         Self {
             kind,
@@ -59,13 +58,11 @@ impl NodeFailure {
     }
 
     /// A failure with what the node did, and the remedy.
-    #[doc(hidden)]
     pub fn new(kind: FailureKind, node: &str, what: &str, remedy: &str) -> Self {
         Self::with_message(kind, format!("node {node}: {what}; {remedy}"), None)
     }
 
     /// A timeout that the node may not be to blame for: other programs starved it of CPU time.
-    #[doc(hidden)]
     pub fn busy_machine(node: &str, what: &str) -> Self {
         Self::new(
             FailureKind::BusyMachine,
@@ -76,7 +73,6 @@ impl NodeFailure {
     }
 
     /// The failure of a node that is never observed to be idle, so that it can only be checked in real time.
-    #[doc(hidden)]
     pub fn restless(node: &str, what: &str) -> Self {
         Self {
             never_idle_reason: Some(format!("node {node}: {what}")),

@@ -165,7 +165,6 @@ impl FaultLevel {
     }
 
     /// Adds the results of other runs at the same level.
-    #[doc(hidden)]
     pub fn add(&mut self, other: Self) {
         self.held += other.held;
         self.inconclusive += other.inconclusive;

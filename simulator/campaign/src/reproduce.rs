@@ -163,7 +163,7 @@ pub fn reproduce_and_shrink<S: Subject>(
     // If the finding does not occur again, shrinking would only waste time.
     let mut runs = 0;
     let watch = Stopwatch::start();
-    let reproduced = interrupt.within(limit, || {
+    let recurs = interrupt.within(limit, || {
         while runs < REPLAYS && !interrupt.is_raised() {
             if reproducer.run(plan).is_some() {
                 return true;
@@ -173,7 +173,7 @@ pub fn reproduce_and_shrink<S: Subject>(
         }
         false
     });
-    if !reproduced {
+    if !recurs {
         let failed = 0;
         return Reproduction {
             repeats: (!interrupt.is_raised() && runs > 0).then_some(Repeats { failed, runs }),

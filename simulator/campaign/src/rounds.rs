@@ -137,7 +137,10 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     }
 
     /// Like [`CampaignOn::run_while`], within a share of the default time of a check.
-    #[doc(hidden)]
+    ///
+    /// # Errors
+    ///
+    /// As [`CampaignOn::run`].
     pub fn run_within(
         &mut self,
         time_budget: TimeBudget,
@@ -227,7 +230,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         for position in 0..self.rungs.len() {
             let level = &self.rungs[position];
             let is_reduced = self.has_no_leader_faults(level) && position + 1 < self.rungs.len()
-                || position > 0 && self.coverage().is_dormant(level);
+                || position > 0 && self.coverage().has_nothing_to_affect(level);
             self.rungs[position].planned = if is_reduced {
                 rounds.min(REDUCED_RUNS)
             } else {
@@ -237,7 +240,6 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     }
 
     /// The coverage of the runs so far.
-    #[doc(hidden)]
     pub fn coverage(&self) -> Coverage<'_> {
         Coverage {
             shape: &self.shape,

@@ -111,7 +111,10 @@ pub struct Observed {
 impl Observed {
     /// Executes a deterministic run of in-process nodes. Writing a trace takes time, so it is left to a second run of
     /// the few plans that need one.
-    #[doc(hidden)]
+    ///
+    /// # Errors
+    ///
+    /// When a run fails.
     pub fn in_process(
         purpose: Purpose,
         run: impl FnOnce() -> Result<CheckedRun, RunError>,

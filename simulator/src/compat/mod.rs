@@ -1,5 +1,6 @@
 //! Released names and functions that the main path no longer uses. Each submodule is re-exported by the module of its name.
 
+mod maelstrom;
 pub(crate) mod plans;
 #[cfg(feature = "stores")]
 pub(crate) mod runner;
@@ -14,6 +15,7 @@ pub mod fuzzing {
 }
 
 pub(crate) mod protocol {
+    pub use super::maelstrom::{Workload, WorkloadProbe, workload_probes};
     #[deprecated = "renamed"]
     pub use crate::protocol::StatusSchema as StatusWords;
 }

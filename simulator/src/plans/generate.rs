@@ -370,7 +370,9 @@ fn mix_contexts(clients: &mut [Vec<Step>]) {
         Act::Siblings(act) if *act != siblings::Act::Read => Some(act),
         _ => None,
     });
-    writes.step_by(4).for_each(siblings::Act::mix_up_context);
+    writes
+        .step_by(4)
+        .for_each(siblings::Act::use_other_key_context);
 }
 
 /// The stratum of each group of clients. Consecutive seeds go through all of them.

@@ -274,7 +274,11 @@ mod as_profile {
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
     use sibcheck_stores::{Store, StoreName};
 
-    #[expect(clippy::ref_option, reason = "the signature that serde calls")]
+    #[expect(
+        clippy::ref_option,
+        clippy::trivially_copy_pass_by_ref,
+        reason = "the signature that serde calls"
+    )]
     pub(super) fn serialize<S: Serializer>(
         value: &Option<StoreName>,
         serializer: S,

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The time from the last request to the final reads.
-const RECOVERY: Nanos = Nanos::from_millis(10_000);
+const FAILOVER_TIME: Nanos = Nanos::from_millis(10_000);
 
 /// The latency of pipes on one machine. With none at all, no two requests would overlap.
 const LOCAL: Latency = Latency::Uniform {
@@ -75,7 +75,7 @@ impl Schedule {
         if shape.faults.contains(&FaultName::Partition) {
             self.add_partitions(&mut plan, duration, choices);
         }
-        plan.settle_ns = RECOVERY;
+        plan.settle_ns = FAILOVER_TIME;
         plan.time = shape.time;
         plan
     }

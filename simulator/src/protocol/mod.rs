@@ -5,7 +5,6 @@ mod conformance;
 #[cfg(feature = "programs")]
 mod difference;
 mod error_code;
-mod maelstrom;
 mod message;
 mod template;
 
@@ -15,9 +14,11 @@ pub use conformance::{Case, CaseError};
 #[cfg(feature = "programs")]
 pub use difference::{Compared, Difference, Field};
 pub use error_code::ErrorCode;
-pub use maelstrom::{SERVICES, Workload, WorkloadProbe, workload_probes};
 pub use message::{Envelope, Malformed, error_body, object, parse_line};
 pub use template::{Pointer, StatusSchema, Template, kind};
 
 pub(crate) use message::message_type;
 pub(crate) use template::{Bindings, Numbers, Placeholder, check_response_type};
+
+/// The services that Maelstrom offers to nodes under these names.
+pub const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];

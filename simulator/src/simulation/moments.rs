@@ -21,7 +21,7 @@ impl<M: Clone> Simulation<M> {
                 self.trigger(Moment::Takeover, from);
             }
             (Address::Node(node), Address::Client(_)) => {
-                self.trigger_if_leader(Moment::Answer, node)
+                self.trigger_if_leader(Moment::Answer, node);
             }
             _ => {}
         }

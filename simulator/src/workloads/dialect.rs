@@ -54,7 +54,7 @@ impl fmt::Display for Dialect {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "there is no dialect {0:?}; the dialects are {known} and those that a file describes: give its path, as in ./mine.toml",
-    known = Dialect::BUILT_IN.map(|dialect| dialect.name().to_owned()).join(", ")
+    known = Dialect::all().iter().map(Dialect::name).collect::<Vec<_>>().join(", ")
 )]
 pub struct UnknownDialect(String);
 
@@ -62,9 +62,10 @@ impl FromStr for Dialect {
     type Err = UnknownDialect;
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
-        Self::BUILT_IN
-            .into_iter()
+        Self::all()
+            .iter()
             .find(|dialect| dialect.name() == name)
+            .cloned()
             .ok_or_else(|| UnknownDialect(name.to_owned()))
     }
 }
@@ -74,7 +75,7 @@ impl FromStr for Dialect {
 impl Serialize for Dialect {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
-            Self::Custom(schema) => schema.serialize(serializer),
+            Self::Custom(schema) if !self.is_built_in() => schema.serialize(serializer),
             built_in => serializer.serialize_str(built_in.name()),
         }
     }
@@ -106,8 +107,30 @@ impl<'de> Deserialize<'de> for Dialect {
     }
 }
 
+/// The schemas of the built-in dialects that have no variant, since [`Dialect`] cannot grow. A new one is a row here.
+const LATER: &[fn() -> AnySchema] = &[
+    #[cfg(test)]
+    tests::later,
+];
+
 impl Dialect {
-    /// The dialects that need no file, in the order in which a program is probed for them.
+    /// Every dialect that needs no file, in the order in which a program is probed for them.
+    pub fn all() -> &'static [Self] {
+        static ALL: LazyLock<Vec<Dialect>> = LazyLock::new(|| {
+            let later = LATER
+                .iter()
+                .map(|schema| Dialect::Custom(Arc::new(schema())));
+            Dialect::BUILT_IN.into_iter().chain(later).collect()
+        });
+        &ALL
+    }
+
+    /// Whether it needs no file.
+    pub fn is_built_in(&self) -> bool {
+        !matches!(self, Self::Custom(_)) || Self::all().contains(self)
+    }
+
+    /// Those of [`Dialect::all`] that are variants.
     pub const BUILT_IN: [Self; 20] = [
         Self::Vc,
         Self::Dvv,
@@ -373,5 +396,27 @@ impl DialectError {
         let token = missing.as_str();
         let what = format!("nothing in it is {token}: put it where it belongs");
         Err(Self::meaning(place, what))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    pub(super) fn later() -> AnySchema {
+        let mut schema = siblings::schema::vc();
+        "later".clone_into(&mut schema.name);
+        AnySchema::Siblings(Box::new(schema))
+    }
+
+    #[test]
+    fn a_row_is_parsed_and_saved_by_its_name_which_files_cannot_take() {
+        let dialect: Dialect = "later".parse().unwrap();
+        assert_eq!(serde_json::to_value(&dialect).unwrap(), "later");
+        assert_eq!(
+            serde_json::from_value::<Dialect>("later".into()).unwrap(),
+            dialect
+        );
+        assert!(Dialect::custom(later()).is_err());
     }
 }

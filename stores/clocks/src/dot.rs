@@ -32,7 +32,7 @@ impl Dot {
 
     /// A dot whose counter the caller knows to be valid.
     pub(super) fn known(actor: Actor, counter: u64) -> Self {
-        debug_assert!(counter != 0, "no event of {actor} has number 0");
+        assert!(counter != 0, "no event of {actor} has number 0");
         Self { actor, counter }
     }
 

@@ -89,7 +89,10 @@ impl VectorClock {
 
     /// A clock from entries that are canonical already.
     pub(super) fn from_canonical(entries: Arc<[(Actor, u64)]>) -> Self {
-        debug_assert!(entries.is_sorted_by(|l, r| l.0 < r.0) && entries.iter().all(|e| e.1 != 0));
+        // Too slow for every build. `debug_assert!` would not run in tests, whose profile turns it off.
+        if cfg!(any(test, debug_assertions)) {
+            assert!(entries.is_sorted_by(|l, r| l.0 < r.0) && entries.iter().all(|e| e.1 != 0));
+        }
         Self::of(entries)
     }
 

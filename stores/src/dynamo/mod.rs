@@ -54,6 +54,7 @@ mod reads;
 #[cfg(feature = "dynamo")]
 mod record;
 #[cfg(feature = "dynamo")]
+#[doc(hidden)]
 pub mod ring;
 mod rules;
 #[cfg(feature = "dynamo")]
@@ -61,13 +62,16 @@ mod tree;
 #[cfg(feature = "dynamo")]
 mod view;
 
+#[cfg(feature = "dynamo")]
+pub use node::Dynamo;
 pub use quorums::{Detector, Quorums, UnknownQuorums};
+#[doc(hidden)]
 pub use rules::{Disks, Durable, Hints, Names, Reaping, Rules, Trees, Views};
 #[cfg(feature = "dynamo")]
+#[doc(hidden)]
 pub use {
     inspected::Inspected,
     message::{Body, Message, OpId, Outcome, Write},
-    node::Dynamo,
     record::{Dots, Life, Place, Record},
     ring::Ring,
     tree::Part,

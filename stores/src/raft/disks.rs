@@ -26,7 +26,7 @@ impl Raft {
     /// Decides whether an empty disk is the node's first, as far as that is possible without the peers.
     pub(super) fn init_empty_disk(&mut self, effects: &mut Effects) {
         let is_first = self.incarnation.disk == Member::FIRST_DISK || self.nodes == 1;
-        self.disks = if is_first || self.omitted == Some(Safeguard::NewDiskRejoins) {
+        self.disks = if is_first || !self.safeguards.has(Safeguard::NewDiskRejoins) {
             Disks::FIRST
         } else {
             Disks::default()

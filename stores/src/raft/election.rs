@@ -41,7 +41,7 @@ impl Raft {
 
     /// The election restriction: whether a candidate's log, which ends at `last`, is at least as up to date as ours.
     fn is_up_to_date(&self, last: Position) -> bool {
-        last >= self.log.last() || self.omitted == Some(Safeguard::ElectionRestriction)
+        last >= self.log.last() || !self.safeguards.has(Safeguard::ElectionRestriction)
     }
 
     fn persist_hard_state(&mut self, hard_state: HardState, effects: &mut Effects) {

@@ -101,7 +101,7 @@ impl Raft {
             .all(is_as_requested);
         match self.leader {
             Some(leader) if !is_done && leader == self.me => {
-                self.handle_change_membership(member, change, effects)
+                self.handle_change_membership(member, change, effects);
             }
             Some(leader) if !is_done && self.disks.is_known() => {
                 let disk = member.disk;

@@ -23,27 +23,36 @@
 //!
 //! Timeouts are counted in ticks. Only leases and reads of bounded staleness use the wall clock.
 
+#[doc(hidden)]
 pub mod configuration;
 mod disks;
 mod election;
+#[doc(hidden)]
 pub mod freshness;
 mod hooks;
+#[doc(hidden)]
 pub mod identity;
 mod inspected;
+#[doc(hidden)]
 pub mod log;
 mod mechanisms;
 mod membership;
+#[doc(hidden)]
 pub mod message;
 mod replication;
 mod requests;
 mod rules;
 mod split_transactions;
+#[doc(hidden)]
 pub mod state;
 
+#[doc(hidden)]
 pub use inspected::{Inspected, NodeRole};
 pub(super) use mechanisms::mechanisms;
+#[doc(hidden)]
 pub use message::Message;
 pub(crate) use rules::Safeguard;
+use rules::Safeguards;
 pub use rules::{Reads, UnknownReads};
 
 #[doc(hidden)]
@@ -86,8 +95,7 @@ pub struct Raft {
     me: u32,
     nodes: u32,
     reads: Reads,
-    /// The safeguard that a planted bug omits.
-    omitted: Option<Safeguard>,
+    safeguards: Safeguards,
     incarnation: Incarnation,
     disks: Disks,
     /// The peers that have vouched for this node's disk.
@@ -136,7 +144,7 @@ enum Role {
 pub(super) const TICK: Nanos = Nanos::from_millis(20);
 
 /// The time within which a new leader is most likely elected.
-pub(super) const RECOVERY: Nanos = TICK.times(15);
+pub(super) const FAILOVER_TIME: Nanos = TICK.times(15);
 
 /// Leader stickiness: for how many ticks a node ignores candidates after it has heard from a leader (thesis §4.2.3). A
 /// lease must be shorter.
@@ -169,7 +177,9 @@ impl StoreNode for Raft {
                 .unwrap_or(u32::MAX)
                 .max(1),
             reads: store.base().reads(),
-            omitted: store.mutation().omitted(),
+            safeguards: Safeguards {
+                omitted: store.mutation().omitted(),
+            },
             incarnation: Incarnation {
                 disk: setting.disk,
                 starts: 0,
@@ -339,7 +349,7 @@ impl Raft {
 
     /// Makes all writes so far durable before any later message leaves the node.
     fn sync(&self, effects: &mut Effects) {
-        if self.omitted != Some(Safeguard::SyncBeforeSend) {
+        if self.safeguards.has(Safeguard::SyncBeforeSend) {
             effects.push(Effect::Sync);
         }
     }
@@ -385,7 +395,7 @@ impl Raft {
         match body {
             RequestVote { last, .. } => self.handle_request_vote(from, *last, effects),
             RequestVoteResponse { granted } => {
-                self.handle_request_vote_response(from, *granted, effects)
+                self.handle_request_vote_response(from, *granted, effects);
             }
             PreVote { last } => self.handle_pre_vote(from, *last, effects),
             PreVoteGranted => self.handle_pre_vote_granted(from, effects),

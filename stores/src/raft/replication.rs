@@ -151,14 +151,14 @@ impl Raft {
         let last = self.log.last().index;
         if let (Role::Leader(leader), true) = (
             &mut self.role,
-            self.omitted != Some(Safeguard::NoOpAtTermStart),
+            self.safeguards.has(Safeguard::NoOpAtTermStart),
         ) {
             // The planted bug that commits entries of earlier terms by counting replicas needs no no-op.
             leader.no_op_index =
-                last + u64::from(self.omitted != Some(Safeguard::CommitCurrentTermOnly));
+                last + u64::from(self.safeguards.has(Safeguard::CommitCurrentTermOnly));
         }
-        if self.omitted != Some(Safeguard::NoOpAtTermStart)
-            && self.omitted != Some(Safeguard::CommitCurrentTermOnly)
+        if self.safeguards.has(Safeguard::NoOpAtTermStart)
+            && self.safeguards.has(Safeguard::CommitCurrentTermOnly)
         {
             self.propose(NoOp, None, effects);
         }
@@ -183,7 +183,7 @@ impl Raft {
         if let (Some(request_key), true, false) = (
             request_key,
             is_write,
-            self.omitted != Some(Safeguard::CommitBeforeResponse),
+            self.safeguards.has(Safeguard::CommitBeforeResponse),
         ) {
             self.respond(request_key, RegisterAnswer::Done, Because::Logged, effects);
         } else if let Some(request_key) = request_key {
@@ -246,7 +246,7 @@ impl Raft {
         }
         // With the planted bug, the leader must not step down before its overlong lease ends.
         let max_ticks = CHECK_QUORUM_TICKS
-            * if self.omitted != Some(Safeguard::ShortLease) {
+            * if self.safeguards.has(Safeguard::ShortLease) {
                 1
             } else {
                 3
@@ -319,7 +319,7 @@ impl Raft {
         // An entry of an earlier term can still be overwritten although a majority has it (paper, figure 8). It is
         // committed together with the first entry of the current term.
         let is_safe = term == Some(self.hard_state.term)
-            || self.omitted == Some(Safeguard::CommitCurrentTermOnly);
+            || !self.safeguards.has(Safeguard::CommitCurrentTermOnly);
         if index > self.commit_index && is_safe {
             self.commit_and_apply(index, effects);
             self.advance_membership_change(effects);
@@ -337,7 +337,7 @@ impl Raft {
                 self.clear_completed_removals(members, effects);
             }
             let state = Arc::make_mut(&mut self.state);
-            if self.omitted == Some(Safeguard::DeduplicateRequests) {
+            if !self.safeguards.has(Safeguard::DeduplicateRequests) {
                 state.clear_sessions();
             }
             let response = state.apply(&entry.command, self.commit_index);
@@ -356,7 +356,7 @@ impl Raft {
 
     /// Log compaction: replaces the applied entries with a snapshot, if there are enough of them.
     fn compact_log(&mut self, effects: &mut Effects) {
-        let threshold = if self.omitted != Some(Safeguard::SessionsInSnapshots) {
+        let threshold = if self.safeguards.has(Safeguard::SessionsInSnapshots) {
             MIN_COMPACTION_ENTRIES.max(self.state.size() as u64)
         } else {
             // Frequent snapshots expose this planted bug sooner.
@@ -371,7 +371,7 @@ impl Raft {
         };
         self.mechanisms.compactions += 1;
         let mut state = Arc::clone(&self.state);
-        if self.omitted == Some(Safeguard::SessionsInSnapshots) {
+        if !self.safeguards.has(Safeguard::SessionsInSnapshots) {
             Arc::make_mut(&mut state).clear_sessions();
         }
         let snapshot = Snapshot {

@@ -58,11 +58,11 @@ impl Raft {
     ) {
         let now = self.arrival_time(&request, wall_ns);
         let skips_leader =
-            request.act == RegisterAct::Read && self.omitted == Some(Safeguard::LeaderOnlyReads);
+            request.act == RegisterAct::Read && !self.safeguards.has(Safeguard::LeaderOnlyReads);
         let bug_reason = skips_leader.then_some(Because::Reached);
         if let Some(reason) = bug_reason.or_else(|| self.local_read_reason(&request, now)) {
             effects.push(Effect::Reply(id, self.read_locally(&request.key, reason)));
-        } else if self.omitted != Some(Safeguard::AtomicTransactions) {
+        } else if self.safeguards.has(Safeguard::AtomicTransactions) {
             self.submit_request(id, request, now, Some(wall_ns), effects);
         } else {
             self.submit_split(id, request, wall_ns, effects);
@@ -117,7 +117,7 @@ impl Raft {
     }
 
     fn reply(&mut self, id: RequestId, response: Answered, effects: &mut Effects) {
-        if self.omitted != Some(Safeguard::AtomicTransactions) {
+        if self.safeguards.has(Safeguard::AtomicTransactions) {
             effects.push(Effect::Reply(id, response));
         } else {
             self.complete_part(id, response, effects);
@@ -189,7 +189,7 @@ impl Raft {
             oldest,
             key,
             act,
-            numbered: numbered.filter(|_| self.omitted != Some(Safeguard::DeduplicateRetries)),
+            numbered: numbered.filter(|_| self.safeguards.has(Safeguard::DeduplicateRetries)),
         };
         self.propose(command, Some(request_key), effects);
     }
@@ -209,7 +209,7 @@ impl Raft {
         };
         let is_no_op_committed = self.commit_index >= leader.no_op_index;
         let has_lease = now_ns.is_some_and(|now| now < leader.lease_until_ns);
-        if is_no_op_committed && has_lease || self.omitted == Some(Safeguard::ReadIndex) {
+        if is_no_op_committed && has_lease || !self.safeguards.has(Safeguard::ReadIndex) {
             self.mechanisms.lease_reads += u64::from(has_lease);
             let response = self.state.value(&key);
             self.respond(request_key, response, Because::Leased, effects);
@@ -239,7 +239,7 @@ impl Raft {
                 return;
             };
             if let Some(start_ns) = read.received_ns {
-                let is_short = self.omitted != Some(Safeguard::ShortLease);
+                let is_short = self.safeguards.has(Safeguard::ShortLease);
                 leader.lease_until_ns = start_ns + if is_short { LEASE_NS } else { LONG_LEASE_NS };
             }
             let response = self.state.value(&read.key);

@@ -97,3 +97,15 @@ pub(crate) enum Safeguard {
     /// A transaction is one log entry.
     AtomicTransactions,
 }
+
+/// The safeguards of a node: all, unless a planted bug omits one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Safeguards {
+    pub(super) omitted: Option<Safeguard>,
+}
+
+impl Safeguards {
+    pub(super) fn has(self, safeguard: Safeguard) -> bool {
+        self.omitted != Some(safeguard)
+    }
+}

@@ -52,7 +52,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn polls_constantly(&self) -> bool {
+    pub(crate) fn is_busy_polling(&self) -> bool {
         match *self {}
     }
 

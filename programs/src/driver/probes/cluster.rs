@@ -258,8 +258,8 @@ impl Cluster {
     }
 
     /// Whether a node busy-polls for input.
-    pub(super) fn polls_constantly(&self) -> bool {
-        (self.members.iter()).any(|member| member.process.polls_constantly())
+    pub(super) fn is_busy_polling(&self) -> bool {
+        (self.members.iter()).any(|member| member.process.is_busy_polling())
     }
 
     /// Whether a node has called a service.

@@ -10,14 +10,14 @@ use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::calls::Model;
 use sibcheck_simulator::{
     plans::Shape,
-    protocol::{ErrorCode, Workload, workload_probes},
+    protocol::ErrorCode,
     with_words,
     workloads::{Dialect, Schema as _, Topology, Workload as _},
 };
 
 use crate::driver::{FailureKind, NodeFailure, NodeNames, deviations};
 
-use super::{Prober, Program, error::ProbeError, guess, vocabulary::ProbeClient};
+use super::{Prober, error::ProbeError, guess, vocabulary::ProbeClient};
 
 /// Why no dialect was detected.
 #[derive(Debug)]
@@ -32,7 +32,7 @@ pub enum Undetected {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Uncheckable {
     /// The workload that it speaks.
-    workload: Workload,
+    workload: &'static str,
 }
 
 /// The dialects that can be checked, for the message about other programs.
@@ -48,16 +48,6 @@ impl fmt::Display for Uncheckable {
             self.workload
         )
     }
-}
-
-/// Detects which dialect a program speaks, by probing a single node; see [`Prober::detect`].
-///
-/// # Errors
-///
-/// As [`Prober::detect`].
-#[deprecated(note = "use `Trials::detect`, which asks a whole cluster")]
-pub fn detect(program: &Program) -> Result<Dialect, Undetected> {
-    Prober::new(program, 1).detect()
 }
 
 /// The outcome of probing a cluster for a dialect.
@@ -111,7 +101,10 @@ impl Prober {
 
     /// Detects the dialects that the program speaks, at least one: `all` of them, or the first. With `may_rename`, a
     /// program that needs a node `n0` is probed again with Maelstrom's names, which then stay set.
-    #[doc(hidden)]
+    ///
+    /// # Errors
+    ///
+    /// As [`Prober::detect`].
     pub fn dialects(&mut self, all: bool, may_rename: bool) -> Result<Vec<Dialect>, Undetected> {
         let first = self.find_dialects(all);
         let (names, nodes) = (self.program.names.clone(), self.nodes);
@@ -155,7 +148,7 @@ impl Prober {
 
     fn probe_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
         let mut results = ProbeResults::default();
-        let mut remaining = Dialect::BUILT_IN.to_vec();
+        let mut remaining = Dialect::all().to_vec();
         // A program that speaks the first of these also speaks `lin-kv`, and the last has the schema of `g-counter`.
         remaining.retain(|dialect| {
             !matches!(
@@ -392,37 +385,30 @@ impl Prober {
     /// Tries the requests of Maelstrom's workloads that cannot be checked.
     fn probe_uncheckable(&mut self) -> Result<Option<Uncheckable>, NodeFailure> {
         let timeout = self.response_timeout();
-        for probe in workload_probes() {
-            let is_checkable = |workload: &Workload| {
-                let dialects = Dialect::BUILT_IN.iter();
-                dialects
-                    .map(Dialect::name)
-                    .any(|name| workload.to_string().contains(name))
-            };
-            if probe.candidates().iter().any(is_checkable) {
-                continue;
-            }
-            let result = self.with_cluster(|cluster| {
-                let mut responses = Vec::new();
-                for request in probe.requests_to(cluster.names()) {
-                    responses.extend(cluster.request(0, &request, timeout)?.map(Json::Object));
-                }
-                Ok(responses)
-            });
-            let responses = match result {
-                Ok(responses) => responses,
+        for write in ["append", "w"] {
+            let txn = serde_json::json!([[write, 1, 1], ["r", 1, null]]);
+            let request = [("type".to_owned(), "txn".into()), ("txn".to_owned(), txn)];
+            let request = request.into_iter().collect();
+            let response = match self.with_cluster(|cluster| cluster.request(0, &request, timeout))
+            {
+                Ok(response) => response.map(Json::Object),
                 Err(ProbeError::Failed(failure) | ProbeError::NotStarted(failure))
                     if failure.kind() == FailureKind::Interrupted =>
                 {
                     return Err(failure);
                 }
-                Err(_) => Vec::new(),
+                Err(_) => None,
             };
-            let bodies: Vec<&Json> = responses.iter().collect();
-            if let Some(workload) = probe.recognise(&bodies) {
+            if let Some(response) = response.as_ref().filter(|body| body["type"] == "txn_ok") {
+                let reads_a_list = write == "append" && response["txn"][1][2].is_array();
+                let workload = if reads_a_list {
+                    "txn-list-append"
+                } else {
+                    "txn-rw-register"
+                };
                 return Ok(Some(Uncheckable { workload }));
             }
-            if responses.is_empty() && self.simulated {
+            if response.is_none() && self.simulated {
                 self.end();
             }
         }

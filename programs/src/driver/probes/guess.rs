@@ -64,7 +64,7 @@ mod tests {
         std::fs::write(&script, "if kind == 'generate': ...").unwrap();
         let argv = ["python3", script.to_str().unwrap()].map(str::to_owned);
         let program = Program::new(argv.to_vec(), Dialect::Vc, folder.clone());
-        let mut dialects = Dialect::BUILT_IN.to_vec();
+        let mut dialects = Dialect::all().to_vec();
         sort_by_likelihood(&mut dialects, &program);
         let names: Vec<&str> = dialects.iter().map(Dialect::name).collect();
         assert_eq!(names[..3], ["unique-ids", "vc", "dvv"]);

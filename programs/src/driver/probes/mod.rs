@@ -15,13 +15,9 @@ mod survey;
 mod tasks;
 mod vocabulary;
 
-#[expect(deprecated, reason = "it stays for those who use it")]
-pub use detect::detect;
 pub use detect::{Uncheckable, Undetected};
 pub use followers::Followers;
 pub use survey::Survey;
-#[expect(deprecated, reason = "it stays for those who use it")]
-pub use vocabulary::kinds_not_taken;
 pub use vocabulary::{UnknownRequest, UnsupportedKind, Vocabulary};
 
 use std::{fs, time::Duration};
@@ -51,8 +47,7 @@ pub struct Prober {
     /// Whether the program was observed never to become idle.
     never_idle: bool,
     /// Whether the program was observed to busy-poll for input.
-    #[doc(hidden)]
-    pub polls_constantly: bool,
+    pub is_busy_polling: bool,
     /// Whether a node wrote to a name such as `n0` that no node has.
     misaddressed: bool,
     /// Whether the program crashes on a message without an `id`, while its dialect is not known yet.
@@ -74,7 +69,7 @@ impl Prober {
             nodes: nodes.max(1),
             simulated: true,
             never_idle: false,
-            polls_constantly: false,
+            is_busy_polling: false,
             misaddressed: false,
             needs_ids: false,
             cluster: None,
@@ -88,14 +83,12 @@ impl Prober {
     }
 
     /// Sets the names and the number of the nodes for the next probes.
-    #[doc(hidden)]
     pub fn set_cluster(&mut self, names: NodeNames, nodes: u32) {
         self.end();
         (self.program.names, self.nodes, self.misaddressed) = (names, nodes.max(1), false);
     }
 
     /// The names of the nodes.
-    #[doc(hidden)]
     pub const fn names(&self) -> &NodeNames {
         &self.program.names
     }
@@ -125,7 +118,7 @@ impl Prober {
                 cluster.begin_probe();
                 let result = probe(&mut cluster);
                 self.misaddressed |= cluster.misaddressed();
-                self.polls_constantly |= cluster.polls_constantly();
+                self.is_busy_polling |= cluster.is_busy_polling();
                 if result.is_ok() {
                     self.cluster = Some(cluster);
                 }

@@ -52,7 +52,6 @@ impl Prober {
     }
 
     /// Keeps the current names of the nodes, unless the program does better with the other usual ones.
-    #[doc(hidden)]
     pub fn choose_names(&mut self) -> Survey {
         let (names, first) = (self.program.names.clone(), self.survey());
         if first.clean && first.available {
@@ -73,7 +72,6 @@ impl Prober {
     }
 
     /// Writes and reads at the nodes of a new cluster.
-    #[doc(hidden)]
     pub fn survey(&mut self) -> Survey {
         let dialect = self.program.dialect.clone();
         let found = with_words!(dialect.words(), W, schema => {

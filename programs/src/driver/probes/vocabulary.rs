@@ -24,7 +24,7 @@ use sibcheck_stores::Key;
 
 use crate::driver::FailureKind;
 
-use super::{Prober, Program, RETRY_INTERVAL, cluster::Cluster, error::ProbeError};
+use super::{Prober, RETRY_INTERVAL, cluster::Cluster, error::ProbeError};
 
 /// A kind of keys or values that a program does not accept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,18 +74,6 @@ const CLIENT: &str = "c1";
 
 /// The step of a probe that a store need not support.
 const OPTIONAL: &str = "compare-and-set";
-
-/// The kinds of keys and values that a program does not accept when a single node of it is probed; see
-/// [`Prober::vocabulary`].
-#[deprecated(note = "use `Trials::vocabulary`, which asks a whole cluster")]
-pub fn kinds_not_taken(
-    program: &Program,
-    should_continue: impl Fn() -> bool,
-) -> Vec<UnsupportedKind> {
-    Prober::new(program, 1)
-        .vocabulary(should_continue)
-        .not_taken
-}
 
 impl Prober {
     /// Probes which parts of its dialect's schema the program accepts. `should_continue` is called between kinds, and

@@ -32,30 +32,30 @@ pub struct Description {
     #[serde(deserialize_with = "deserialize_by_name")]
     pub object: Model,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    echo: Option<CallWords>,
+    echo: Option<CallSchema>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    generate: Option<CallWords>,
+    generate: Option<CallSchema>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    broadcast: Option<CallWords>,
+    broadcast: Option<CallSchema>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    add: Option<CallWords>,
+    add: Option<CallSchema>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    read: Option<CallWords>,
+    read: Option<CallSchema>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    send: Option<CallWords>,
+    send: Option<CallSchema>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    poll: Option<CallWords>,
+    poll: Option<CallSchema>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    commit_offsets: Option<CallWords>,
+    commit_offsets: Option<CallSchema>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    list_committed_offsets: Option<CallWords>,
+    list_committed_offsets: Option<CallSchema>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    enqueue: Option<CallWords>,
+    enqueue: Option<CallSchema>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    dequeue: Option<CallWords>,
+    dequeue: Option<CallSchema>,
     /// The topology request, if nodes get one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    topology: Option<GreetingWords>,
+    topology: Option<TopologySchema>,
     /// The join and leave requests, if the dialect has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<MembershipSchema>,
@@ -64,7 +64,7 @@ pub struct Description {
 /// The schema of a request and its response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct CallWords {
+struct CallSchema {
     /// The body of the request.
     request: Template,
     /// The allowed response types; empty allows any.
@@ -88,7 +88,7 @@ struct CallWords {
 /// The schema of the topology request that a node gets after it has started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct GreetingWords {
+struct TopologySchema {
     /// The body of the message.
     request: Template,
 }
@@ -126,7 +126,7 @@ fn encode_topology(template: &Template, topology: &Json) -> Body {
 }
 
 impl Description {
-    fn call_schema(&self, call: Call) -> Option<&CallWords> {
+    fn call_schema(&self, call: Call) -> Option<&CallSchema> {
         let schema = match call {
             Call::Echo => &self.echo,
             Call::Generate => &self.generate,
@@ -318,7 +318,7 @@ fn check_placeholders(
     Ok(())
 }
 
-impl CallWords {
+impl CallSchema {
     fn validate(&self, object: Model, standard: &RequestSchema) -> Result<(), DialectError> {
         let call = standard.call;
         let place = |key: &str| format!("{call}.{key}");

@@ -60,7 +60,7 @@ impl Drawing<Registers> for Mix {
             ClientProfile::Outrunning => {}
             ClientProfile::Alike => self.repeat_percent = 40,
             ClientProfile::Deleting | ClientProfile::Emptying => {
-                self.delete = self.write.div_ceil(2)
+                self.delete = self.write.div_ceil(2);
             }
         }
     }

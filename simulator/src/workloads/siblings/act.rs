@@ -70,7 +70,7 @@ fn simpler_contexts(context: ContextChoice) -> &'static [ContextChoice] {
 
 impl Act {
     /// Passes the context of another key instead, if it would pass any.
-    pub(crate) fn mix_up_context(&mut self) {
+    pub(crate) fn use_other_key_context(&mut self) {
         if let Self::Write { context, .. } | Self::Delete { context } = self
             && *context != ContextChoice::Blind
         {

@@ -234,7 +234,7 @@ fn content(found: &Inspected, index: u64, entry: &Entry) -> String {
 }
 
 /// The index of an earlier entry with the same request.
-fn original(found: &Inspected, index: u64, request: &identity::Asked) -> Option<u64> {
+fn original(found: &Inspected, index: u64, request: &identity::RequestKey) -> Option<u64> {
     let mut before = (found.snapshot.index + 1..index).zip(&found.entries);
     let same = |entry: &Entry| matches!(&entry.command, state::Command::Act { request: other, .. } if other == request);
     before

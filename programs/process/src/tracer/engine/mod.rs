@@ -325,7 +325,7 @@ impl Tracer {
     }
 
     /// Whether one of the program's threads is busy-polling.
-    pub(crate) fn polls_constantly(&self) -> bool {
+    pub(crate) fn is_busy_polling(&self) -> bool {
         self.threads
             .values()
             .any(|thread| thread.empty_polls.is_some())

@@ -1,4 +1,4 @@
-//! Recognises Maelstrom's standard workloads, so that a healthy node that cannot be checked yet is not blamed.
+//! Released probes for Maelstrom's workloads. Each dialect has its own probe now.
 
 use std::fmt;
 
@@ -43,9 +43,6 @@ impl fmt::Display for Workload {
         })
     }
 }
-
-/// The services that Maelstrom offers to nodes under these names.
-pub const SERVICES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 
 /// Requests to a probe node, and how its responses identify a workload.
 #[derive(Clone, Debug)]
