@@ -1,5 +1,6 @@
 //! Released items that users are not meant to call. They stay reachable, and are hidden from the documentation.
 
+#[doc(hidden)]
 pub use sibcheck_checkers_core::{
     Object, ObjectModel, Scarcity, Situation, Situations, by_claim, explanation, judged, names,
     object, object_model, outside, relations, shown, situations, sorting, told_operations,

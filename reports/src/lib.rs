@@ -3,6 +3,11 @@
 //! Commands return their results as values, and [`FORMATS`] has the formats in which these are written. The
 //! formats only render and decide nothing.
 
+#![cfg_attr(
+    not(feature = "command-line"),
+    allow(dead_code, reason = "the command line uses the rest")
+)]
+
 #[cfg(feature = "command-line")]
 pub mod cases;
 #[cfg(feature = "command-line")]
@@ -45,11 +50,11 @@ pub mod words;
 mod writer;
 
 #[cfg(feature = "command-line")]
+pub use causes::causes;
+#[cfg(feature = "command-line")]
 use checked::situations;
 pub use human::verdict;
-pub use kept::kept;
-#[cfg(feature = "command-line")]
-pub use {causes::causes, kept::kept_by_both};
+pub use kept::{kept, kept_by_both};
 #[cfg(feature = "command-line")]
 pub use {
     checked::{Checked, Oddity, ProgramFigures, Proof, Report, SCHEMA_VERSION},

@@ -3,12 +3,17 @@
 #[cfg(feature = "command-line")]
 mod frozen_reports;
 
+#[doc(hidden)]
 pub use sibcheck_base::{interrupt, stopwatch};
 #[cfg(feature = "programs")]
+#[doc(hidden)]
 pub use sibcheck_programs::services;
+#[doc(hidden)]
 pub use sibcheck_reports::picture;
+#[doc(hidden)]
 pub use sibcheck_simulator::{choices, plans, protocol, runner, simulation};
 #[cfg(feature = "command-line")]
+#[doc(hidden)]
 pub use {sibcheck_demo as demo, sibcheck_reports::exit};
 
 /// Campaigns.

@@ -21,8 +21,7 @@ pub struct Setting {
     pub position: u32,
     /// The names of the cluster's nodes, by position.
     pub cluster: Arc<[Actor]>,
-    /// The number of the node's disk. A replacement for a lost disk has a higher number than all disks before
-    /// it.
+    /// The number of the node's disk. A replacement for a lost disk has a new number, usually a higher one.
     pub disk: u64,
     /// The time between two rounds of anti-entropy.
     pub anti_entropy: Nanos,

@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 /// An index into a list. `Option<Index>` takes four bytes, as `Index` does.
 ///
 /// Indexed lists have fewer than `u32::MAX` elements:
-/// [`Provenance::of`](crate::siblings::provenance::Provenance::of) refuses longer histories.
+/// `Provenance::of` refuses longer histories.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Index(NonZeroU32);
 
@@ -81,7 +81,7 @@ macro_rules! typed_number {
 
 pub(crate) use {typed_index, typed_number};
 
-/// Narrows a position. [`Provenance::of`](crate::siblings::provenance::Provenance::of) ensures that all
+/// Narrows a position. `Provenance::of` ensures that all
 /// positions in a history fit. Any larger position becomes `u32::MAX`, which no element has.
 pub fn number(position: usize) -> u32 {
     u32::try_from(position).unwrap_or(u32::MAX)

@@ -1,6 +1,7 @@
 //! Released names and functions that the main path no longer uses. Each submodule is re-exported by the module of its name.
 
 mod maelstrom;
+mod nodes;
 pub(crate) mod plans;
 #[cfg(feature = "stores")]
 pub(crate) mod runner;

@@ -12,8 +12,8 @@ use sibcheck_checkers_core::{
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
     Amount, Change, EffectsOf, Key, Load, NumberedWrite, Outgoing, RegisterAct, RegisterAnswer,
-    RegisterRequest, Setting, SiblingAnswer, SiblingRequest, Stamp, Storage, Store, StoreName,
-    StoreNode, carry_out, raft::freshness::Answered,
+    RegisterRequest, Setting, SiblingAnswer, SiblingRequest, Stamp, Storage, Store, StoreNode,
+    carry_out, raft::freshness::Answered,
 };
 
 use crate::{
@@ -216,7 +216,7 @@ fn parse_micro_op(operation: &Json) -> (Key, RegisterAct) {
 
 impl<N> Serves<Calls> for N
 where
-    N: StoreNode<Request = RegisterRequest, Answer: Into<Answered>>,
+    N: StoreNode<Request = RegisterRequest, Answer = Answered>,
 {
     type Recorder = ();
 
@@ -232,12 +232,12 @@ where
         RegisterRequest::new(request.key, transaction)
     }
 
-    fn answered((): &mut (), answer: N::Answer) -> calls::Reply {
+    fn answered((): &mut (), response: Answered) -> calls::Reply {
         let read_value = |answer| match answer {
             RegisterAnswer::Value(value) => value.unwrap_or_default(),
             _ => Json::Null,
         };
-        match answer.into().answer {
+        match response.answer {
             RegisterAnswer::Each { answers, .. } => {
                 calls::Reply::Answered(answers.into_iter().map(read_value).collect())
             }
@@ -300,11 +300,6 @@ pub fn node_name(position: u32) -> Actor {
 }
 
 impl<W: Workload, N: Serves<W>> InProcess<W, N> {
-    /// The released form of [`InProcess::of_store`].
-    pub fn new(store: StoreName, plan: &Plan) -> Self {
-        Self::of_store(store.into(), plan)
-    }
-
     /// Creates the nodes of a plan's run. Only built-in nodes use `store`.
     pub fn of_store(store: Store, plan: &Plan) -> Self {
         let cluster: Arc<[Actor]> = (0..plan.nodes).map(node_name).collect();

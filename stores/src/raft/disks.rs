@@ -47,8 +47,8 @@ impl Raft {
         }
     }
 
-    /// Handles `FirstDiskQuery`: vouches for the first disk of the sender that this node hears of. A node that has lost
-    /// its own records, or never had any, refuses once there is a log: the cluster has started without the sender.
+    /// Handles `FirstDiskQuery`: vouches for the first disk of the sender that this node hears of. It refuses unknown
+    /// disks once it knows that its own is the first, or has a log: the cluster has then started without the sender.
     pub(super) fn handle_first_disk_query(&mut self, from: u32, disk: u64, effects: &mut Effects) {
         let has_started = self.disks.own == Some(Member::FIRST_DISK) || self.log.last().index > 0;
         if !has_started && !self.disks.vouched.contains_key(&from) {

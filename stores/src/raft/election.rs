@@ -44,6 +44,7 @@ impl Raft {
         last >= self.log.last() || !self.safeguards.has(Safeguard::ElectionRestriction)
     }
 
+    /// Persists the hard state: `currentTerm` and `votedFor`.
     fn persist_hard_state(&mut self, hard_state: HardState, effects: &mut Effects) {
         self.hard_state = hard_state;
         effects.push(Effect::Persist(Place::Promise, Record::Promise(hard_state)));

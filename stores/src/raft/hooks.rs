@@ -1,5 +1,7 @@
 //! Hooks for testing a node from outside: leadership transfer (thesis §3.10), an initial state, and log compaction on
 //! demand (paper §7).
+//!
+//! Unlike in the thesis, the target asks for the transfer, the leader does not catch it up first, and it steps down at once.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -17,8 +19,8 @@ use crate::Key;
 
 impl Raft {
     /// Starts an election in `term` or a later one, unless this node already leads. A current leader may be serving
-    /// lease reads, so it is first asked for a leadership transfer. If it does not step down, this node campaigns once
-    /// its heartbeats stop.
+    /// lease reads, so it is asked for a leadership transfer instead. That request is sent once, and dropped unless this
+    /// node has the whole log.
     pub fn stand_in_term(&mut self, term: u64, effects: &mut Effects) {
         if matches!(self.role, Role::Leader(_)) || !self.may_campaign() {
             return;
@@ -40,7 +42,7 @@ impl Raft {
         self.start_election(resigned, effects);
     }
 
-    /// Handles `TransferLeadership`: if the follower has the whole log, sends it `TimeoutNow` and steps down.
+    /// Leadership transfer at the leader: if the follower has the whole log, sends it `TimeoutNow` and steps down.
     pub(super) fn handle_transfer_leadership(
         &mut self,
         to: Member,
@@ -57,7 +59,7 @@ impl Raft {
         }
     }
 
-    /// Handles `TimeoutNow`: starts an election at once, since the leader of the current term has stepped down.
+    /// Leadership transfer at the target: starts an election at once, since the leader of this term has stepped down.
     pub(super) fn handle_timeout_now(&mut self, term: u64, effects: &mut Effects) {
         if self.may_campaign() {
             self.start_election_in_term(term, Some(self.hard_state.term), effects);

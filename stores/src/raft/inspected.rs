@@ -14,7 +14,7 @@ pub enum NodeRole {
     Follower,
     /// A candidate, or a pre-candidate in the pre-vote phase.
     Candidate,
-    /// Was elected and has seen no later term.
+    /// Was elected and has not stepped down.
     Leader,
 }
 

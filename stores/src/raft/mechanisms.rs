@@ -21,7 +21,7 @@ pub(super) struct MechanismCounts {
     pub(super) snapshots_installed: u64,
     /// Reads served under a lease.
     pub(super) lease_reads: u64,
-    /// Membership changes completed.
+    /// Membership changes whose joint configuration was committed.
     pub(super) membership_changes: u64,
     /// Membership changes in which a new disk replaced a lost one.
     pub(super) disk_replacements: u64,

@@ -30,7 +30,7 @@ impl Raft {
     }
 
     /// Whether this node may start an election: until it knows that its removal is committed. If only its own log has
-    /// the entry that removes it, no other node can be elected (thesis §4.2.2).
+    /// the entry that removes it, it may be the only node that can be elected (thesis §4.2.2).
     pub(super) fn may_campaign(&self) -> bool {
         let mut configurations = self.log.members_since(self.commit_index);
         self.disks.is_known() && configurations.any(|members| members.contains(self.myself()))
@@ -140,7 +140,7 @@ impl Raft {
         }
     }
 
-    /// Handles `RemoveServer`: the leader removes a node, whose disk is treated as lost.
+    /// Handles `RemoveServer`: the leader removes a node, whichever disk it has.
     pub(super) fn handle_remove_server(&mut self, node: u32, effects: &mut Effects) {
         let disk = Member::FIRST_DISK;
         self.handle_change_membership(Member { node, disk }, Change::Leave, effects);

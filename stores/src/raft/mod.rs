@@ -205,9 +205,10 @@ impl StoreNode for Raft {
         }
     }
 
-    fn start(&mut self, found: &mut dyn Iterator<Item = (Place, Record)>, effects: &mut Effects) {
+    /// Recovers the persistent state.
+    fn start(&mut self, records: &mut dyn Iterator<Item = (Place, Record)>, effects: &mut Effects) {
         let (mut snapshot, mut entries) = (Snapshot::default(), BTreeMap::new());
-        for (place, record) in found {
+        for (place, record) in records {
             match (place, record) {
                 (_, Record::Starts(starts)) => self.incarnation.starts = starts,
                 (_, Record::Promise(hard_state)) => self.hard_state = hard_state,
@@ -275,7 +276,7 @@ impl StoreNode for Raft {
                     node: from,
                     disk: *disk,
                 };
-                self.handle_consensus(from, *term, body, effects);
+                self.handle_rpc(from, *term, body, effects);
             }
             ChangeMembership { disk, change } => {
                 let member = Member {
@@ -355,13 +356,7 @@ impl Raft {
     }
 
     /// Applies leader stickiness and the rules for terms (paper §5.1), then dispatches an RPC to its handler.
-    fn handle_consensus(
-        &mut self,
-        from: Member,
-        term: u64,
-        body: &Consensus,
-        effects: &mut Effects,
-    ) {
+    fn handle_rpc(&mut self, from: Member, term: u64, body: &Consensus, effects: &mut Effects) {
         if !self.disks.is_known() {
             return;
         }

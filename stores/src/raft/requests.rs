@@ -194,8 +194,7 @@ impl Raft {
         self.propose(command, Some(request_key), effects);
     }
 
-    /// Serves a read without a log entry: at once under a valid lease, which needs a clock, and otherwise by
-    /// `ReadIndex`.
+    /// Serves a lease read, which needs a clock and a valid lease, or else starts `ReadIndex`. Neither appends an entry.
     fn serve_read(
         &mut self,
         request_key: RequestKey,

@@ -28,8 +28,9 @@ pub enum Reads {
     Index,
     /// The leader appends the read to the log, like a write.
     Log,
-    /// Lease reads: after a majority has acknowledged a heartbeat, the leader responds at once for as long as no other
-    /// leader can be elected. This is safe only if its wall clock neither runs too slowly nor jumps back.
+    /// Lease reads: after a majority has confirmed a read that the leader received directly, it serves such reads at once
+    /// for as long as no other leader can be elected. This is safe only if its wall clock neither runs too slowly nor
+    /// jumps back.
     Lease,
 }
 
