@@ -41,5 +41,5 @@ pub mod workloads;
 
 #[doc(hidden)]
 pub use compat::*;
-#[doc(inline)]
+#[doc(no_inline)]
 pub use {sibcheck_clocks as clocks, sibcheck_stores as stores};

@@ -132,7 +132,7 @@ fn what_must_not_be_there_is_not_there() {
 }
 
 /// Every crate by its folder, with the crates that it may use, directly or through those.
-const CRATES: [(&str, &[&str]); 15] = [
+const CRATES: [(&str, &[&str]); 16] = [
     ("base", &[]),
     ("checkers/core", &["base"]),
     ("checkers", &["checkers/core"]),
@@ -140,7 +140,8 @@ const CRATES: [(&str, &[&str]); 15] = [
     ("stores/clocks", &["base"]),
     ("stores", &["stores/clocks"]),
     ("simulator", &["checkers/core", "stores"]),
-    ("simulator/campaign", &["simulator"]),
+    ("simulator/built-in", &["simulator"]),
+    ("simulator/campaign", &["simulator/built-in"]),
     ("stores/server", &["simulator"]),
     ("programs/ptrace", &[]),
     ("programs/process", &["base", "programs/ptrace"]),

@@ -8,12 +8,7 @@
 //! These are the final reads.
 
 #[cfg(feature = "stores")]
-pub(crate) mod built_in;
-
-#[cfg(feature = "stores")]
 pub use crate::compat::runner::*;
-#[cfg(feature = "stores")]
-pub use built_in::{AnyRecorded, run_store};
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
@@ -23,10 +18,10 @@ use sibcheck_checkers_core::{
     Claim, Object,
     history::{self, Action, Header, History, Name, OpId, Operation, Party, Status},
 };
-use sibcheck_stores::{Change, Load};
+use sibcheck_stores::{Change, Load, Store};
 
 use crate::{
-    nodes::{Grace, Next, Nodes, Output, Progress},
+    nodes::{Grace, InProcess, Next, Nodes, Output, Progress, Serves},
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
         self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Happening, Nanos,
@@ -88,6 +83,20 @@ pub fn drive<W: Workload, N: Nodes<W>>(plan: &Plan, nodes: &mut N) -> Recorded<W
     let mut runner = Runner::new(plan, nodes);
     runner.run();
     runner.finish()
+}
+
+/// Runs a plan on nodes of type `N`, configured for a built-in store. The trace is empty unless `traced`.
+pub fn drive_store<W: Workload, N: Serves<W>>(
+    store: Store,
+    plan: &Plan,
+    traced: bool,
+) -> (Recorded<W::Object>, String) {
+    let nodes = &mut InProcess::<W, N>::of_store(store, plan);
+    if traced {
+        drive_traced(plan, nodes)
+    } else {
+        (drive(plan, nodes), String::new())
+    }
 }
 
 /// Runs a plan on the given nodes up to the time `until` and leaves them in that state: all events until then have

@@ -1,11 +1,11 @@
 //! Runs a simulated cluster from bytes and judges it: a correct store must never violate its claim.
 
+use sibcheck_built_in::{AnyRecorded, run_store};
 use sibcheck_checkers::{Claim, Outcome, judge};
 use sibcheck_simulator::{
     plans::{
         ByteChoices, Choices, Conditions, Kinds, Plan, Shape, Time, generate, read_plan, write_plan,
     },
-    runner,
     simulation::{FaultName, Purpose},
 };
 use sibcheck_stores::StoreName;
@@ -58,7 +58,11 @@ pub fn decode(data: &[u8]) -> (StoreName, Plan) {
 /// when saving and reading changes the plan.
 pub fn run(data: &[u8]) {
     let (store, plan) = decode(data);
-    let run = runner::run(store, &plan);
+    let record = || match run_store(store.into(), &plan, false).0 {
+        AnyRecorded::Siblings(recorded) => recorded,
+        other => panic!("{store} keeps siblings, but recorded {other:?}"),
+    };
+    let run = record();
     let verdict = match judge(&run.history, plan.promise()) {
         Ok(verdict) => verdict,
         Err(fault) => panic!("the harness recorded a history that makes no sense: {fault}"),
@@ -68,10 +72,7 @@ pub fn run(data: &[u8]) {
         "{store} is correct, but: {}",
         verdict.violations[0].sentence(&run.history)
     );
-    assert!(
-        run == runner::run(store, &plan),
-        "the same plan gave two different runs"
-    );
+    assert!(run == record(), "the same plan gave two different runs");
     let mut saved = Vec::new();
     let written = write_plan(&plan, &mut saved).map_err(|error| error.to_string());
     let read = written.and_then(|()| {

@@ -21,7 +21,7 @@ from pathlib import Path
 
 CRATES = ["sibcheck", "sibcheck_checkers", "sibcheck_simulator", "sibcheck_oracles", "sibcheck_ptrace"]
 # Crates whose items count only where one of the above re-exports them.
-INTERNAL = [f"sibcheck_{name}" for name in "base campaign checkers_core clocks demo process programs reports server stores".split()]
+INTERNAL = [f"sibcheck_{name}" for name in "base built_in campaign checkers_core clocks demo process programs reports server stores".split()]
 PRELUDE = set(
     "AsRef Box Clone Copy Default DoubleEndedIterator Eq ExactSizeIterator Extend Fn FnMut FnOnce From FromIterator Into "
     "IntoIterator Iterator Option Ord PartialEq PartialOrd Send Sized String Sync TryFrom Vec".split()

@@ -1,9 +1,7 @@
 //! A built-in store as the subject of a campaign.
 
-use sibcheck_simulator::{
-    plans::{Plan, Shape},
-    runner::{AnyRecorded, run_store},
-};
+use sibcheck_built_in::{AnyRecorded, run_store};
+use sibcheck_simulator::plans::{Plan, Shape};
 use sibcheck_stores::Store;
 
 use super::{CheckedRun, Observed, Purpose, RunError, Subject, judged};

@@ -8,6 +8,8 @@ mod raft_mistakes;
 mod raft_orders;
 mod raft_reads;
 
+// Its compiled runner is used in place of a second one.
+use sibcheck_built_in as _;
 use sibcheck_oracles::SplitMix64;
 use sibcheck_simulator::{
     simulation::Disk,
