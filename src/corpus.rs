@@ -285,7 +285,8 @@ impl Saved {
             path: self.path.clone(),
             error,
         };
-        let Some(dialect) = &plan.program else {
+        let in_process = store.is_some_and(|store| store.dialect().is_some());
+        let Some(dialect) = plan.program.as_ref().filter(|_| !in_process) else {
             let Some(store) = store else {
                 return Err(self.malformed(&PlanError::Subject));
             };
@@ -343,6 +344,7 @@ impl Saved {
             AnyHistory::Siblings(history) => self.judge_recorded(history),
             AnyHistory::Registers(history) => self.judge_recorded(history),
             AnyHistory::Calls(history) => self.judge_recorded(history),
+            AnyHistory::Transactions(history) => self.judge_recorded(history),
             _ => Err(self.malformed(&"no checker knows its object")),
         }
     }

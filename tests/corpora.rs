@@ -73,6 +73,7 @@ fn the_histories_show_every_invariant_violated_and_some_held() {
             AnyHistory::Siblings(history) => history.header,
             AnyHistory::Registers(history) => history.header,
             AnyHistory::Calls(history) => history.header,
+            AnyHistory::Transactions(history) => history.header,
             other => panic!("{other:?}"),
         };
         let expect = header.expect.unwrap();

@@ -25,4 +25,5 @@ mod released;
 mod reports;
 mod shrinking;
 mod testing;
+mod transactions;
 mod verify;

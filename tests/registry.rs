@@ -20,7 +20,7 @@ use crate::support::{Said, empty_folder, sibcheck};
 #[test]
 fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
     let later: Vec<_> = Store::all()
-        .filter(|store| store.released().is_none())
+        .filter(|store| store.released().is_none() && store.bug().is_some())
         .collect();
     assert!(!later.is_empty());
     for store in later {

@@ -123,11 +123,13 @@ fn several_files_are_judged_and_the_worst_decides() {
 #[test]
 fn several_files_make_one_document() {
     let folder = env!("CARGO_MANIFEST_DIR");
+    let locks = temporary("locks.edn");
+    fs::write(&locks, "\n\n{:process 0, :type :invoke, :f :acquire}\n").unwrap();
     let files = [
         "not-there.edn".to_owned(),
         folder.to_owned(),
         sample("register.edn"),
-        sample("outside/bank.edn"),
+        locks.display().to_string(),
         format!("{folder}/corpora/histories/one-write-tells-nothing.jsonl"),
     ];
     let mut arguments = vec!["verify", "--format", "json"];
@@ -146,7 +148,7 @@ fn several_files_make_one_document() {
     }
     let error = told[3]["error"].as_str().unwrap();
     assert!(
-        error.contains("line 3") && error.contains("transfer"),
+        error.contains("line 3") && error.contains("acquire"),
         "{error}"
     );
     for (file, words) in [(&files[0], "not-there.edn"), (&files[1], "is a folder")] {
@@ -243,12 +245,7 @@ fn what_was_readable_is_judged_and_the_fault_is_told() {
     let output = sibcheck(&["verify", "--claim", "eventual", &sample("register.edn")]);
     assert_eq!(code(&output), 3);
     let output = sibcheck(&["verify", "--claim", "causal", &sample("register.edn")]);
-    assert_eq!(code(&output), 2);
-    assert!(
-        stderr(&output).contains("causal makes no sense of registers"),
-        "{}",
-        stderr(&output)
-    );
+    assert_eq!(code(&output), 0, "{}", stderr(&output));
     fs::write(&path, "hello\n").unwrap();
     let output = sibcheck(&["verify", &name]);
     assert_eq!(code(&output), 2);

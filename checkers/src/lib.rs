@@ -33,7 +33,8 @@ mod property_tests;
 
 pub use sibcheck_checkers_core::{
     Anomaly, AnyJudged, Claim, History, HistoryFault, Invariant, Judged, Outcome, Promise, Verdict,
-    Violation, calls, claim, format, history, invariant, judge, registers, strongest, verdict,
+    Violation, calls, claim, format, history, invariant, judge, registers, strongest, transactions,
+    verdict,
 };
 
 mod compat;

@@ -12,6 +12,7 @@
 pub mod registers;
 pub mod siblings;
 mod split_mix;
+pub mod transactions;
 
 pub use split_mix::SplitMix64;
 

@@ -7,6 +7,7 @@ use sibcheck_base::interrupt::EndSignal;
 use sibcheck_campaign::{CheckedRun, Coverage, Gap, Limits, Shard, Tally};
 use sibcheck_checkers::{
     Claim, Invariant, Object, Outcome, Promise, history::Fault, names::as_text, outside::Outside,
+    transactions::Level,
 };
 use sibcheck_process::Leaks;
 use sibcheck_programs::{
@@ -97,6 +98,16 @@ impl Checked {
     pub fn subject(&self) -> String {
         let store = self.store.map(|store| store.to_string());
         store.unwrap_or_else(|| "program".to_owned())
+    }
+
+    /// The name of the claim or isolation level that was checked.
+    pub(super) fn claim_name(&self) -> &'static str {
+        match self.shape.program.as_ref().and_then(Dialect::transactions) {
+            Some(options) if options.isolation.is_some() || options.is_maelstrom() => {
+                options.isolation.unwrap_or(Level::READ_UNCOMMITTED).name()
+            }
+            _ => self.shape.claim.name(),
+        }
     }
 
     /// The invariants for this kind of object, each with how often there was something to test.

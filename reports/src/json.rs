@@ -16,6 +16,8 @@ use crate::{
     exit::{Exit, Failure},
 };
 
+use crate::levels::Levels;
+
 use super::{
     Checked, Found, Judgement, ProgramFigures, Proof, Replayed, Report, SCHEMA_VERSION, Verified,
     caveats::caveats,
@@ -196,7 +198,8 @@ pub(super) fn store(checked: &Checked, report: &Report) -> Json {
     };
     json!({
         "store": checked.subject(),
-        "claim": shape.claim.name(),
+        "claim": checked.claim_name(),
+        "isolation": Levels::of_runs(tally).map(|levels| levels.to_json()),
         "claim_because": checked.claim_because(),
         "outcome": checked.outcome().name(),
         "untested": checked.untested(),

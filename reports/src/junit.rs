@@ -134,7 +134,11 @@ fn invariants(
         let name = invariant.name();
         let violations = found.into_iter().flatten();
         let mine = violations.filter(|violation| violation.invariant == invariant);
-        let violations: Vec<String> = mine.map(describe).collect();
+        let named = |violation: &Violated<'_>| match violation.anomaly {
+            anomaly if anomaly == invariant.into() => describe(violation),
+            anomaly => format!("{anomaly}, {}", describe(violation)),
+        };
+        let violations: Vec<String> = mine.map(named).collect();
         if !violations.is_empty() {
             let all = violations.join("\n\n");
             return unsuccessful(name, NonSuccessKind::Failure, name, &all);
@@ -153,8 +157,19 @@ fn invariants(
         case.set_assertions(usize::try_from(times).unwrap_or(usize::MAX));
         case
     };
-    let promised = tests.filter(|(invariant, _)| promise.includes(*invariant));
-    promised.map(of).collect()
+    let mut promised: Vec<_> = tests
+        .filter(|(invariant, _)| promise.includes(*invariant))
+        .collect();
+    // An anomaly may refine an invariant whose tests are not counted.
+    for violation in found.into_iter().flatten() {
+        if promised
+            .iter()
+            .all(|(invariant, _)| *invariant != violation.invariant)
+        {
+            promised.push((violation.invariant, 0));
+        }
+    }
+    promised.into_iter().map(of).collect()
 }
 
 fn check(checked: &Checked, report: &Report) -> TestSuite {
@@ -164,7 +179,7 @@ fn check(checked: &Checked, report: &Report) -> TestSuite {
     let proof = checked.proof.as_ref();
     let repeat = proof.map_or(&report.command, |proof| &proof.command);
     suite.add_properties([
-        property("claim", &shape.claim),
+        property("claim", &checked.claim_name()),
         property("outcome", &checked.outcome().name()),
         property("nodes", &shape.nodes),
         property("runs", &tally.outcomes.values().sum::<u64>()),
@@ -261,7 +276,7 @@ fn judged(suite: &mut TestSuite, judgement: &Judgement, remarks: &[Remark]) {
     suite.add_property(property("outcome", &judgement.found.outcome().name()));
     match &judgement.found {
         Found::Judged(judged) => {
-            suite.add_property(property("claim", &judged.promise().claim));
+            suite.add_property(property("claim", &judged.claim_name()));
             suite.add_test_cases(one(&**judged));
         }
         Found::Strongest { history, strongest } => {

@@ -31,6 +31,7 @@ pub mod json;
 mod junit;
 mod kept;
 #[cfg(feature = "command-line")]
+mod levels;
 mod markdown;
 #[cfg(feature = "command-line")]
 mod merge;

@@ -119,7 +119,7 @@ fn check(checked: &Checked, report: &Report) -> Item {
     let runs: u64 = checked.tally.outcomes.values().sum();
     let held = format!(
         "claim {}: {} with {}",
-        checked.shape.claim,
+        checked.claim_name(),
         count(runs, "run"),
         count(checked.tally.operations, "operation")
     );
@@ -188,7 +188,7 @@ fn verify(verified: &Verified) -> Item {
     }
     let (line, details) = match &judgement.found {
         Found::Judged(judged) => {
-            let claim = format!("claim {}", judged.promise().claim);
+            let claim = format!("claim {}", judged.claim_name());
             let line = headline(&**judged).unwrap_or(claim);
             (line, verdict(&**judged))
         }

@@ -10,7 +10,7 @@ use sibcheck_stores::{Store, StoreName};
 
 use super::{
     Exit, Failure,
-    check_flags::{Arguments, fresh_seed, jobs, shape},
+    check_flags::{Arguments, fresh_seed, jobs, shape_of_store},
     check_program::check_program,
     conduct::conduct,
     results::{can_save, tell},
@@ -34,9 +34,7 @@ fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
         [] => &StoreName::CORRECT.map(Store::from),
         named => named,
     };
-    let shapes = stores
-        .iter()
-        .map(|&store| shape(arguments, Some(store.profile())));
+    let shapes = stores.iter().map(|&store| shape_of_store(arguments, store));
     let shapes: Vec<Shape> = shapes.collect::<Result<_, _>>()?;
     runs::check(&arguments.runs, "stores", stores)?;
     can_save(&arguments.results)?;

@@ -9,17 +9,18 @@ use std::{
 use clap::{ArgGroup, Args, ValueHint};
 use sibcheck_base::time::nanos;
 use sibcheck_campaign::{Limits, Shard};
-use sibcheck_checkers::{Claim, calls::Model};
+use sibcheck_checkers::{Claim, calls::Model, transactions::Level};
 use sibcheck_programs::driver::NodeNames;
 use sibcheck_simulator::{
     plans::{Conditions, Kinds, Schedule, Shape},
     simulation::{Distribution, FaultName, Nanos},
-    workloads::{Dialect, Topology, WorkloadName},
+    workloads::{Dialect, Topology, WorkloadName, calls::MAX_TXN_LENGTH},
 };
 use sibcheck_stores::{Store, StoreName};
 
 use super::{
     Failure,
+    claimed::Claimed,
     dialect::GivenDialect,
     faults::{asked_by_name, faults},
     format::GivenFormat,
@@ -217,8 +218,12 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "KINDS")]
     pub(super) leave_out: Option<Kinds>,
 
-    #[arg(long, value_hint = ValueHint::Other, help = lists::claims("What the store promises", "eventual, or linearizable for one node"))]
-    pub(super) claim: Option<Claim>,
+    #[arg(long, value_hint = ValueHint::Other, help = lists::claims_and_levels("What the store promises", "eventual, or linearizable for one node"))]
+    pub(super) claim: Option<Claimed>,
+
+    /// The most micro-operations in a transaction [default: 4]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=i64::from(MAX_TXN_LENGTH)))]
+    pub(super) max_txn_length: Option<u8>,
 
     /// Also hold nodes to answer reads from their own state, and never to go backwards; the reference
     /// stores do so unless they crash, for only what they acknowledge is durable
@@ -282,6 +287,38 @@ pub(super) fn shape(arguments: &Arguments, store: Option<StoreName>) -> Result<S
     shape_of(arguments, store, None, nodes(arguments, store)?)
 }
 
+/// The bounds of the plans for a built-in store.
+pub(super) fn shape_of_store(arguments: &Arguments, store: Store) -> Result<Shape, Failure> {
+    let Some(dialect) = store.dialect().and_then(|name| name.parse().ok()) else {
+        return shape(arguments, Some(store.profile()));
+    };
+    if arguments.nodes.is_some_and(|nodes| nodes > 1) {
+        return Err(Failure::usage(format!(
+            "the store {store} has one node; leave --nodes out"
+        )));
+    }
+    shape_of(arguments, Some(store.profile()), Some(dialect), 1)
+}
+
+/// Puts the options for transactions into their dialect, and refuses them for any other.
+fn with_options(arguments: &Arguments, dialect: Dialect) -> Result<Dialect, String> {
+    let Some(mut options) = dialect.transactions() else {
+        arguments.claim.map(Claimed::claim).transpose()?;
+        return match arguments.max_txn_length {
+            Some(_) => Err(format!(
+                "--max-txn-length: the dialect {dialect} has no transactions; leave it out"
+            )),
+            None => Ok(dialect),
+        };
+    };
+    if arguments.replica_monotonic && options.is_maelstrom() {
+        return Err("--replica-monotonic makes no sense of transactions; leave it out".to_owned());
+    }
+    options.isolation = arguments.claim.map(Claimed::level).transpose()?;
+    options.max_txn_length = arguments.max_txn_length.unwrap_or(options.max_txn_length);
+    Ok(Dialect::of_transactions(options))
+}
+
 /// The bounds of the plans for a program that speaks a dialect. Nodes that have to agree or to replicate are three, if the
 /// command line says nothing else; so are those that were seen to `cooperate`.
 pub(super) fn shape_for(
@@ -302,6 +339,8 @@ fn shape_of(
     program: Option<Dialect>,
     nodes: u32,
 ) -> Result<Shape, Failure> {
+    let program = program.map(|dialect| with_options(arguments, dialect));
+    let program = program.transpose().map_err(Failure::usage)?;
     let clients = arguments.clients.unwrap_or(Shape::CLIENTS);
     let keys = store.map_or(Shape::KEYS, StoreName::keys);
     let keys = arguments.keys.unwrap_or(keys);
@@ -344,9 +383,28 @@ fn shape_of(
             mixes_contexts: arguments.mix_contexts,
         },
     };
-    shape.claim = arguments.claim.unwrap_or_else(|| shape.usual_claim());
-    if let Some(store) = store {
+    shape.claim = match arguments.claim {
+        Some(Claimed::Claim(claim))
+            if shape
+                .program
+                .as_ref()
+                .and_then(Dialect::transactions)
+                .is_none() =>
+        {
+            claim
+        }
+        _ => shape.usual_claim(),
+    };
+    if let (Some(store), None) = (store, &shape.program) {
         demand_claim(store, &shape)?;
+        let is_its_own = |level| store.takes_transactions() && level == Level::STRICT_SERIALIZABLE;
+        if matches!(arguments.claim, Some(Claimed::Level(level)) if !is_its_own(level))
+            || arguments.max_txn_length.is_some()
+        {
+            return Err(Failure::usage(format!(
+                "the store {store} takes no other isolation level and no --max-txn-length; those named txn:… do"
+            )));
+        }
     }
     Ok(shape)
 }
@@ -397,7 +455,7 @@ fn given_operations(arguments: &Arguments) -> Result<Option<u32>, Failure> {
 fn nodes(arguments: &Arguments, store: Option<StoreName>) -> Result<u32, Failure> {
     match (arguments.nodes, arguments.claim) {
         // A program may use consensus, so several nodes can be linearizable.
-        (Some(nodes), Some(claim @ Claim::Linearizable))
+        (Some(nodes), Some(Claimed::Claim(claim @ Claim::Linearizable)))
             if store.is_some_and(|store| store.claim(nodes) != claim) =>
         {
             Err(Failure::usage(format!(
@@ -406,7 +464,7 @@ fn nodes(arguments: &Arguments, store: Option<StoreName>) -> Result<u32, Failure
             )))
         }
         (Some(nodes), _) => Ok(nodes),
-        (None, Some(Claim::Linearizable))
+        (None, Some(Claimed::Claim(Claim::Linearizable)))
             if store.is_none_or(|store| store.claim(store.nodes()) != Claim::Linearizable) =>
         {
             Ok(1)

@@ -2,7 +2,7 @@
 
 use clap::Subcommand;
 
-use super::{Exit, Failure, generate_register, generate_siblings};
+use super::{Exit, Failure, generate_register, generate_siblings, generate_transactions};
 
 /// Write a big history with a known verdict
 #[derive(Debug, clap::Args)]
@@ -15,11 +15,13 @@ pub(super) struct Arguments {
 enum Kind {
     Register(generate_register::Arguments),
     Siblings(generate_siblings::Arguments),
+    ListAppend(generate_transactions::Arguments),
 }
 
 pub(super) fn generate(arguments: &Arguments) -> Result<Exit, Failure> {
     match &arguments.kind {
         Kind::Register(arguments) => generate_register::generate(arguments),
         Kind::Siblings(arguments) => generate_siblings::generate(arguments),
+        Kind::ListAppend(arguments) => generate_transactions::generate(arguments),
     }
 }

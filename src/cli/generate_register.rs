@@ -98,7 +98,7 @@ pub(super) fn generate(arguments: &Arguments) -> Result<Exit, Failure> {
 }
 
 /// Writes to a file or to standard output. It is no error if the reader has closed the pipe.
-fn save(
+pub(super) fn save(
     output: Option<&PathBuf>,
     write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
 ) -> Result<Exit, Failure> {

@@ -1,6 +1,6 @@
 //! Lists of names for help texts, taken from where the names are defined.
 
-use sibcheck_checkers::Claim;
+use sibcheck_checkers::{Claim, transactions::Level};
 use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 use sibcheck_stores::Store;
 
@@ -12,6 +12,20 @@ fn list<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
 pub(super) fn claims(what: &str, usual: &str) -> String {
     let claims = list(Claim::ALL.iter().map(|claim| claim.name()));
     format!("{what}: one of {claims} [default: {usual}]")
+}
+
+/// The isolation levels.
+pub(super) fn levels() -> String {
+    list(Level::ALL.iter().map(|level| level.name()))
+}
+
+/// The help text of `--claim` where it also takes isolation levels.
+pub(super) fn claims_and_levels(what: &str, usual: &str) -> String {
+    format!(
+        "{}. For transactions: one of {} [default: find the strongest]",
+        claims(what, usual),
+        levels()
+    )
 }
 
 /// The values of `--store`, for its help text.

@@ -10,7 +10,10 @@ use std::{
 use clap::{Args, Command, FromArgMatches as _, ValueEnum, value_parser};
 use sibcheck_base::files;
 use sibcheck_campaign::Tally;
-use sibcheck_checkers::outside::{self, Outside};
+use sibcheck_checkers::{
+    outside::{self, Outside},
+    transactions::Level,
+};
 use sibcheck_programs::program_under_test::Logging;
 use sibcheck_simulator::{simulation::Distribution, workloads::Topology};
 
@@ -27,7 +30,7 @@ use super::{
 /// The number of nodes if neither their number nor their names are given. They are then called `n1`, `n2`, …
 const DEFAULT_NODES: u32 = 5;
 
-/// The number of logs in use at a time.
+/// The number of logs, or of the keys of transactions, in use at a time.
 const DEFAULT_KEYS: u32 = 10;
 
 /// Check a program with the options of `maelstrom test`
@@ -36,13 +39,14 @@ const DEFAULT_KEYS: u32 = 10;
     args_override_self = true,
     after_help = "\
 The options have Maelstrom's defaults and meaning. Time is virtual, so a test mostly takes less \
-than its limit. The equivalent `sibcheck check` line is printed first. Options for SSH, logs in \
-JSON and transactions are accepted, and have no effect.
+than its limit. The equivalent `sibcheck check` line is printed first. Options for SSH and for logs \
+in JSON are accepted, and have no effect.
 
 Examples:
   sibcheck test -w echo --bin ./node --node-count 1 --time-limit 10
   sibcheck test -w broadcast --bin ./node --rate 10 --nemesis partition
-  sibcheck test -w lin-kv --bin python3 --concurrency 2n -- raft.py"
+  sibcheck test -w lin-kv --bin python3 --concurrency 2n -- raft.py
+  sibcheck test -w txn-rw-register --bin ./node --consistency-models serializable"
 )]
 pub(super) struct Arguments {
     /// The workload
@@ -109,13 +113,21 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FRACTION", value_parser = availability)]
     availability: Option<f64>,
 
-    /// How many logs of the workload kafka are in use at a time [default: 10]
+    /// How many keys of transactions, or logs of kafka, are in use at a time [default: 10]
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=10_000))]
     key_count: Option<u32>,
 
     /// After how many writes a key is replaced by a new one [default: 16]
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
     max_writes_per_key: Option<u32>,
+
+    /// The isolation level that transactions must keep; of several, one must imply the others
+    #[arg(long, value_name = "LEVELS", default_value = "strict-serializable")]
+    consistency_models: String,
+
+    /// The most micro-operations in a transaction [default: 4]
+    #[arg(long, value_name = "N")]
+    max_txn_length: Option<u32>,
 
     /// How many tests, each with the next seed
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u64).range(1..))]
@@ -160,10 +172,6 @@ pub(super) struct Arguments {
 )]
 struct Ignored {
     #[arg(long, hide = true)]
-    consistency_models: Option<String>,
-    #[arg(long, hide = true)]
-    max_txn_length: Option<u32>,
-    #[arg(long, hide = true)]
     username: Option<String>,
     #[arg(long, hide = true)]
     password: Option<String>,
@@ -189,9 +197,7 @@ enum Workload {
     PnCounter,
     Kafka,
     LinKv,
-    #[value(hide = true)]
     TxnListAppend,
-    #[value(hide = true)]
     TxnRwRegister,
 }
 
@@ -241,11 +247,11 @@ impl Arguments {
             .to_possible_value()
             .unwrap_or_else(|| "".into());
         let dialect = workload.get_name();
-        if workload.is_hide_set() {
-            return Err(Failure::usage(format!(
-                "-w {dialect}: Maelstrom's workloads of transactions are not checked yet; all others are"
-            )));
-        }
+        let has_transactions = matches!(
+            self.workload,
+            Workload::TxnListAppend | Workload::TxnRwRegister
+        );
+        let level = has_transactions.then(|| self.level()).transpose()?;
         let (nodes, names) = self.cluster()?;
         let Concurrency { clients, per_node } = self.concurrency;
         let clients = clients.saturating_mul(if per_node { nodes } else { 1 });
@@ -255,7 +261,9 @@ impl Arguments {
             )));
         }
         let keys = match self.workload {
-            Workload::Kafka => Some(self.key_count.unwrap_or(DEFAULT_KEYS)),
+            Workload::Kafka | Workload::TxnListAppend | Workload::TxnRwRegister => {
+                Some(self.key_count.unwrap_or(DEFAULT_KEYS))
+            }
             // Two clients of each node share a key.
             Workload::LinKv => Some((clients / (2 * nodes)).max(1)),
             _ => None,
@@ -271,6 +279,13 @@ impl Arguments {
             ("node-names", Some(names)),
             ("clients", text(&clients)),
             ("keys", keys.map(|keys| keys.to_string())),
+            ("claim", level.map(|level| level.to_string())),
+            (
+                "max-txn-length",
+                level
+                    .and(self.max_txn_length)
+                    .map(|length| length.to_string()),
+            ),
             ("ops", text(&self.operations()?)),
             ("steady-for", Some(format!("{}s", self.time_limit))),
             (
@@ -315,6 +330,25 @@ impl Arguments {
             .into_iter()
             .filter_map(|(name, value)| Some([format!("--{name}"), value?]));
         Ok(given.flatten().chain(["--no-ladder".to_owned()]).collect())
+    }
+
+    /// The strongest of the consistency models.
+    fn level(&self) -> Result<Level, Failure> {
+        let wrong = |problem: String| Failure::usage(format!("--consistency-models: {problem}"));
+        let levels = self
+            .consistency_models
+            .split(',')
+            .map(|name| name.trim().parse::<Level>());
+        let levels: Vec<Level> = levels
+            .collect::<Result<_, _>>()
+            .map_err(|error| wrong(error.to_string()))?;
+        match Level::strongest(&levels)[..] {
+            [one, other, ..] => Err(wrong(format!(
+                "neither {one} nor {other} implies the other; run a test for each"
+            ))),
+            [level] => Ok(level),
+            [] => Ok(Level::STRICT_SERIALIZABLE),
+        }
     }
 
     /// The program with its arguments. As in Maelstrom, a file name without a folder means the working folder.
@@ -437,7 +471,8 @@ fn figures(tally: &Tally) -> String {
 }
 
 /// Maelstrom's options that `check` does not have, each with what takes its place.
-const COUNTERPARTS: [(&str, &str); 14] = [
+const COUNTERPARTS: [(&str, &str); 15] = [
+    ("--consistency-models", "--claim LEVEL"),
     ("-w", "--dialect NAME"),
     ("--workload", "--dialect NAME"),
     ("--node-count", "--nodes N"),

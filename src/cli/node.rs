@@ -46,6 +46,12 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn node(arguments: &Arguments) -> Result<Exit, Failure> {
+    if arguments.store.dialect().is_some() {
+        let store = arguments.store;
+        return Err(Failure::usage(format!(
+            "the store {store} is not served; it runs only in `sibcheck check --store {store}`"
+        )));
+    }
     let refused = |error: sibcheck_server::FolderError| Failure::machine(error.to_string());
     let mut server = Server::of_store(
         arguments.store,

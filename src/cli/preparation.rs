@@ -268,8 +268,9 @@ fn enough_names(arguments: &Arguments, shape: &Shape) -> Result<(), Failure> {
 /// Refuses promises that make no sense of the dialect's workload.
 fn demand_claim(arguments: &Arguments, dialect: &Dialect, shape: &Shape) -> Result<(), Failure> {
     let workload = dialect.workload();
-    let claims = dialect.claims(shape.nodes);
-    if let Some(claim) = arguments.claim.filter(|claim| !claims.contains(claim)) {
+    let claims = shape.claims();
+    let claim = shape.claim;
+    if !claims.contains(&claim) && arguments.claim.is_some() {
         let known = claims.iter().map(ToString::to_string).collect::<Vec<_>>();
         return Err(Failure::usage(format!(
             "--claim {claim} makes no sense of a {}, which the dialect {dialect} speaks of: it is judged \

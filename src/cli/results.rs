@@ -53,10 +53,11 @@ impl<'a> Sightings<'a> {
 
 /// The line that is printed as soon as something is found. `how` tells how to see it again.
 pub(super) fn found_line(subject: &str, judged: &CheckedRun, how: &str) -> String {
-    let what = judged.gravest().map_or_else(
-        || "a node failed".to_owned(),
-        |invariant| invariant.to_string(),
-    );
+    let (violations, gravest) = (judged.told.violations(), judged.gravest());
+    let found = violations
+        .iter()
+        .find(|violation| Some(violation.invariant) == gravest);
+    let what = found.map_or("a node failed", |violation| violation.anomaly.name);
     let word = output::bold_red("VIOLATED");
     if judged.told.outcome() == Outcome::Violated {
         format!("{subject}: {word} ({what}); {how}")

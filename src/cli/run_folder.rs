@@ -11,10 +11,11 @@ use sibcheck_checkers::{
     Claim, Outcome,
     import::{Described, Note, Remark, edn_to_json},
     outside::{self, Outside},
+    transactions::Level,
 };
 use sibcheck_reports::{Found, Judgement};
 
-use super::Failure;
+use super::{Failure, claimed::Claimed};
 
 /// The files that hold the history, the most complete one first.
 const HISTORIES: [&str; 4] = ["history.edn", "history.edn.gz", "history.txt", "jepsen.log"];
@@ -28,6 +29,8 @@ pub(super) struct RunFolder {
     pub(super) history: PathBuf,
     /// The object of Maelstrom's workload.
     pub(super) object: Option<Described>,
+    /// The isolation level that Maelstrom demanded, if its workload has transactions.
+    level: Option<Level>,
     /// The result of the workload's checker, or else of the whole test.
     results: Option<Json>,
 }
@@ -52,17 +55,17 @@ pub(super) fn text_beside(history: &Path) -> Option<PathBuf> {
     (history.ends_with("history.edn") && has_content(&text)).then_some(text)
 }
 
-/// The object of the workload on the command line in a log.
-fn workload(log: &str) -> Option<Described> {
-    let command = log.lines().find(|line| line.starts_with("lein run "))?;
-    let mut words = command.split_whitespace();
-    words.find(|word| ["-w", "--workload"].contains(word))?;
+/// The value of an option on Maelstrom's command line in a log.
+fn option<'l>(log: &'l str, names: &[&str]) -> Option<&'l str> {
     // Jepsen's own tests choose their names freely.
-    let is_maelstrom = command.contains(" --bin ");
-    match words.next().filter(|_| is_maelstrom)? {
-        "lin-kv" => Some(Described::Registers),
-        name => name.parse().ok(),
-    }
+    let command = log
+        .lines()
+        .find(|line| line.starts_with("lein run "))
+        .filter(|line| line.contains(" --bin "))?;
+    command
+        .split_whitespace()
+        .skip_while(|word| !names.contains(word))
+        .nth(1)
 }
 
 impl RunFolder {
@@ -76,21 +79,34 @@ impl RunFolder {
         })?;
         let results = beginning(&folder.join("results.edn"), RESULTS_BYTES);
         let results = results.and_then(|text| edn_to_json(&text));
+        let log = beginning(&folder.join("jepsen.log"), LOG_BYTES).unwrap_or_default();
+        let workload = option(&log, &["-w", "--workload"]).unwrap_or_default();
+        let level = option(&log, &["--consistency-models"])
+            .map_or(Some(Level::STRICT_SERIALIZABLE), |name| name.parse().ok());
         Ok(Self {
             history,
-            object: beginning(&folder.join("jepsen.log"), LOG_BYTES).and_then(|log| workload(&log)),
+            object: if workload == "lin-kv" {
+                Some(Described::Registers)
+            } else {
+                workload.parse().ok()
+            },
+            level: level.filter(|_| workload.starts_with("txn-")),
             results: results.map(|all| all.get(":workload").cloned().unwrap_or(all)),
         })
     }
 
-    /// `quorum` if Jepsen's checker of counters was used, which holds every read to the adds before it.
-    pub(super) fn claim(&self) -> Option<Claim> {
+    /// Maelstrom's isolation level, or `quorum` if Jepsen's checker of counters was used, which holds every read to the adds
+    /// before it.
+    pub(super) fn claim(&self) -> Option<Claimed> {
+        if let Some(level) = self.level {
+            return Some(Claimed::Level(level));
+        }
         let results = self.results.as_ref()?;
         let is_of_counter = |result: &Json| {
             result.get(":reads").is_some_and(Json::is_array) && result.get(":errors").is_some()
         };
         (is_of_counter(results) || results.as_object()?.values().any(is_of_counter))
-            .then_some(Claim::Quorum)
+            .then_some(Claimed::Claim(Claim::Quorum))
     }
 
     /// Says which file was judged, and how the verdict compares with `results.edn`.

@@ -18,7 +18,7 @@ use sibcheck_checkers::{
     import::{self, ImportError, Remark, import_with_remarks},
     judge, outside,
     registers::{self, Budget},
-    strongest,
+    strongest, transactions,
 };
 use sibcheck_reports::{Found, Judgement, ReportContent, Source, Verified};
 
@@ -26,6 +26,7 @@ use crate::corpus::claim_of;
 
 use super::{
     Exit, Failure,
+    claimed::Claimed,
     format::GivenFormat,
     lists, output,
     run_folder::{RunFolder, text_beside},
@@ -39,6 +40,7 @@ Examples:
   sibcheck verify --claim linearizable --format json history.jsonl
   sibcheck verify --claim session --replica-monotonic history.jsonl
   sibcheck verify --strongest history.jsonl               which claims hold, and which fail
+  sibcheck verify --claim snapshot-isolation history.edn  transactions, as Elle checks them
   sibcheck verify - < history.jsonl
   sibcheck verify store/latest/                           a result folder of Jepsen or Maelstrom
   sibcheck verify jepsen/store/*/history.edn
@@ -52,8 +54,8 @@ pub(super) struct Arguments {
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
 
-    #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims("The claim to judge it by", "the one that the history names, or eventual"))]
-    pub(super) claim: Option<Claim>,
+    #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims_and_levels("The claim to judge it by", "the one that the history names, or eventual"))]
+    claim: Option<Claimed>,
 
     /// Also hold nodes to answer reads from their own state, and never to go backwards
     #[arg(long)]
@@ -87,7 +89,7 @@ pub(super) struct Arguments {
     #[arg(long, value_enum, default_value = "absent")]
     null: Null,
 
-    /// How many steps a search on one register may take, some nanoseconds each
+    /// How many steps a search on one register, or for an order of transactions, may take, some nanoseconds each
     #[arg(long, value_name = "STEPS", default_value_t = Budget::default().steps)]
     budget_steps: u64,
 
@@ -126,6 +128,11 @@ enum Deleted {
 }
 
 impl Arguments {
+    /// The claim for a history that is not of transactions.
+    fn claim(&self) -> Result<Option<Claim>, String> {
+        self.claim.map(Claimed::claim).transpose()
+    }
+
     /// The import options from the command line.
     pub(super) fn options(&self) -> import::Options {
         import::Options {
@@ -306,6 +313,7 @@ fn found(arguments: &Arguments, history: AnyHistory, name: &str) -> Result<Found
         AnyHistory::Siblings(history) => siblings(arguments, history),
         AnyHistory::Registers(history) => registers(arguments, history),
         AnyHistory::Calls(history) => calls(arguments, history),
+        AnyHistory::Transactions(history) => isolation(arguments, history),
         _ => Err("no checker knows its object".to_owned()),
     };
     found.map_err(|problem| Failure::usage(format!("{name}: {problem}")))
@@ -348,9 +356,32 @@ fn not_imported(name: &str, error: &ImportError) -> Failure {
     }
 }
 
+/// Checks transactions for the claimed isolation level, or for every level.
+fn isolation(arguments: &Arguments, history: transactions::History) -> Result<Found, String> {
+    if arguments.replica_monotonic {
+        return Err(
+            "these are transactions, and --replica-monotonic speaks of siblings; leave it out"
+                .to_owned(),
+        );
+    }
+    let level = arguments.claim.map(Claimed::level).transpose()?;
+    let level = level
+        .or(history.tables.claimed())
+        .filter(|_| !arguments.strongest);
+    let verdict = match level {
+        Some(level) => transactions::check(&history, level, arguments.budget_steps),
+        None => transactions::check_all(&history, arguments.budget_steps),
+    };
+    let verdict = verdict.map_err(|repeated| repeated.to_string())?;
+    let history = Arc::new(history);
+    Ok(Found::Judged(Box::new(Judged { history, verdict })))
+}
+
 /// Judges a history of siblings.
 fn siblings(arguments: &Arguments, history: History) -> Result<Found, String> {
-    let claim = arguments.claim.unwrap_or_else(|| claim_of(&history.header));
+    let claim = arguments
+        .claim()?
+        .unwrap_or_else(|| claim_of(&history.header));
     if !Claim::OF_SIBLINGS.contains(&claim) {
         return Err(format!(
             "{claim} speaks of registers, and these are siblings; correct --claim"
@@ -385,13 +416,13 @@ fn registers(arguments: &Arguments, history: registers::History) -> Result<Found
             history: Arc::new(history),
         });
     }
-    let claim = arguments.claim.or(history.header.claim);
+    let claim = arguments.claim()?.or(history.header.claim);
     let claim = claim.unwrap_or(Claim::Linearizable);
     if !registers::CLAIMS.contains(&claim) {
-        return Err(format!(
-            "{claim} makes no sense of registers, which are judged by {}; correct --claim",
-            registers::CLAIMS.map(Claim::name).join(", ")
-        ));
+        let judged = transactions::check_registers(&history, claim, arguments.budget_steps);
+        return Ok(Found::Judged(Box::new(
+            judged.map_err(|why| format!("--claim {claim}: {why}"))?,
+        )));
     }
     let verdict =
         registers::judge_claim(&history, claim, arguments.budget()).map_err(contradicts)?;
@@ -413,7 +444,7 @@ fn calls(arguments: &Arguments, history: calls::History) -> Result<Found, String
         _ => claim_of(&history.header),
     };
     let promise = Promise {
-        claim: arguments.claim.unwrap_or(usual),
+        claim: arguments.claim()?.unwrap_or(usual),
         replica_monotonic: arguments.replica_monotonic,
     };
     if !known.contains(&promise.claim) {

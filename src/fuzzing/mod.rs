@@ -16,6 +16,7 @@ pub mod histories;
 pub mod importers;
 pub mod protocol_decode;
 pub mod reports;
+pub mod transactions;
 
 pub use sibcheck_clocks::laws as clock_merge;
 
@@ -23,7 +24,7 @@ pub use sibcheck_clocks::laws as clock_merge;
 pub type Target = fn(&[u8]);
 
 /// Every target by the name it has under `fuzz/fuzz_targets/` and `corpora/fuzz/`.
-pub const TARGETS: [(&str, Target); 7] = [
+pub const TARGETS: [(&str, Target); 8] = [
     ("clock_merge", clock_merge::run),
     ("cluster_plan", cluster_plan::run),
     ("dynamo_messages", dynamo_messages::run),
@@ -31,4 +32,5 @@ pub const TARGETS: [(&str, Target); 7] = [
     ("importers", importers::run),
     ("protocol_decode", protocol_decode::run),
     ("reports", reports::run),
+    ("transactions", transactions::run),
 ];

@@ -62,6 +62,7 @@ use sibcheck_checkers::{
     history,
     import::{Format, Known, import_any},
     outside,
+    transactions::Transaction,
 };
 use sibcheck_reports::{self as reports, page, words::uncoloured};
 use sibcheck_simulator::{
@@ -244,7 +245,16 @@ impl Check {
             AnyHistory::Siblings(history) => self.judge(history),
             AnyHistory::Registers(history) => self.judge(history),
             AnyHistory::Calls(history) => self.judge(history),
-            _ => Err(Problem::unknown("no checker knows its object")),
+            AnyHistory::Transactions(history)
+                if self
+                    .claim
+                    .is_none_or(|claim| Transaction::CLAIMS.contains(&claim)) =>
+            {
+                self.judge(history)
+            }
+            _ => Err(Problem::unknown(
+                "no checker tests its object for this claim",
+            )),
         }?;
         match (judged.outcome(), fault) {
             (Outcome::Valid, None) => Ok(()),

@@ -43,6 +43,8 @@ samples! {
     "pn-counter": "pn-counter-adds-up";
     "kafka": "kafka-send-poll-commit";
     "transactions": "transactions-put-and-get";
+    "txn-list-append": "txn-list-append-appends-and-reads";
+    "txn-rw-register": "txn-rw-register-writes-and-reads";
 }
 
 /// The samples of the dialect of this name; none when there are none.

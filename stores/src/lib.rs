@@ -37,6 +37,8 @@ pub use dotted::DottedStore;
 pub use load::{Amount, Load};
 pub use name::UnknownStore;
 pub use node::{Change, Effect, EffectsOf, Membership, RequestId, Setting, StoreNode};
+#[doc(hidden)]
+pub use registry::Isolation;
 pub use registry::PlantedBug;
 pub use replica::Replica;
 pub use requests::{

@@ -21,6 +21,20 @@ pub(crate) struct Row {
     pub(crate) name: &'static str,
     pub(crate) base: StoreName,
     pub(crate) bug: Option<PlantedBug>,
+    /// Set for a control of the checker of transactions, which takes only sizes and faults from its base.
+    pub(crate) isolation: Option<Isolation>,
+}
+
+/// What a control of the checker of transactions gives.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Isolation {
+    /// Read committed.
+    ReadCommitted,
+    /// Snapshot isolation.
+    Snapshot,
+    /// Serializability.
+    Serializable,
 }
 
 /// A small change to a correct store, modelled on a bug that a real store had: a positive control for the checks.
@@ -40,6 +54,14 @@ impl Row {
             name,
             base,
             bug: None,
+            isolation: None,
+        }
+    }
+
+    const fn transactional(name: &'static str, isolation: Isolation) -> Self {
+        Self {
+            isolation: Some(isolation),
+            ..Self::correct(name, Versioned)
         }
     }
 
@@ -58,6 +80,7 @@ impl Row {
                 breaks,
                 mutation,
             }),
+            isolation: None,
         }
     }
 }
@@ -94,6 +117,9 @@ pub(crate) static CORRECT: &[Row] = &[
     Row::correct("dynamo", Dynamo(quorums(3, 2, 2))),
     Row::correct("raft", Raft(Reads::Index)),
     Row::correct("raft:transactions", RaftTransactions),
+    Row::transactional("txn:read-committed", Isolation::ReadCommitted),
+    Row::transactional("txn:snapshot-isolation", Isolation::Snapshot),
+    Row::transactional("txn:serializable", Isolation::Serializable),
 ];
 
 /// The planted bugs. Add new ones at the end: the first rows correspond to the variants of the released `Flaw`.

@@ -5,7 +5,7 @@ use std::{fmt, str::FromStr};
 use crate::{
     StoreName, UnknownStore,
     faulty::{Flaw, Mutation},
-    registry::{BUGS, CORRECT, PlantedBug, Row},
+    registry::{BUGS, CORRECT, Isolation, PlantedBug, Row},
 };
 
 /// A built-in store: a correct one, or one with a planted bug. Parse it from its name.
@@ -48,6 +48,16 @@ impl Store {
     /// The planted bug, if there is one.
     pub fn bug(self) -> Option<PlantedBug> {
         self.row?.bug
+    }
+
+    /// The dialect whose plans it gets, if it gets those of programs. Such a store has one node.
+    pub fn dialect(self) -> Option<&'static str> {
+        self.isolation().map(|_| "txn-list-append")
+    }
+
+    #[doc(hidden)]
+    pub fn isolation(self) -> Option<Isolation> {
+        self.row?.isolation
     }
 
     pub(crate) fn mutation(self) -> Mutation {

@@ -538,9 +538,9 @@ fn maelstroms_options_have_their_meaning() {
         ),
         (
             "echo",
-            "-w txn-list-append".to_owned(),
+            "-w txn-list-append --consistency-models causal,serializable".to_owned(),
             2,
-            &["not checked yet"],
+            &["neither causal nor serializable implies the other"],
         ),
         (
             "echo",

@@ -33,7 +33,7 @@ fn node(name: &str) -> String {
 
 /// Half of all programs die of a request that they do not know.
 #[test]
-fn maelstroms_workloads_are_found_out_and_transactions_are_named() {
+fn maelstroms_workloads_are_found_out() {
     if !have("python3") {
         return;
     }
@@ -44,6 +44,8 @@ fn maelstroms_workloads_are_found_out_and_transactions_are_named() {
         "g-set",
         "g-counter",
         "kafka",
+        "txn-list-append",
+        "txn-rw-register",
     ];
     of_each(&judged, |workload| {
         let bin = node(&format!("workloads.py {workload}"));
@@ -51,17 +53,6 @@ fn maelstroms_workloads_are_found_out_and_transactions_are_named() {
         let check = [&["check", "--bin", &bin][..], &brief].concat();
         let said = sibcheck(&format!("workloads-{workload}"), &check);
         said.expect(0, &[&format!("(dialect {workload})")]);
-    });
-    of_each(&["txn-list-append", "txn-rw-register"], |workload| {
-        let bin = node(&format!("workloads.py {workload}"));
-        let place = format!("workloads-{workload}");
-        let said = sibcheck(&place, &["check", "--bin", &bin]);
-        assert_eq!(said.stderr.lines().count(), 1, "{said:?}");
-        assert_eq!(said.stdout, "");
-        let told = format!("workload {workload}, which is not judged yet; judged are");
-        said.expect(2, &[&told]);
-        let left = folder(&place).join("sibcheck-results");
-        assert!(!left.exists(), "a healthy node leaves nothing behind");
     });
 }
 

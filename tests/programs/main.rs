@@ -26,6 +26,7 @@ mod run_size;
 mod served_raft;
 mod strata;
 mod time;
+mod transactions;
 mod virtual_time;
 mod vocabulary;
 mod wild;

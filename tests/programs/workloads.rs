@@ -25,8 +25,13 @@ fn examples(folder: &Path) -> Vec<(String, &'static str, &'static str, &'static 
         all.push((broadcast.clone(), "broadcast", "--once", "no lost update"));
         all.push((broadcast, "broadcast", "--again", "no repeated element"));
         let transactions = format!("python3 {NODES}/python/transactions.py");
-        let invariant = "strict serializability";
-        all.push((transactions, "transactions", "--halves", invariant));
+        all.push((transactions, "transactions", "--halves", "G"));
+        let lists = format!("python3 {NODES}/python/txn_list_append.py");
+        all.push((lists, "txn-list-append", "--blind", "lost-write"));
+        let registers = format!("python3 {NODES}/python/txn_rw_register.py");
+        for (mistake, anomaly) in [("--silent", "lost-write"), ("--arrival-wins", "divergence")] {
+            all.push((registers.clone(), "txn-rw-register", mistake, anomaly));
+        }
     }
     if have("node") {
         let node = |file: &str| format!("node {NODES}/javascript/{file}.js");
@@ -88,7 +93,7 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         );
         assert_eq!(wrong.code, Some(1), "{bin} {mistake}: {wrong:?}");
         assert!(
-            wrong.stdout.contains(&format!("VIOLATED: {invariant}: ")),
+            wrong.stdout.contains(&format!("VIOLATED: {invariant}")),
             "{wrong:?}"
         );
     });

@@ -52,7 +52,7 @@ impl<A: Object> Verdict<A> {
         let mut verdict = json!({
             "object": A::name(history),
             "outcome": self.outcome,
-            "claim": self.claim.name(),
+            "claim": A::claim_name(self),
             "replica_monotonic": self.replica_monotonic,
             "violations": violations,
             "unknown": unknown,
@@ -153,6 +153,9 @@ impl Unknown {
                 "nothing in the history could have broken {invariant}: {}",
                 invariant.statement()
             ),
+            Reason::Steps { steps } if self.key.is_none() => {
+                format!("the search for an order of the writes was given up after {steps} steps")
+            }
             Reason::Steps { steps } => format!(
                 "key {key}: the search was given up after {steps} steps; values that are written only once need no search"
             ),

@@ -104,6 +104,11 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     /// The promise that was tested.
     fn promise(&self) -> Promise;
 
+    /// The name of the claim or isolation level that was tested.
+    fn claim_name(&self) -> &'static str {
+        self.promise().claim.name()
+    }
+
     /// The strongest claims that the history keeps although it violates the promise, as far as that is known, each with
     /// what it promises in a few words.
     fn keeps(&self) -> Vec<(Claim, &'static str)>;
@@ -218,6 +223,10 @@ impl<A: Object> AnyJudged for Judged<A> {
 
     fn promise(&self) -> Promise {
         self.verdict.promise()
+    }
+
+    fn claim_name(&self) -> &'static str {
+        A::claim_name(&self.verdict)
     }
 
     fn exercised(&self) -> Vec<(Invariant, u64)> {

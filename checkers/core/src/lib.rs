@@ -1,5 +1,5 @@
-//! Histories, verdicts, and the checker of each data model: siblings, [`registers`], and the collections, logs and
-//! ids of [`calls`].
+//! Histories, verdicts, and the checker of each data model: siblings, [`registers`], [`transactions`], and the
+//! collections, logs and ids of [`calls`].
 //!
 //! Users depend on `sibcheck-checkers`, which re-exports this crate and adds the importers of foreign formats. The
 //! simulator needs no importer, so it depends on this crate alone.
@@ -33,6 +33,7 @@ pub mod registers;
 pub mod relations;
 pub mod shown;
 mod siblings;
+pub mod transactions;
 pub mod verdict;
 
 pub use anomaly::Anomaly;

@@ -82,6 +82,11 @@ pub trait Object: Judgeable {
     /// When the history contradicts itself.
     fn judge(history: &History<Self>, promise: Promise) -> Result<Verdict<Self>, Self::Fault>;
 
+    /// The name of what a verdict is about, if the object has more claims than [`Claim`] can name.
+    fn claim_name(verdict: &Verdict<Self>) -> &'static str {
+        verdict.claim.name()
+    }
+
     /// What the times of a history mean.
     fn clock(_history: &History<Self>) -> Clock {
         Clock::Nanoseconds
@@ -102,6 +107,16 @@ pub trait Object: Judgeable {
 
     /// A violation in one sentence.
     fn sentence(history: &History<Self>, violation: &Violation<Self>) -> String;
+
+    /// The name of an operation in a proof, if it is not its number there.
+    fn label(_violation: &Violation<Self>, _op: OpId) -> Option<String> {
+        None
+    }
+
+    /// Why the operations of a proof are a violation, in lines, if [`Object::links`] cannot express that.
+    fn proof(_history: &History<Self>, _violation: &Violation<Self>) -> Option<String> {
+        None
+    }
 
     /// An operation as part of a sentence: `"a", written by c1 at n2 and acknowledged at 5 ns`.
     fn told(history: &History<Self>, op: OpId) -> String;

@@ -6,6 +6,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 use super::{
     Fault, ImportError,
     columns::{Column, Fields},
+    micro_ops::first_verb,
     moment::Moment,
     spelling::Key,
 };
@@ -71,8 +72,10 @@ pub(super) enum Function {
     Drain,
     Send,
     Poll,
-    /// Several sends and polls.
+    /// Several sends and polls, or several reads and writes.
     Txn,
+    /// Moves money between two accounts of a bank.
+    Transfer,
     /// Gives a consumer these logs.
     Assign,
     /// Lets the store choose the logs of a consumer.
@@ -108,6 +111,7 @@ impl Function {
             b"send" => Self::Send,
             b"poll" => Self::Poll,
             b"txn" => Self::Txn,
+            b"transfer" => Self::Transfer,
             b"assign" => Self::Assign,
             b"subscribe" => Self::Subscribe,
             b"crash" => Self::Crash,
@@ -213,13 +217,20 @@ impl Event {
         let wrong = |problem: &str| malformed(line, problem);
         let kind = fields.get(Column::Type).and_then(Kind::of);
         let kind = kind.ok_or_else(|| wrong("expected a \"type\" of invoke, ok, fail or info"))?;
-        let client = fields.get(Column::Client);
+        // Elle's histories may lack the function and the client.
+        let has_steps = || fields.get(Column::Value).and_then(first_verb).is_some();
+        let client = fields
+            .get(Column::Client)
+            .or_else(|| has_steps().then_some(Raw("\"\"")));
         let client = client.ok_or_else(|| wrong("expected a \"client\""))?;
         for name in [Some(client), fields.given(Column::Key)] {
             let checked = name.filter(|_| !is_edn).map_or(Ok(()), Key::check);
             checked.map_err(|problem| wrong(&problem))?;
         }
         let mut event = Self::common(line, kind, Key::of(client, is_edn).name, fields)?;
+        event.function = event
+            .function
+            .or_else(|| has_steps().then_some(Function::Txn));
         event.time = fields.get(Column::Time).and_then(Moment::of);
         let flag = |column| fields.typed::<bool>(column).map_err(|why| wrong(&why));
         event.marks.not_swapped = flag(Column::Swapped)? == Some(false);

@@ -6,7 +6,9 @@
 //! 1. `scan` turns EDN, JSON, log lines or the rows of a table into events, whose values stay JSON text.
 //! 2. `pairing` pairs invocations with completions, and orders them by time.
 //! 3. `object` decides from all operations what the history is about.
-//! 4. `registers`, `siblings` or `calls` interprets the values.
+//! 4. `registers`, `siblings`, `calls` or `transactions` interprets the values.
+//!
+//! Only the text formats of `sessions` have no events, and are read by themselves.
 //!
 //! Reading stops at the first fault, and what came before it is kept and can be judged. Leaving out later events cannot
 //! make a correct store look wrong, since the operations in progress at that point get an unknown outcome.
@@ -37,6 +39,7 @@ mod json;
 mod kafka;
 mod keys;
 mod log_lines;
+mod micro_ops;
 mod moment;
 mod notes;
 mod object;
@@ -47,9 +50,11 @@ mod provenance;
 mod records;
 mod registers;
 mod scan;
+mod sessions;
 mod siblings;
 mod spelling;
 mod table;
+mod transactions;
 mod wrapped;
 
 use std::{
@@ -270,7 +275,7 @@ pub enum ImportError {
     Fault(#[from] Fault),
     /// An operation that no known object has, or not the one that the others are about. A verdict on the rest would be wrong.
     #[error(
-        "line {line}: {function:?} is no operation of a register, siblings, a set, a counter, a queue, a log, ids or echoes, or does not fit the other operations; so this is the history of another object and nothing was judged. docs/history-format.md lists the functions of each"
+        "line {line}: {function:?} is no operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was judged. docs/history-format.md lists the functions of each"
     )]
     OtherObject {
         /// The line, from 1.
@@ -383,7 +388,7 @@ pub fn import_knowing(
         other => {
             let function = match other {
                 AnyHistory::Calls(history) => history.tables.model.calls()[0].name(),
-                _ => "unknown",
+                _ => "txn",
             };
             let function = function.to_owned();
             return Err(ImportError::OtherObject { line: 1, function });

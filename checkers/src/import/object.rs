@@ -5,9 +5,11 @@ use sibcheck_checkers_core::raw_json::Raw;
 use super::{
     Described, ImportError, Settings, calls,
     columns::{Column, Columns},
-    event::{Event, Function, Kind},
-    pairing::Operations,
+    event::{Event, Function},
+    micro_ops::first_verb,
+    pairing::{Operation, Operations},
     plain,
+    transactions::has_balances,
 };
 use crate::calls::Model;
 
@@ -17,6 +19,8 @@ pub(super) enum Object {
     Registers,
     Siblings,
     Calls(Model),
+    Transactions,
+    Bank,
 }
 
 impl Object {
@@ -55,6 +59,8 @@ impl Object {
                     Self::Calls(M::Kafka),
                     F::Send | F::Poll | F::Txn | F::Assign | F::Subscribe
                 )
+                | (Self::Transactions, F::Txn | F::Read | F::Write | F::Append)
+                | (Self::Bank, F::Transfer | F::Read)
                 | (Self::Calls(_), F::Crash | F::DebugTopicPartitions)
         )
     }
@@ -74,40 +80,32 @@ impl Object {
 
 /// The functions of a file in the order in which they first occur, each with that line.
 #[derive(Default)]
-pub(super) struct Functions(Vec<(Function, u64)>);
+pub(super) struct Functions {
+    first_lines: Vec<(Function, u64)>,
+    /// The name and the line of the first transaction of reads, writes and appends.
+    transaction: Option<(&'static str, u64)>,
+}
 
 impl Functions {
     /// Notes the function of an event.
-    ///
-    /// # Errors
-    ///
-    /// When it is a transaction of reads, writes and appends, such as `[[:r 9 nil] [:append 9 1]]`.
-    pub(super) fn add(&mut self, event: &Event) -> Result<(), ImportError> {
+    pub(super) fn add(&mut self, event: &Event) {
         let Some(function) = event.function else {
-            return Ok(());
+            return;
         };
-        let value = event
-            .value
-            .as_deref()
-            .filter(|_| event.kind == Kind::Invoke);
-        let may_be_steps = function == Function::Txn || Object::Registers.has(function);
-        if let Some(step) = value
-            .filter(|_| may_be_steps)
-            .and_then(|value| micro_operation(Raw(value)))
+        if self.transaction.is_none()
+            && (function == Function::Txn || Object::Registers.has(function))
+            && let Some(verb) = event.value.as_deref().map(Raw).and_then(first_verb)
         {
-            return Err(ImportError::OtherObject {
-                line: event.line,
-                function: if function == Function::Txn {
-                    function.name().to_owned()
-                } else {
-                    step
-                },
-            });
+            let name = if function == Function::Txn {
+                function.name()
+            } else {
+                verb
+            };
+            self.transaction = Some((name, event.line));
         }
-        if self.0.iter().all(|(known, _)| *known != function) {
-            self.0.push((function, event.line));
+        if self.first_lines.iter().all(|(known, _)| *known != function) {
+            self.first_lines.push((function, event.line));
         }
-        Ok(())
     }
 
     /// The object of the first function that tells one. The values tell a set from a counter, and siblings from registers.
@@ -117,9 +115,28 @@ impl Functions {
         columns: Columns,
         settings: &Settings<'_>,
     ) -> Object {
-        let told = self.0.iter().find_map(|(function, _)| {
+        let only = |function| self.first_lines.iter().all(|(known, _)| *known == function);
+        let mut responses = operations
+            .list
+            .iter()
+            .filter_map(Operation::answered)
+            .peekable();
+        if self.transaction.is_some() {
+            return Object::Transactions;
+        } else if self
+            .first_lines
+            .iter()
+            .any(|(function, _)| *function == Function::Transfer)
+            || only(Function::Read) && responses.peek().is_some() && responses.all(has_balances)
+        {
+            return Object::Bank;
+        }
+        let told = self.first_lines.iter().find_map(|(function, _)| {
             Some(match function {
-                Function::Read | Function::Crash | Function::DebugTopicPartitions => return None,
+                Function::Read
+                | Function::Transfer
+                | Function::Crash
+                | Function::DebugTopicPartitions => return None,
                 Function::Write | Function::Delete | Function::CompareAndSet | Function::Append => {
                     None
                 }
@@ -159,7 +176,15 @@ impl Functions {
 
     /// Checks that an object has all functions.
     pub(super) fn demand(&self, object: Object) -> Result<(), ImportError> {
-        let Some((function, line)) = self.0.iter().find(|(function, _)| !object.has(*function))
+        if let Some((function, line)) = self.transaction.filter(|_| object != Object::Transactions)
+        {
+            let function = function.to_owned();
+            return Err(ImportError::OtherObject { line, function });
+        }
+        let Some((function, line)) = self
+            .first_lines
+            .iter()
+            .find(|(function, _)| !object.has(*function))
         else {
             return Ok(());
         };
@@ -173,15 +198,4 @@ impl Functions {
             function: name.to_owned(),
         })
     }
-}
-
-/// The name of the first micro-operation of a transaction.
-fn micro_operation(value: Raw<'_>) -> Option<String> {
-    value.items().next()?.tuple::<3>()?;
-    let names = value.items().map(|step| step.tuple::<3>()?[0].as_str());
-    let names: Vec<_> = names.collect::<Option<_>>()?;
-    let mut names = names.iter().map(|name| name.trim_start_matches(':'));
-    names
-        .find(|name| ["r", "w", "append"].contains(name))
-        .map(str::to_owned)
 }

@@ -13,6 +13,7 @@ use sibcheck_checkers_core::{index::number, interned::NameTable, raw_json::Raw};
 use super::{
     Fault, Note,
     event::{Event, Function, Kind, Marks, Text, malformed},
+    micro_ops::first_verb,
     moment::Moment,
     spelling::Key,
 };
@@ -145,15 +146,22 @@ impl Operations {
         self.take_time(&event, client, position);
         // Jepsen also reports these without an invocation.
         let stands_alone = self.states[client as usize].waits_for.is_none()
-            && matches!(
-                event.function,
-                Some(
-                    Function::Crash
-                        | Function::DebugTopicPartitions
-                        | Function::Assign
-                        | Function::Subscribe
-                )
-            );
+            && (event.kind != Kind::Invoke
+                && event
+                    .value
+                    .as_deref()
+                    .map(Raw)
+                    .and_then(first_verb)
+                    .is_some()
+                || matches!(
+                    event.function,
+                    Some(
+                        Function::Crash
+                            | Function::DebugTopicPartitions
+                            | Function::Assign
+                            | Function::Subscribe
+                    )
+                ));
         if event.kind == Kind::Invoke {
             return self.invoke(event, client, position);
         }

@@ -17,8 +17,9 @@ use super::{
     plain::{self, HeaderLine, Numbers},
     records, registers,
     scan::scan,
-    siblings,
+    sessions, siblings,
     table::Table,
+    transactions,
 };
 use crate::{format::AnyHistory, history::Tombstones};
 
@@ -130,7 +131,7 @@ impl Paired {
             match event {
                 // A single operation of another object makes every verdict wrong, also after a fault.
                 Ok(event) => {
-                    self.functions.add(&event)?;
+                    self.functions.add(&event);
                     self.operations.push(event);
                 }
                 Err(ImportError::Fault(fault)) => {
@@ -167,6 +168,9 @@ pub(super) fn read(
     let beginning = reader
         .fill_buf()
         .map_err(|source| ImportError::Io { line: 1, source })?;
+    if let Some(syntax) = sessions::Syntax::detect(beginning).filter(|_| any_object) {
+        return read_sessions(reader, syntax, origin);
+    }
     let format = Format::detect(beginning).filter(|format| *format != Format::Sibcheck);
     let mut format = format.ok_or_else(|| unrecognised(beginning))?;
     let mut paired = Paired::read(reader, format)?;
@@ -194,7 +198,7 @@ pub(super) fn read(
             .object(operations, paired.extras.columns, &settings)
     });
     let object = match object {
-        Object::Calls(_) if !any_object => Object::Registers,
+        Object::Calls(_) | Object::Transactions | Object::Bank if !any_object => Object::Registers,
         object => object,
     };
     paired.functions.demand(object)?;
@@ -222,12 +226,20 @@ pub(super) fn read(
             notes.extend(more);
             (AnyHistory::Calls(history), operations.list.is_empty())
         }
+        Object::Transactions | Object::Bank => {
+            let history = transactions::interpret(operations, object == Object::Bank, &settings);
+            (
+                AnyHistory::Transactions(history),
+                operations.list.is_empty(),
+            )
+        }
     };
     if is_empty {
         return Err(nothing(operations).into());
     }
     notes.extend(
-        (settings.exact && !matches!(object, Object::Calls(_))).then_some(Note::EqualNumbers),
+        (settings.exact && matches!(object, Object::Registers | Object::Siblings))
+            .then_some(Note::EqualNumbers),
     );
     let events = paired.extras.skipped;
     notes.extend((events > 0).then_some(Note::Skipped { events }));
@@ -241,6 +253,29 @@ pub(super) fn read(
             notes,
         },
         remarks,
+    ))
+}
+
+/// Imports transactions that are listed by session.
+fn read_sessions(
+    reader: impl BufRead,
+    syntax: sessions::Syntax,
+    origin: &str,
+) -> Result<(Imported, Vec<Remark>), ImportError> {
+    let history = AnyHistory::Transactions(syntax.read(reader, origin)?);
+    let remark = Remark::new(
+        "sessions",
+        "format",
+        format!("{}, which has sessions and no times", syntax.name()),
+    );
+    Ok((
+        Imported {
+            format: Format::Records,
+            history,
+            fault: None,
+            notes: Vec::new(),
+        },
+        vec![remark],
     ))
 }
 

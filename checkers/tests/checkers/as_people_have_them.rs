@@ -53,7 +53,7 @@ fn sets_lists_and_transactions_are_no_registers() {
     let lists = plain(&[("write", "[1]", "[1]"), ("read", "null", "[1]")]);
     assert_eq!(judged(&lists), Ok(Outcome::Valid));
     let transaction = plain(&[("write", "[[\"w\",\"x\",1]]", "null")]);
-    refused(&transaction, "another object");
+    refused(&transaction, "no register");
     let table = "client,op,key,value,start,end\na,put,x,1,1,2\nb,get,x,\"[1, 2]\",5,6\n";
     refused(table, "this is no register");
 }

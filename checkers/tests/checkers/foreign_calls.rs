@@ -241,7 +241,7 @@ fn other_objects_are_still_refused() {
         (["0 invoke add 1", "0 invoke dequeue nil"], "dequeue"),
         (["0 invoke enqueue 1", "0 invoke add 1"], "add"),
         (["0 invoke acquire nil", "0 invoke add 1"], "acquire"),
-        (["0 invoke txn [[\"append\" 1 2]]", "0 invoke add 1"], "txn"),
+        (["0 invoke txn [[\"append\" 1 2]]", "0 invoke add 1"], "add"),
     ] {
         let error = import_any(edn(&events).as_bytes(), "other", &Known::default()).unwrap_err();
         assert!(

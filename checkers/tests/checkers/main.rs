@@ -20,6 +20,7 @@ mod foreign_keys;
 mod goldens;
 mod impatient;
 mod imports;
+mod isolation;
 mod labelled;
 mod logs;
 mod many_calls;

@@ -231,7 +231,7 @@ fn the_documents_examples_are_true() {
     };
     let schema = schema();
     let json = blocks("json");
-    assert_eq!(json.len(), 7);
+    assert_eq!(json.len(), 8);
     for line in json.iter().flat_map(|block| block.lines()) {
         let value: Json = serde_json::from_str(line).unwrap();
         assert!(accepts(&schema, &schema, &value), "{line}");
@@ -250,7 +250,12 @@ fn the_documents_examples_are_true() {
     };
     let verdict = calls::judge(&history, Claim::Eventual.into()).unwrap();
     assert_eq!(verdict.outcome, Outcome::Valid);
-    let others = [&json[4], &json[6], &blocks("clojure")[0]];
+    let Ok(AnyHistory::Transactions(history)) = read_recorded(json[4].as_bytes()) else {
+        panic!("the fifth example is of transactions");
+    };
+    let verdict = sibcheck_checkers::transactions::check_all(&history, 1_000).unwrap();
+    assert_eq!(verdict.outcome, Outcome::Valid);
+    let others = [&json[5], &json[7], &blocks("clojure")[0]];
     for block in others.into_iter().chain(blocks("text").last()) {
         let import = import(block.as_bytes(), "an example").unwrap();
         assert_eq!(import.fault, None, "{block}");
@@ -274,6 +279,16 @@ fn verdicts_satisfy_their_schema() {
             AnyHistory::Calls(history) => {
                 let verdict = calls::judge(&history, Claim::Eventual.into()).unwrap();
                 satisfies(&verdict.to_json(&history));
+                continue;
+            }
+            AnyHistory::Transactions(history) => {
+                let verdict = sibcheck_checkers::transactions::check_all(&history, 1_000).unwrap();
+                verdict
+                    .figures
+                    .failures
+                    .iter()
+                    .chain([&verdict])
+                    .for_each(|verdict| satisfies(&verdict.to_json(&history)));
                 continue;
             }
             other => panic!("{other:?}"),

@@ -26,6 +26,8 @@ pub(super) struct Member {
     pub(super) service_responses: Vec<String>,
     /// The number of consecutive requests that it has not answered.
     pub(super) unanswered: u32,
+    /// The number of its requests to services since it last answered a client.
+    pub(super) service_requests: u32,
     /// Whether it has written to a peer since it last got a request.
     pub(super) sent_to_peer: bool,
     /// How it dies at a crash point.
@@ -46,6 +48,7 @@ impl Default for Member {
             starting: None,
             service_responses: Vec::new(),
             unanswered: 0,
+            service_requests: 0,
             sent_to_peer: false,
             death: Death::Kill,
             paused: false,

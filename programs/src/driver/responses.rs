@@ -7,10 +7,14 @@ use sibcheck_base::outside::Outside;
 use sibcheck_checkers_core::history::Operation;
 use sibcheck_simulator::workloads::{Codec as _, Workload};
 
-use super::{Deviation, External, FailureKind, deviations};
+use super::{Deviation, External, FailureKind, deviations, member::Member};
 
 /// The remedy for a silent node.
 const EXPECTATION: &str = "it should answer every request";
+
+/// A node that lets so many requests in a row time out without any fault, while it makes so many requests to services, is in
+/// a retry loop. Its run would take minutes.
+const LIVELOCK: (u32, u32) = (2, 1_000);
 
 impl<W: Workload> External<'_, W> {
     /// Records the failure of a node whose response to a request cannot be decoded, and `why`.
@@ -62,6 +66,21 @@ impl<W: Workload> External<'_, W> {
                 let client = self.client_name(sent.client);
                 format!("{name}, msg_id {} of {client}", sent.msg_id)
             });
+        }
+        let Member {
+            unanswered,
+            service_requests,
+            ..
+        } = self.members[node as usize];
+        if self.expectations.timely_responses
+            && unanswered >= LIVELOCK.0
+            && service_requests >= LIVELOCK.1
+        {
+            let what = format!(
+                "livelock: without any fault it has made {service_requests} requests to services, and answered no client meanwhile"
+            );
+            let remedy = "look for a retry that cannot succeed, such as a compare-and-set that keeps its old value";
+            return self.fail(FailureKind::Silence, node, &what, remedy);
         }
         // A store without a quorum may have to stay silent; its final reads are checked in any case.
         let never_responded = !self.tolerated.has_responded.load(Ordering::Relaxed);

@@ -141,6 +141,7 @@ impl<W: Workload> External<'_, W> {
             self.members[node as usize].service_responses.push(response);
             return;
         }
+        self.members[node as usize].service_requests += 1;
         let body = Arc::new(body);
         out.push(Output::Send(
             Address::Node(node),
@@ -307,7 +308,8 @@ impl<W: Workload> External<'_, W> {
         let repeated = sent.answered && sent.node == Some(node) && !sent.is_retry;
         sent.answered = true;
         if let Some(receiver) = sent.node {
-            self.members[receiver as usize].unanswered = 0;
+            let member = &mut self.members[receiver as usize];
+            (member.unanswered, member.service_requests) = (0, 0);
         }
         if let Some(in_flight) = self.in_flight.get_mut(&client) {
             in_flight.retain(|id| *id != request);

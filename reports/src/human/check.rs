@@ -22,6 +22,8 @@ use sibcheck_simulator::plans::{Kind, Shape, Time};
 
 use crate::{Checked, ProgramFigures, Proof, Report, caveats::caveats, writer::Canvas};
 
+use crate::levels::Levels;
+
 use super::{
     diagram::write_picture,
     figures,
@@ -94,7 +96,7 @@ fn write_headline(out: &mut String, checked: &Checked, report: &Report) -> fmt::
         } else {
             verdict_word(outcome)
         },
-        checked.shape.claim
+        checked.claim_name()
     )?;
     let inconclusive = checked.tally.runs(Outcome::Unknown);
     if inconclusive > 0 {
@@ -123,6 +125,12 @@ fn write_checked(
         writeln!(out, "{}", row("claim", &because, width))?;
     }
     if checked.proof.is_none() {
+        for (label, text) in Levels::of_runs(&checked.tally)
+            .iter()
+            .flat_map(Levels::rows)
+        {
+            writeln!(out, "{}", row(label, &text, width))?;
+        }
         for untested in checked.untested() {
             writeln!(out, "{}", row("not tested", &untested, width))?;
         }

@@ -4,6 +4,8 @@ use std::fmt::{self, Write};
 
 use sibcheck_checkers::{AnyJudged, judged::Violated, shown, verdict::Reason};
 
+use crate::levels::{self, Levels};
+
 use super::text::{count, first_lines, row, thousands, verdict_word, wrapped};
 use crate::kept::kept;
 
@@ -24,7 +26,7 @@ pub(super) fn write_judged(
         out,
         "{} (claim {}{monotonic})",
         verdict_word(judged.outcome()),
-        promise.claim
+        judged.claim_name()
     )?;
     let tests = judged
         .exercised()
@@ -48,9 +50,16 @@ pub(super) fn write_judged(
     if let Some(how) = judged.how_decided() {
         writeln!(out, "{}", row("decided", &how, width))?;
     }
+    for (label, text) in Levels::of_history(judged).iter().flat_map(Levels::rows) {
+        writeln!(out, "{}", row(label, &text, width))?;
+    }
     write_unknown(out, judged, width)?;
     out.push_str(picture);
     write_violations(out, judged, Others::Sentences, width)?;
+    for failure in levels::failures(judged) {
+        writeln!(out, "\n  not {}:", failure.claim_name())?;
+        write_violations(out, &failure, Others::Sentences, width)?;
+    }
     match kept(judged, "the history") {
         Some(kept) => writeln!(out, "{}", wrapped(&kept, "  ", "    ", width)),
         None => Ok(()),

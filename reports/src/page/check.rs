@@ -16,6 +16,8 @@ use crate::{
     situations,
 };
 
+use crate::levels::Levels;
+
 use super::{Part, plot, proof, text, title};
 
 /// A store or program: what was found, and how it was checked.
@@ -28,7 +30,7 @@ pub(super) fn checked(checked: &Checked, at: usize) -> Part {
         _ if checked.failed() => format!("{subject}: a node failed"),
         Outcome::Valid => format!(
             "{subject} holds: no violation of {} was found",
-            checked.shape.claim
+            checked.claim_name()
         ),
         Outcome::Violated => format!("{subject} is violated"),
         Outcome::Unknown => format!("{subject}: inconclusive, since not all was exercised"),
@@ -75,7 +77,10 @@ fn whole(checked: &Checked) -> Markup {
             @if let Some(refused) = &program.refused { pre { (OutsideLines(refused)) } }
         }
         table.figures { tbody {
-            tr { th scope="row" { "claim" } td { (checked.shape.claim) } }
+            tr { th scope="row" { "claim" } td { (checked.claim_name()) } }
+            @for (label, text) in Levels::of_runs(&checked.tally).iter().flat_map(Levels::rows) {
+                tr { th scope="row" { (label) } td { (text) } }
+            }
             tr { th scope="row" { "runs" } td { (runs(checked)) } }
             tr { th scope="row" { "answers" } td { (answers(tally)) } }
             tr { th scope="row" { "messages" } td { (messages(tally)) } }

@@ -7,6 +7,7 @@
 mod check;
 #[cfg(feature = "command-line")]
 mod commands;
+mod cycle;
 mod diagram;
 mod graph;
 mod layout;

@@ -9,9 +9,12 @@ use sibcheck_checkers::{
     judged::Violated, outside::Outside, shown,
 };
 
-use crate::picture::{Picture, Scope, Trace, Versions, Way};
+use crate::{
+    levels::{self, Levels},
+    picture::{Picture, Scope, Trace, Versions, Way},
+};
 
-use super::{diagram::diagram, graph::graph, plot, trace};
+use super::{cycle::cycle, diagram::diagram, graph::graph, plot, trace};
 
 /// The most violations that get a picture of their own.
 const MOST_PICTURES: usize = 6;
@@ -26,6 +29,12 @@ pub(super) fn judged(judged: &dyn AnyJudged, text: &str, at: usize) -> Markup {
             (violation(judged, 0, &trace, &format!("p{at}")))
             (origins(judged, &trace))
             (others(judged, &violations, &trace, at))
+        } @else if let Some(levels) = Levels::of_history(judged) {
+            ul { @for (label, text) in levels.rows() { li { (label) ": " (text) } } }
+            @for (nth, failure) in levels::failures(judged).iter().enumerate() {
+                @if let Some(first) = failure.violations().first() { (subject(failure, first)) }
+                (violation(failure, 0, &trace, &format!("p{at}-level{nth}")))
+            }
         } @else {
             (without_violation(judged, &trace, at))
         }
@@ -41,7 +50,7 @@ fn subject(judged: &dyn AnyJudged, violation: &Violated<'_>) -> Markup {
         p.subject {
             strong { (violation.anomaly) }
             @if violation.is_of_a_key() { ", key " code { (key) } }
-            " · claim " (judged.promise().claim)
+            " · claim " (judged.claim_name())
             " · " (violation.anomaly.statement)
         }
     }
@@ -56,6 +65,7 @@ fn violation(judged: &dyn AnyJudged, at: usize, trace: &Trace, name: &str) -> Ma
         around.arrows.len().saturating_sub(picture.arrows.len()),
     );
     html! {
+        @if let Some(cycle) = cycle(judged, at, name) { (cycle) }
         (figure(&picture, name, "The steps of the proof, in order of time"))
         (steps(judged, at, &picture, name))
         @if more != (0, 0) {
@@ -105,7 +115,7 @@ fn steps(judged: &dyn AnyJudged, at: usize, picture: &Picture, name: &str) -> Ma
             tbody { @for moment in &timeline.moments {
                 @match (&moment.what, picture.bars.iter().find(|bar| moment.what == What::Operation(bar.op))) {
                     (What::Operation(_), Some(bar)) => {
-                        tr id={ (name) "-" (moment.label) } class=[bar.expected.as_ref().map(|_| "wrong")]
+                        tr id={ (name) "-" (bar.number.unwrap_or(0)) } class=[bar.expected.as_ref().map(|_| "wrong")]
                             data-find=(moment.text) {
                             th scope="row" { (moment.label) }
                             td { (picture.time(bar.begin)) }
@@ -195,7 +205,7 @@ fn others(judged: &dyn AnyJudged, violations: &[Violated<'_>], trace: &Trace, at
 fn without_violation(judged: &dyn AnyJudged, trace: &Trace, at: usize) -> Markup {
     let picture = Picture::of(judged, None, trace, Scope::Proof);
     html! {
-        p.subject { "claim " (judged.promise().claim) }
+        p.subject { "claim " (judged.claim_name()) }
         @if !picture.is_empty() {
             (figure(&picture, &format!("p{at}"), "The first operations, in order of time"))
         }

@@ -1,5 +1,7 @@
 //! Runs plans on the built-in stores.
 
+mod transaction_store;
+
 use sibcheck_checkers_core::{calls, registers};
 use sibcheck_simulator::{
     plans::Plan,
@@ -7,6 +9,7 @@ use sibcheck_simulator::{
     workloads::{Calls, Registers, Siblings, siblings::TaggedValue},
 };
 use sibcheck_stores::{Store, raft::Raft, with_store};
+use transaction_store::TransactionStore;
 
 /// A run of any workload.
 #[derive(Debug)]
@@ -21,6 +24,10 @@ pub enum AnyRecorded {
 
 /// Runs a plan on a built-in store. If `traced`, the text has one JSON object per message; otherwise it is empty.
 pub fn run_store(store: Store, plan: &Plan, traced: bool) -> (AnyRecorded, String) {
+    if store.dialect().is_some() {
+        let (recorded, trace) = drive_store::<Calls, TransactionStore>(store, plan, traced);
+        return (AnyRecorded::Transactions(recorded), trace);
+    }
     with_store!(store.profile(),
         siblings Node => {
             let (recorded, trace) = drive_store::<Siblings, Node<TaggedValue>>(store, plan, traced);

@@ -1,14 +1,17 @@
 //! A run and the verdict on its history, for any workload.
 
 use std::{
+    any::Any,
     collections::{BTreeMap, BTreeSet},
+    fmt,
     sync::Arc,
 };
 
 use sibcheck_checkers_core::{
     AnyJudged, Invariant, Judged, Object, Outcome, Verdict,
-    history::OpId,
+    history::{History, OpId},
     judged::Operation,
+    transactions,
     verdict::{Reason, Unknown},
 };
 use sibcheck_simulator::{
@@ -44,11 +47,27 @@ pub enum RunError {
 /// When the history contradicts itself, which is a bug of sibcheck.
 pub fn judged<A: Object>(plan: &Plan, recorded: Recorded<A>) -> Result<CheckedRun, RunError> {
     let Recorded { history, run } = recorded;
-    let verdict = A::judge(&history, plan.promise()).map_err(|error| {
-        RunError::Machine(format!(
-            "the recorded history makes no sense, which is a bug of sibcheck: {error}"
-        ))
-    })?;
+    if let (Some(options), Some(calls)) =
+        (plan.transactions(), (&history as &dyn Any).downcast_ref())
+    {
+        let history = transactions::from_calls(calls, options.level()).map_err(senseless)?;
+        return judged_as(plan, history, run);
+    }
+    judged_as(plan, history, run)
+}
+
+fn senseless(error: impl fmt::Display) -> RunError {
+    RunError::Machine(format!(
+        "the recorded history makes no sense, which is a bug of sibcheck: {error}"
+    ))
+}
+
+fn judged_as<A: Object>(
+    plan: &Plan,
+    history: History<A>,
+    run: Run,
+) -> Result<CheckedRun, RunError> {
+    let verdict = A::judge(&history, plan.promise()).map_err(senseless)?;
     let verdict = unknown_if_cut_short(verdict, &run);
     let history = Arc::new(history);
     let checked = Arc::new(Judged { history, verdict });

@@ -17,8 +17,9 @@ use crate::{
 };
 
 use super::{
-    PLAN_VERSION, Plan, Shape, Step,
+    Plan, Shape, Step,
     generate::{PERIODS_TO_SETTLE, plain_keys},
+    version_of,
 };
 
 /// A requirement that every store of a dialect must meet.
@@ -124,10 +125,16 @@ fn plan<W: Workload>(
         Some(period) => SLOT + period.times(PERIODS_TO_SETTLE * u64::from(nodes)),
         None => SLOT,
     };
-    let keys = script.lines.iter().map(|line| line.key as usize + 1).max();
+    let clients = timed(script, nodes, slot);
+    let keys = clients
+        .iter()
+        .flatten()
+        .flat_map(Step::keys)
+        .max()
+        .map(|key| key as usize + 1);
     let constant = |ns| Latency::Constant { ns };
     let mut plan = Plan {
-        sibcheck_plan: PLAN_VERSION,
+        sibcheck_plan: version_of(None, Some(dialect)),
         origin: format!("sibcheck conform: {what}"),
         store: None,
         program: Some(dialect.clone()),
@@ -152,7 +159,7 @@ fn plan<W: Workload>(
         timeout_ns: Nanos::ZERO,
         anti_entropy_ns: Nanos::from_millis(50),
         settle_ns: Nanos::ZERO,
-        clients: timed(script, nodes, slot),
+        clients,
         faults: Vec::new(),
         expect: None,
         violated: None,
@@ -173,7 +180,7 @@ pub fn demands(dialect: &Dialect, shape: &Shape) -> Vec<Demand> {
         let demand = |(what, script): (&'static str, Script<<W as Workload>::Act>)| Demand {
             what,
             plan: plan::<W>(words, dialect, what, &script, shape),
-            may_refuse: matches!(dialect, Dialect::Custom(_)),
+            may_refuse: !dialect.is_built_in(),
         };
         scripts.map(demand).collect()
     })

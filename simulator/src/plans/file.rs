@@ -9,10 +9,13 @@ use sibcheck_stores::Store;
 
 use crate::{
     simulation::FaultKind,
-    workloads::{Act, Dialect, Workload, with_workload},
+    workloads::{Act, Dialect, Workload, calls::TransactionOptions, with_workload},
 };
 
-use super::{PLAN_VERSION, Plan, Step, WorkloadName, shape::claims, version_1, workload_of};
+use super::{
+    PLAN_VERSION, Plan, Step, TRANSACTIONS_VERSION, WorkloadName, shape::claims, version_1,
+    workload_of,
+};
 
 /// Why a file is not a plan.
 #[derive(Debug, thiserror::Error)]
@@ -32,7 +35,7 @@ pub enum PlanError {
     },
     /// The plan has an unsupported version.
     #[error(
-        "it has plan version {found}, and this build reads versions 1 to {PLAN_VERSION}: use a build of sibcheck that wrote version {found}, or save the plan anew"
+        "it has plan version {found}, and this build reads versions 1 to {TRANSACTIONS_VERSION}: use a build of sibcheck that wrote version {found}, or save the plan anew"
     )]
     Version {
         /// The version in the file.
@@ -147,7 +150,11 @@ impl PlanFile {
                 let store = plan.store.map(Store::from);
                 (plan, store)
             }
-            found if found == u64::from(PLAN_VERSION) => {
+            found
+                if [PLAN_VERSION, TRANSACTIONS_VERSION]
+                    .map(u64::from)
+                    .contains(&found) =>
+            {
                 let Nodes { store, program } = serde_json::from_str(text).map_err(syntax)?;
                 with_workload!(workload_of(store.map(Store::profile), program.as_ref()), W => {
                     let plan: Plan<<W as Workload>::Act> = serde_json::from_str(text).map_err(syntax)?;
@@ -366,11 +373,23 @@ fn validate(plan: &Plan) -> Result<(), PlanError> {
 
 fn check_steps(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
     let last_key = plan.keys.len() as u64 - 1;
+    let options = plan.program.as_ref().and_then(Dialect::transactions);
+    let is_outdated =
+        options.is_some_and(TransactionOptions::is_maelstrom) && plan.transactions().is_none();
     for (number, steps) in plan.clients.iter().enumerate() {
         for (index, step) in steps.iter().enumerate() {
             let place = |field| format!("clients[{number}][{index}].{field}");
             check(place("node"), step.node.into(), 0, last_node)?;
-            check(place("key"), step.key.into(), 0, last_key)?;
+            for key in step.keys().into_iter().chain([step.key]) {
+                check(place("key"), key.into(), 0, last_key)?;
+            }
+            if step.is_transaction() != plan.transactions().is_some() || is_outdated {
+                let what = "does not fit the plan's version: transactions have their micro-operations as \"txn\" in version 3, and only there";
+                return Err(PlanError::Table {
+                    place: place("act"),
+                    what: what.to_owned(),
+                });
+            }
             for value in step.act.values() {
                 match plan.values.len() as u64 {
                     0 => {

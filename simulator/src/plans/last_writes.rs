@@ -58,7 +58,8 @@ pub(super) fn race(
     let start = length_of(others) + RACE_MARGIN;
     let Step { node, key, .. } = racers[0][0];
     for write in racers.iter_mut().flatten() {
-        (write.think_ns, write.node, write.key) = (start, node, key);
+        (write.think_ns, write.node) = (start, node);
+        write.map_keys(|_, _| key);
     }
     Some(Fault {
         what: FaultKind::Reorder,

@@ -8,12 +8,14 @@
 //! refused in advance, since only the run shows that they do.
 
 mod blank;
+mod clients;
 mod demands;
 mod faults;
 mod file;
 mod generate;
 mod last_writes;
 mod leaders;
+mod rotation;
 mod schedule;
 mod shape;
 mod shrink;
@@ -52,11 +54,17 @@ use strum::{IntoStaticStr, VariantArray};
 
 use crate::{
     simulation::{Fault, Nanos, NetworkPlan},
-    workloads::{Dialect, Topology, WorkloadName},
+    workloads::{
+        Dialect, Topology, WorkloadName,
+        calls::{Messages, TransactionOptions},
+    },
 };
 
-/// The version of the plan format that this build writes. It reads version 1, too.
+/// The version of the plan format that this build writes, except for transactions. It reads version 1, too.
 pub const PLAN_VERSION: u32 = 2;
+
+/// The version of plans that hold the micro-operations of transactions.
+const TRANSACTIONS_VERSION: u32 = 3;
 
 /// A complete description of one run. `A` is the type of its actions: those of any workload, or, in a file,
 /// those of one.
@@ -149,6 +157,12 @@ impl Plan {
     /// The workload of the plan.
     pub fn workload(&self) -> WorkloadName {
         workload_of(self.store, self.program.as_ref())
+    }
+
+    /// The dialect and the isolation level of its transactions, if it holds their micro-operations.
+    pub fn transactions(&self) -> Option<TransactionOptions> {
+        transactions_of(self.store, self.program.as_ref())
+            .filter(|_| self.sibcheck_plan == TRANSACTIONS_VERSION)
     }
 
     /// The same plan in real time, with a longer timeout.
@@ -257,6 +271,50 @@ pub struct Step<A = Act> {
     pub key: u32,
     /// The action.
     pub act: A,
+}
+
+impl Step {
+    /// Its key, or those of its micro-operations.
+    fn keys(&self) -> Vec<u32> {
+        match self.act {
+            Act::Calls(act) if act.keys().next().is_some() => act.keys().collect(),
+            _ => vec![self.key],
+        }
+    }
+
+    /// Passes each of its keys through `map`, with whether a value is written to it. The key of a transaction is that of its
+    /// first micro-operation.
+    fn map_keys(&mut self, mut map: impl FnMut(u32, bool) -> u32) {
+        if let Act::Calls(act) = &mut self.act {
+            act.map_keys(&mut map);
+            if let Some(first) = act.keys().next() {
+                self.key = first;
+                return;
+            }
+        }
+        self.key = map(self.key, !self.act.values().is_empty());
+    }
+
+    fn is_transaction(&self) -> bool {
+        matches!(self.act, Act::Calls(act) if act.keys().next().is_some())
+    }
+}
+
+/// The dialect of a program's transactions, or that of a store in this process.
+fn transactions_of(
+    store: Option<StoreName>,
+    program: Option<&Dialect>,
+) -> Option<TransactionOptions> {
+    let of_store = store.filter(|store| store.takes_transactions());
+    program.map_or(
+        of_store.map(|_| TransactionOptions::of(Messages::Execute)),
+        Dialect::transactions,
+    )
+}
+
+/// The version of new plans for a store or a program.
+fn version_of(store: Option<StoreName>, program: Option<&Dialect>) -> u32 {
+    transactions_of(store, program).map_or(PLAN_VERSION, |_| TRANSACTIONS_VERSION)
 }
 
 /// The workload of a program's dialect, or that of a store in this process.

@@ -5,11 +5,9 @@
 
 use std::time::Duration;
 
-use sibcheck_base::sorting::Order;
-
-use super::{Plan, Shape, Step, Time, faults, file::MOST_KEYS, generate};
+use super::{Plan, Shape, Time, faults, generate, rotation};
 use crate::{
-    choices::{Choices, narrow},
+    choices::Choices,
     simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, PartitionShape, Purpose},
     workloads::{Schema as _, WorkloadName, with_words},
 };
@@ -62,7 +60,7 @@ impl Schedule {
         };
         let mut plan = generate::generate_mix(&calm, true, choices, origin);
         spread(&mut plan, duration, choices);
-        self.rotate_keys(&mut plan, choices);
+        self.rotate_keys(&mut plan, shape.keys.max(1), choices);
         connect(&mut plan, shape);
         // Constant latencies keep messages in order, and others do not.
         if !shape.conditions.distribution.is_usual() || shape.faults.contains(&FaultName::Reorder) {
@@ -96,8 +94,8 @@ impl Schedule {
         flags.into_iter().flatten().collect()
     }
 
-    /// Keeps as many keys in use as the plan has, the first ones most, and replaces each after some writes.
-    fn rotate_keys(&self, plan: &mut Plan, choices: &mut impl Choices) {
+    /// Keeps this many keys in use, the first ones most, and replaces each after some writes.
+    fn rotate_keys(&self, plan: &mut Plan, in_use: u32, choices: &mut impl Choices) {
         let dialect = plan.program.as_ref();
         if dialect
             .is_some_and(|dialect| with_words!(dialect.words(), W, words => !words.has_keys()))
@@ -105,25 +103,13 @@ impl Schedule {
             return;
         }
         let limit = self.writes_per_key.unwrap_or(Self::WRITES_PER_KEY);
-        let mut keys = narrow(plan.keys.len() as u64);
-        // Each key in use, with the number of its writes.
-        let mut active: Vec<(u32, u32)> = (0..keys).map(|key| (key, 0)).collect();
-        for step in in_order_of_time(&mut plan.clients) {
+        rotation::rotate_keys(plan, (in_use, limit), |_| {
             let mut slot = 0;
-            while slot + 1 < active.len() && choices.percent(Purpose::Operations, 50) {
+            while slot + 1 < in_use && choices.percent(Purpose::Operations, 50) {
                 slot += 1;
             }
-            let (key, writes) = &mut active[slot];
-            if !step.act.values().is_empty() {
-                if *writes >= limit && keys < MOST_KEYS {
-                    (*key, *writes) = (keys, 0);
-                    keys += 1;
-                }
-                *writes += 1;
-            }
-            step.key = *key;
-        }
-        plan.keys = (0..keys as usize).map(|at| plan.plain_key(at)).collect();
+            slot
+        });
     }
 
     /// Starts a partition at once, and then ends and starts one in turn.
@@ -157,20 +143,6 @@ fn spread(plan: &mut Plan, duration: Nanos, choices: &mut impl Choices) {
             step.think_ns = Nanos(unit * weight);
         }
     }
-}
-
-/// All steps, in the order in which they begin if responses take no time.
-fn in_order_of_time(clients: &mut [Vec<Step>]) -> impl Iterator<Item = &mut Step> {
-    let mut timed = Vec::new();
-    for steps in clients {
-        let mut at = Nanos::ZERO;
-        for step in steps {
-            at = at + step.think_ns;
-            timed.push((at, step));
-        }
-    }
-    timed.order_by_key(|(at, _)| *at);
-    timed.into_iter().map(|(_, step)| step)
 }
 
 /// Sets latencies and the timeout. Clients are local to their nodes; services are as far away as other nodes.

@@ -9,7 +9,8 @@ use sibcheck_stores::StoreName;
 use crate::{
     simulation::{Distribution, FaultName, Nanos},
     workloads::{
-        Dialect, Schema as _, Topology, Workload, WorkloadName, with_words, with_workload,
+        Dialect, Schema as _, Topology, Workload, WorkloadName, calls::TransactionOptions,
+        with_words, with_workload,
     },
 };
 
@@ -18,7 +19,7 @@ use super::{Kinds, Time, as_profile, as_text, workload_of};
 /// The bounds within which plans are drawn.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shape {
-    /// The store to run in this process, unless there is a program.
+    /// The store to run in this process, unless there is a program. A store that takes the plans of programs has both.
     #[serde(with = "as_profile")]
     pub store: Option<StoreName>,
     /// The dialect of the external program to run, if there is one. Plans contain only what the dialect can
@@ -95,7 +96,7 @@ pub(super) fn claims(
 
 /// What a store promises, or a program of which nothing else is said.
 fn promised(store: Option<StoreName>, program: Option<&Dialect>, nodes: u32) -> Claim {
-    if let Some(store) = store {
+    if let (Some(store), None) = (store, program) {
         return store.claim(nodes);
     }
     let by_words =
@@ -207,7 +208,8 @@ impl Shape {
 
     fn each_flag(&self) -> Vec<String> {
         let mut usual = Self::usual(self.store, self.program.clone(), self.nodes);
-        if self.program.is_some() {
+        let is_program = self.program.is_some() && self.store.is_none();
+        if is_program {
             usual.faults.retain(|fault| fault.is_harmless());
         }
         let mut flags = Vec::new();
@@ -217,11 +219,11 @@ impl Shape {
             }
         };
         // The default size of a program's runs depends on how fast it starts.
-        let unusual = self.operations != usual.operations || self.program.is_some();
+        let unusual = self.operations != usual.operations || is_program;
         flag("ops", unusual, &self.operations);
         // The default for a program is one node.
         let nodes = self.store.map_or(Self::NODES, StoreName::nodes);
-        let unusual = self.nodes != nodes || self.program.is_some();
+        let unusual = self.nodes != nodes || is_program;
         flag("nodes", unusual, &self.nodes);
         flag("clients", self.clients != usual.clients, &self.clients);
         flag("keys", self.keys != usual.keys, &self.keys);
@@ -234,10 +236,10 @@ impl Shape {
         };
         flag("faults", self.faults != usual.faults, &faults);
         // The flag spares the repeated run from testing again which kinds the program accepts.
-        let unusual = self.left_out != usual.left_out || self.program.is_some();
+        let unusual = self.left_out != usual.left_out || is_program;
         flag("leave-out", unusual, &self.left_out);
         // The flag also spares it from detecting the kind of time again.
-        let unusual = self.time != usual.time || self.program.is_some();
+        let unusual = self.time != usual.time || is_program;
         flag("time", unusual, &self.time);
         let Conditions {
             topology,
@@ -263,6 +265,17 @@ impl Shape {
         }
         flag("latency-dist", !distribution.is_usual(), &distribution);
         flag("claim", self.claim != self.usual_claim(), &self.claim);
+        if let Some(options) = self.program.as_ref().and_then(Dialect::transactions) {
+            if let Some(level) = options.isolation {
+                flag("claim", true, &level);
+            }
+            let length = options.max_txn_length;
+            flag(
+                "max-txn-length",
+                length != TransactionOptions::MAX_TXN_LENGTH,
+                &length,
+            );
+        }
         for (word, given) in [
             (" --agrees-first", self.agrees_first),
             (" --bursts", self.bursts),

@@ -7,7 +7,7 @@ use sibcheck_stores::Key;
 
 use crate::workloads::{Schema as _, Workload, with_words, with_workload};
 
-use super::Plan;
+use super::{Plan, Step};
 
 impl Plan {
     /// The plain key at a position.
@@ -42,10 +42,10 @@ impl Plan {
 
     /// Drops the keys that no step uses. If no key is left, adds a plain one.
     pub(super) fn drop_unused_keys(&mut self) {
-        let used: BTreeSet<u32> = self.clients.iter().flatten().map(|step| step.key).collect();
+        let used: BTreeSet<u32> = self.clients.iter().flatten().flat_map(Step::keys).collect();
         let moves = kept(&mut self.keys, &used);
         for step in self.clients.iter_mut().flatten() {
-            step.key = moves(step.key);
+            step.map_keys(|key, _| moves(key));
         }
         if self.keys.is_empty() {
             let plain = self.plain_key(0);

@@ -15,7 +15,8 @@ use sibcheck_base::outside::{self, Outside};
 use sibcheck_checkers_core::{Claim, calls::Model};
 
 use super::{
-    Act, AnySchema, Schema as _, Workload, WorkloadName, calls,
+    Act, AnySchema, Schema as _, Workload, WorkloadName,
+    calls::{self, Messages, TransactionOptions},
     registers::{self, Task},
     siblings, with_words,
 };
@@ -75,7 +76,7 @@ impl FromStr for Dialect {
 impl Serialize for Dialect {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
-            Self::Custom(schema) if !self.is_built_in() => schema.serialize(serializer),
+            Self::Custom(schema) if !Self::all().contains(self) => schema.serialize(serializer),
             built_in => serializer.serialize_str(built_in.name()),
         }
     }
@@ -98,6 +99,15 @@ impl<'de> Deserialize<'de> for Dialect {
 
             fn visit_map<A: de::MapAccess<'de>>(self, schema: A) -> Result<Dialect, A::Error> {
                 let schema = Map::<String, Json>::deserialize(MapAccessDeserializer::new(schema))?;
+                if schema
+                    .get("object")
+                    .is_some_and(|object| Messages::deserialize(object).is_ok())
+                {
+                    let options = TransactionOptions::deserialize(Json::Object(schema));
+                    return options
+                        .map(Dialect::of_transactions)
+                        .map_err(de::Error::custom);
+                }
                 let schema = AnySchema::from_json(schema).map_err(de::Error::custom)?;
                 Dialect::custom(schema).map_err(de::Error::custom)
             }
@@ -109,11 +119,37 @@ impl<'de> Deserialize<'de> for Dialect {
 
 /// The schemas of the built-in dialects that have no variant, since [`Dialect`] cannot grow. A new one is a row here.
 const LATER: &[fn() -> AnySchema] = &[
+    || transactions(TransactionOptions::of(Messages::ListAppend)),
+    || transactions(TransactionOptions::of(Messages::RwRegister)),
     #[cfg(test)]
     tests::later,
 ];
 
+fn transactions(options: TransactionOptions) -> AnySchema {
+    AnySchema::Calls(Box::new(calls::Schema::of_transactions(options)))
+}
+
 impl Dialect {
+    /// The dialect of transactions with these options.
+    pub fn of_transactions(mut options: TransactionOptions) -> Self {
+        let usual = TransactionOptions::of(options.messages);
+        options.isolation = options
+            .isolation
+            .filter(|_| options.level() != usual.level());
+        if options == TransactionOptions::of(Messages::Execute) {
+            return Self::Calls(Model::Transactions);
+        }
+        Self::Custom(Arc::new(transactions(options)))
+    }
+
+    /// Its options, if it is a dialect of transactions.
+    pub fn transactions(&self) -> Option<TransactionOptions> {
+        match self.words() {
+            AnySchema::Calls(schema) => schema.transactions,
+            _ => None,
+        }
+    }
+
     /// Every dialect that needs no file, in the order in which a program is probed for them.
     pub fn all() -> &'static [Self] {
         static ALL: LazyLock<Vec<Dialect>> = LazyLock::new(|| {
@@ -127,7 +163,9 @@ impl Dialect {
 
     /// Whether it needs no file.
     pub fn is_built_in(&self) -> bool {
-        !matches!(self, Self::Custom(_)) || Self::all().contains(self)
+        !matches!(self, Self::Custom(_))
+            || Self::all().contains(self)
+            || self.transactions().is_some()
     }
 
     /// Those of [`Dialect::all`] that are variants.
@@ -219,7 +257,10 @@ impl Dialect {
 
     /// Whether it is one of Maelstrom's workloads other than `lin-kv`, which The Store shares.
     pub fn is_maelstrom_workload(&self) -> bool {
-        matches!(self, Self::Calls(model) if *model != Model::Transactions)
+        self.transactions().map_or(
+            matches!(self, Self::Calls(_)),
+            TransactionOptions::is_maelstrom,
+        )
     }
 
     /// Whether clients observe state that nodes have to share. Echoes and ids need none.

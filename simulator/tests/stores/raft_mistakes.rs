@@ -7,7 +7,7 @@
     reason = "a panic fails the test, and a long test prints its figures"
 )]
 
-use sibcheck_checkers::{Invariant, Object, Outcome};
+use sibcheck_checkers::{Invariant, Object, Outcome, transactions::from_calls};
 use sibcheck_simulator::{
     nodes::InProcess,
     plans::{Plan, SeededChoices, Shape, generate},
@@ -33,7 +33,9 @@ fn judged<A: Object>(plan: &Plan, recorded: &Recorded<A>) -> (Outcome, Vec<Invar
 
 fn run(store: StoreName, plan: &Plan) -> (Outcome, Vec<Invariant>) {
     if store.takes_transactions() {
-        judged(plan, &run_transactions(store, plan))
+        let Recorded { history, run } = run_transactions(store, plan);
+        let history = from_calls(&history, None).unwrap();
+        judged(plan, &Recorded { history, run })
     } else {
         judged(plan, &run_registers(store, plan))
     }

@@ -251,7 +251,7 @@ pub(super) fn items(data: &Data) -> &[Json] {
 }
 
 /// A field of an object.
-pub(super) fn field<'d>(data: &'d Data, name: &str) -> Option<&'d Json> {
+pub(crate) fn field<'d>(data: &'d Data, name: &str) -> Option<&'d Json> {
     match data.content() {
         Content::Other(Json::Object(object)) => object.get(name),
         _ => None,

@@ -40,7 +40,7 @@ pub(crate) mod history;
 mod identities;
 mod log;
 mod logs;
-mod orders;
+pub(crate) mod orders;
 mod queues;
 mod sets;
 mod transactions;
@@ -65,7 +65,9 @@ use crate::{
     raw_json::Raw,
     verdict::{self, Exercised, Invariant, Judgeable, Outcome, Reason, Unknown},
 };
-use history::{field, fields, is_keyed, is_list, items, whole};
+pub(crate) use history::field;
+use history::{fields, is_keyed, is_list, items, whole};
+pub(crate) use transactions::{explained, returned};
 
 /// The verdict on such a history.
 pub type Verdict = verdict::Verdict<Action>;

@@ -10,11 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::{history::OpId, sorting::Order};
 
 /// The number of the value of a key that has none.
-pub(super) const ABSENT: u32 = 0;
+pub(crate) const ABSENT: u32 = 0;
 
 /// What a transaction does with a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(crate) enum Step {
     /// It reads the key, and got this value; `None` if it got no answer.
     Read { key: usize, value: Option<u32> },
     /// It writes a value, or deletes the key.
@@ -22,12 +22,12 @@ pub(super) enum Step {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Transaction {
-    pub(super) op: OpId,
-    pub(super) invoked: u64,
+pub(crate) struct Transaction {
+    pub(crate) op: OpId,
+    pub(crate) invoked: u64,
     /// When it had certainly ended, if it was answered.
-    pub(super) acknowledged: Option<u64>,
-    pub(super) steps: Vec<Step>,
+    pub(crate) acknowledged: Option<u64>,
+    pub(crate) steps: Vec<Step>,
 }
 
 impl Step {
@@ -108,7 +108,7 @@ const MOST_WORK: usize = 256 << 20;
 const UNSEEN: u32 = u32::MAX;
 
 /// The result of looking for an order.
-pub(super) enum Ordered {
+pub(crate) enum Ordered {
     Found,
     /// There is none for these transactions. The second one is the first whose answer does not fit.
     Impossible(Vec<OpId>, OpId),

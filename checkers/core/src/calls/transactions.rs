@@ -49,7 +49,7 @@ pub(super) fn is_transaction(asked: &Data) -> bool {
 
 /// What the gets of a transaction returned, in their order; `None` where that cannot be told. The answer has an entry for
 /// each operation, or for each get, or a field for each key. An entry is the value, or an object that has it.
-fn returned<'a>(
+pub(crate) fn returned<'a>(
     asked: &[Json],
     answered: &'a Data,
     is_written: impl Fn(&Json) -> bool,
@@ -235,24 +235,26 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
         return;
     }
     let half = answered().find_map(|transaction| writers.half_seen(transaction, &transactions));
-    let found = half.or_else(|| match explained(&transactions) {
-        Ordered::Found => None,
-        Ordered::Impossible(evidence, stuck) => {
-            let transactions = evidence.len();
-            Some((
-                evidence,
-                Finding::NoOrder {
-                    stuck,
-                    transactions,
-                },
-            ))
-        }
-        Ordered::TooMany => {
-            let reason = Reason::TooManyOrders;
-            tested.unknown.push(Unknown { key: None, reason });
-            None
-        }
-    });
+    let found = half.or_else(
+        || match explained(&transactions.all, transactions.names.len()) {
+            Ordered::Found => None,
+            Ordered::Impossible(evidence, stuck) => {
+                let transactions = evidence.len();
+                Some((
+                    evidence,
+                    Finding::NoOrder {
+                        stuck,
+                        transactions,
+                    },
+                ))
+            }
+            Ordered::TooMany => {
+                let reason = Reason::TooManyOrders;
+                tested.unknown.push(Unknown { key: None, reason });
+                None
+            }
+        },
+    );
     if tested.unknown.is_empty() {
         let counts = (count, u64::from(found.is_some()));
         tested.test_many(Invariant::StrictSerializability, counts, || found);
@@ -260,8 +262,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
 }
 
 /// Looks for an order that explains what all transactions returned.
-fn explained(transactions: &Transactions) -> Ordered {
-    let (all, keys) = (&transactions.all, transactions.names.len());
+pub(crate) fn explained(all: &[Transaction], keys: usize) -> Ordered {
     if witness::explains(all, keys) {
         return Ordered::Found;
     }

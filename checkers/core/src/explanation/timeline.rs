@@ -74,7 +74,8 @@ impl<A: Object> Violation<A> {
             moments.extend(left_out(place - next, "operation"));
             next = place + 1;
             moments.push(Moment {
-                label: number(&shown, *op).unwrap_or(0).to_string(),
+                label: A::label(self, *op)
+                    .unwrap_or_else(|| number(&shown, *op).unwrap_or(0).to_string()),
                 text: Teller(history).line(*op, &|source| number(&shown, source))
                     + A::part(self, history, *op),
                 what: What::Operation(*op),
@@ -82,7 +83,7 @@ impl<A: Object> Violation<A> {
         }
         moments.extend(left_out(all.len() - next, "operation"));
         add_faults(history, &shown, &mut moments);
-        let links = self.links_in_words(history, &shown);
+        let links = A::proof(history, self).unwrap_or_else(|| self.links_in_words(history, &shown));
         Timeline { moments, links }
     }
 

@@ -3,10 +3,11 @@
 use std::io::BufRead;
 
 use super::{
-    FormatError, VERSION_OF_CALLS, calls,
+    FormatError, VERSION_OF_CALLS, VERSION_OF_TRANSACTIONS, calls,
     reader::{HistoryReader, read_header},
     registers,
     text::Lines,
+    transactions,
 };
 use crate::{
     calls::history::History as Calls, history::History, registers::history::History as Registers,
@@ -31,6 +32,8 @@ pub enum AnyHistory {
     Registers(Registers),
     /// A history of an echo, of ids, a set, a counter or logs.
     Calls(Calls),
+    /// A history of transactions.
+    Transactions(crate::transactions::history::History),
 }
 
 /// Reads a history of siblings or of registers. [`read_recorded`] also reads those of other objects.
@@ -44,6 +47,9 @@ pub fn read_any(reader: impl BufRead) -> Result<Recorded, FormatError> {
         AnyHistory::Registers(history) => Ok(Recorded::Registers(history)),
         AnyHistory::Calls(_) => Err(FormatError::UnknownVersion {
             found: VERSION_OF_CALLS.into(),
+        }),
+        AnyHistory::Transactions(_) => Err(FormatError::UnknownVersion {
+            found: VERSION_OF_TRANSACTIONS.into(),
         }),
     }
 }
@@ -59,6 +65,10 @@ pub fn read_recorded(reader: impl BufRead) -> Result<AnyHistory, FormatError> {
     if first.version() == Some(VERSION_OF_CALLS) {
         let header = first.parse()?;
         return calls::read(header, lines).map(AnyHistory::Calls);
+    }
+    if first.version() == Some(VERSION_OF_TRANSACTIONS) {
+        let header = first.parse()?;
+        return transactions::read(header, lines).map(AnyHistory::Transactions);
     }
     if first.object()?.is_some() {
         let header = first.parse()?;

@@ -28,7 +28,7 @@
 //! - Counters of zero mean the same as no entry. Unknown fields are errors.
 //!
 //! Histories of registers have version 3; see `registers.rs`. Those of echoes, ids, sets, counters and logs have
-//! version 4; see `calls.rs`.
+//! version 4; see `calls.rs`. Those of transactions have version 5; see `transactions.rs`.
 //!
 //! The same history always gives the same bytes. Reading never panics, whatever the bytes, and
 //! holds one line in memory at a time; [`HistoryReader`] and [`HistoryWriter`] also hold only one
@@ -44,6 +44,7 @@ mod plain;
 mod reader;
 mod registers;
 mod text;
+mod transactions;
 mod writer;
 
 use std::io;
@@ -60,6 +61,7 @@ pub use calls::write_calls;
 pub use lines::version;
 pub use reader::{HistoryReader, ReadableHistory, read_history, read_what_is_readable};
 pub use registers::write_registers;
+pub(crate) use transactions::write_transactions;
 pub use writer::{HistoryWriter, Names, write_history};
 
 /// The newest version for histories of siblings.
@@ -73,6 +75,9 @@ const VERSION_OF_REGISTERS: u64 = 3;
 
 /// The version of histories of objects whose clients only ask and get an answer.
 const VERSION_OF_CALLS: u64 = 4;
+
+/// The version of histories of transactions.
+const VERSION_OF_TRANSACTIONS: u64 = 5;
 
 /// The value of `object` in the header of a history of registers.
 const OBJECT_OF_REGISTERS: &str = "register";
@@ -116,7 +121,7 @@ pub enum FormatError {
     },
     /// The file has an unknown version of the format.
     #[error(
-        "line 1: this build reads versions {VERSION_WITHOUT_FAULTS} to {VERSION_OF_CALLS} of the history format, and the file has version {}; use a build that reads it, or convert the file",
+        "line 1: this build reads versions {VERSION_WITHOUT_FAULTS} to {VERSION_OF_TRANSACTIONS} of the history format, and the file has version {}; use a build that reads it, or convert the file",
         Outside(.found)
     )]
     UnknownVersion {

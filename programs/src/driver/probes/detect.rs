@@ -24,29 +24,18 @@ use super::{Prober, error::ProbeError, guess, vocabulary::ProbeClient};
 pub enum Undetected {
     /// The node failed before the first request, or at every request.
     Failed(NodeFailure),
-    /// The node works, but speaks a workload that cannot be checked yet.
+    /// Not returned any more: all of Maelstrom's workloads can be checked.
     NotJudged(Uncheckable),
 }
 
 /// A healthy node that cannot be checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Uncheckable {
-    /// The workload that it speaks.
-    workload: &'static str,
-}
-
-/// The dialects that can be checked, for the message about other programs.
-const CHECKABLE: &str = "judged are stores of siblings, in the dialects vc, vv, dvv, kv, mv, of registers, in the \
-     dialect lin-kv, or in one that a file describes (docs/custom-dialects.md), and Maelstrom's other workloads \
-     except those of transactions";
+#[non_exhaustive]
+pub struct Uncheckable;
 
 impl fmt::Display for Uncheckable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "this program speaks Maelstrom's workload {}, which is not judged yet; {CHECKABLE}",
-            self.workload
-        )
+        f.write_str("this program speaks a workload that cannot be checked")
     }
 }
 
@@ -87,14 +76,13 @@ const NO_RESPONSE: &str = "no answer came";
 const ROUNDS: usize = 3;
 
 impl Prober {
-    /// Detects which dialect the program speaks. If it speaks none, the requests of Maelstrom's workloads are
-    /// tried, to distinguish a healthy program from a broken one. About half of all programs crash on an
-    /// unknown request, and then get a new cluster.
+    /// Detects which dialect the program speaks. About half of all programs crash on an unknown request, and then get a new
+    /// cluster.
     ///
     /// # Errors
     ///
-    /// When the program fails before the first request, speaks a workload that cannot be checked, or responds to the
-    /// read of no dialect; the last error lists the result for each dialect.
+    /// When the program fails before the first request, or responds to the read of no dialect; the last error lists the result
+    /// for each dialect.
     pub fn detect(&mut self) -> Result<Dialect, Undetected> {
         self.find_dialects(false).map(|mut found| found.remove(0))
     }
@@ -159,7 +147,7 @@ impl Prober {
         guess::sort_by_likelihood(&mut remaining, &self.program);
         while !remaining.is_empty() && (all || results.confirmed.is_empty()) {
             // In real time each probe is slow, so Maelstrom's workloads, which are the most common, come first.
-            let common = |dialect: &Dialect| matches!(dialect, Dialect::Calls(_));
+            let common = |dialect: &Dialect| dialect.model().is_some();
             let next = remaining
                 .iter()
                 .position(common)
@@ -197,13 +185,6 @@ impl Prober {
         confirmed.extend(unconfirmed.filter(|_| !accepts_anything));
         if !confirmed.is_empty() {
             return Ok(confirmed);
-        }
-        if accepts_anything {
-            return Err(self.no_dialect(refused));
-        }
-        let uncheckable = self.probe_uncheckable().map_err(Undetected::Failed)?;
-        if let Some(uncheckable) = uncheckable {
-            return Err(Undetected::NotJudged(uncheckable));
         }
         Err(self.no_dialect(refused))
     }
@@ -380,38 +361,5 @@ impl Prober {
                 })
             })
         })
-    }
-
-    /// Tries the requests of Maelstrom's workloads that cannot be checked.
-    fn probe_uncheckable(&mut self) -> Result<Option<Uncheckable>, NodeFailure> {
-        let timeout = self.response_timeout();
-        for write in ["append", "w"] {
-            let txn = serde_json::json!([[write, 1, 1], ["r", 1, null]]);
-            let request = [("type".to_owned(), "txn".into()), ("txn".to_owned(), txn)];
-            let request = request.into_iter().collect();
-            let response = match self.with_cluster(|cluster| cluster.request(0, &request, timeout))
-            {
-                Ok(response) => response.map(Json::Object),
-                Err(ProbeError::Failed(failure) | ProbeError::NotStarted(failure))
-                    if failure.kind() == FailureKind::Interrupted =>
-                {
-                    return Err(failure);
-                }
-                Err(_) => None,
-            };
-            if let Some(response) = response.as_ref().filter(|body| body["type"] == "txn_ok") {
-                let reads_a_list = write == "append" && response["txn"][1][2].is_array();
-                let workload = if reads_a_list {
-                    "txn-list-append"
-                } else {
-                    "txn-rw-register"
-                };
-                return Ok(Some(Uncheckable { workload }));
-            }
-            if response.is_none() && self.simulated {
-                self.end();
-            }
-        }
-        Ok(None)
     }
 }

@@ -181,15 +181,13 @@ impl OperationEdit {
             Self::Move { line, node } => lines.get_mut(line)?.step.node = node,
             Self::MergeNodes { from, into } => merge_nodes(script, from, into),
             Self::MergeKeys { from, into } => {
-                let mut moved = lines.iter_mut().filter(|line| line.step.key == from);
-                let mut any = false;
-                for line in &mut moved {
-                    line.step.key = into;
-                    any = true;
+                lines.iter().find(|line| line.step.keys().contains(&from))?;
+                for line in lines {
+                    line.step
+                        .map_keys(|key, _| if key == from { into } else { key });
                 }
-                any.then_some(())?;
             }
-            Self::ChangeKey { line, key } => lines.get_mut(line)?.step.key = key,
+            Self::ChangeKey { line, key } => lines.get_mut(line)?.step.map_keys(|_, _| key),
             Self::WriteInstead { line } => {
                 let act = &mut lines.get_mut(line)?.step.act;
                 act.written_instead(0)?;
@@ -202,7 +200,7 @@ impl OperationEdit {
                 }
             }
             Self::PlainKeys(which) => {
-                let order = by_first_use(lines.iter().map(|line| line.step.key));
+                let order = by_first_use(lines.iter().flat_map(|line| line.step.keys()));
                 let mut keys = std::mem::take(&mut plan.keys);
                 let replaced = replace(&mut keys, &order, which, |rank| plan.plain_key(rank));
                 plan.keys = keys;

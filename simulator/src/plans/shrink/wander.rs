@@ -98,7 +98,7 @@ impl Wanderer {
                 script.lines.get_mut(chosen)?.client = self.pick(&clients)?;
             }
             3 => script.lines.get_mut(chosen)?.step.node = self.position(script.plan.nodes),
-            4 => script.lines.get_mut(chosen)?.step.key = key,
+            4 => script.lines.get_mut(chosen)?.step.map_keys(|_, _| key),
             _ => {
                 let drawn = self.position(VARIATIONS);
                 let act = &mut script.lines.get_mut(chosen)?.step.act;

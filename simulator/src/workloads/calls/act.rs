@@ -3,7 +3,11 @@
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use sibcheck_checkers_core::{Claim, calls::Call};
 
-use super::{Calls, Schema, Spec, spec};
+use super::{
+    Calls, Schema, Spec, TransactionOptions,
+    micro_ops::{MicroOps, Verb},
+    spec,
+};
 use crate::{
     choices::Choices,
     simulation::Purpose,
@@ -23,6 +27,9 @@ pub struct Act {
     /// How many of the following keys the request names besides its own. Only offset requests name several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) more_keys: Option<u8>,
+    /// The micro-operations of a transaction.
+    #[serde(default, skip_serializing_if = "MicroOps::is_empty")]
+    pub(super) txn: MicroOps,
 }
 
 fn deserialize_by_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Call, D::Error> {
@@ -45,7 +52,38 @@ impl Act {
             call,
             value: sends_value(call).then_some(value),
             more_keys: None,
+            txn: MicroOps::default(),
         }
+    }
+
+    pub(super) fn transaction(txn: MicroOps) -> Self {
+        let call = if txn.has_writes() {
+            Call::TxnExecute
+        } else {
+            Call::TxnRead
+        };
+        Self {
+            call,
+            value: None,
+            more_keys: None,
+            txn,
+        }
+    }
+
+    /// The keys of its micro-operations.
+    pub(crate) fn keys(self) -> impl Iterator<Item = u32> {
+        self.txn.iter().map(|(_, key)| key.into())
+    }
+
+    /// Passes the key of each micro-operation through `map`, with whether it is written.
+    pub(crate) fn map_keys(&mut self, mut map: impl FnMut(u32, bool) -> u32) {
+        let mapped = |(verb, key): (Verb, u16)| {
+            (
+                verb,
+                u16::try_from(map(key.into(), verb != Verb::Read)).unwrap_or(u16::MAX),
+            )
+        };
+        self.txn = self.txn.iter().map(mapped).collect();
     }
 }
 
@@ -66,7 +104,8 @@ impl Acts for Act {
             more_keys: None,
             ..self
         });
-        of_one_key.into_iter().collect()
+        let transactions = self.txn.plainer().into_iter().map(Self::transaction);
+        of_one_key.into_iter().chain(transactions).collect()
     }
 
     fn alone(self) -> Option<Self> {
@@ -95,6 +134,7 @@ pub struct Mix {
     several_keys: bool,
     /// Whether writes and reads alternate.
     balanced: bool,
+    transactions: Option<TransactionOptions>,
 }
 
 impl Drawing<Calls> for Mix {
@@ -107,6 +147,7 @@ impl Drawing<Calls> for Mix {
             final_read: None,
             several_keys: false,
             balanced: false,
+            transactions: None,
         }
     }
 
@@ -130,6 +171,7 @@ impl Drawing<Calls> for Mix {
         self.requests = weight.collect();
         self.final_read = Some(spec.final_read);
         self.several_keys = schema.is_kafka();
+        self.transactions = schema.transactions;
     }
 
     fn balance(&mut self) {
@@ -143,6 +185,20 @@ impl Drawing<Calls> for Mix {
         values: &mut Values,
         choices: &mut impl Choices,
     ) -> Act {
+        if let Some(options) = self.transactions {
+            let [reads, writes, deletes, _] = self.factors;
+            let deletes = if options.has_deletes() {
+                deletes / 3
+            } else {
+                0
+            };
+            let verbs = [
+                (Verb::Read, 4 * reads),
+                (options.write_verb(), 4 * writes),
+                (Verb::Delete, deletes * writes),
+            ];
+            return Act::transaction(MicroOps::draw(options.length(), &verbs, choices));
+        }
         let weights: Vec<u64> = self.requests.iter().map(|(_, weight)| *weight).collect();
         let at = match weights.len() {
             0 | 1 => 0,
@@ -170,6 +226,11 @@ impl Drawing<Calls> for Mix {
 
     /// A write at one node is followed by a read at another.
     fn passed_on(&self, act: Act, _value: u32) -> Option<Act> {
+        if act.txn.has_writes() {
+            return Some(Act::transaction(
+                act.txn.iter().map(|(_, key)| (Verb::Read, key)).collect(),
+            ));
+        }
         let read = self.final_read.filter(|read| !read.is_write());
         read.filter(|_| act.call.is_write())
             .map(|read| Act::of(read, 0))

@@ -2,15 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::{
     Claim, Invariant,
     calls::{Action, Call, History, Model, Tables, judge},
-    history::{self, Clock, Data, Header, Status},
+    history::{self, Clock, Data, Header, OpId, Status},
+    transactions::{self, Level},
 };
 use sibcheck_stores::Key;
 
-use super::{Act, Ask, Calls, RequestState, spec};
+use super::{
+    Act, Ask, Calls, RequestState,
+    micro_ops::{MicroOps, Verb},
+    spec,
+};
 use crate::workloads::{self, Invocation, RunSetup};
 
 /// One operation, as it is recorded.
@@ -19,6 +24,9 @@ type Operation = history::Operation<Action>;
 /// How often a client repeats final polls that brought nothing new. Maelstrom's clients also poll until they
 /// have caught up, and a node that reads from `seq-kv` may need many attempts.
 const MAX_STALLED_POLLS: u32 = 40;
+
+/// How often a client retries a final read that was aborted. Some stores abort transactions that only read, too.
+const MAX_FINAL_RETRIES: u32 = 5;
 
 /// A node's reply.
 #[derive(Clone, Debug, PartialEq)]
@@ -45,8 +53,14 @@ pub struct Clients {
     max_offsets: BTreeMap<String, u64>,
     /// The maximum number of additional keys that a poll has named. Final polls name as many.
     max_poll_extra_keys: u8,
-    /// For each client of the final reads, how many of its polls brought nothing new.
+    /// For each client of the final reads, how many of its polls brought nothing new, or of its transactions were retried.
     stalled_polls: BTreeMap<usize, u32>,
+    /// For each key, how many values transactions have written to it.
+    written: Vec<u64>,
+    /// Whether the plan's transactions have the fixed shapes of version 2.
+    has_fixed_shapes: bool,
+    /// The last operation that a node refused.
+    refused: Option<OpId>,
 }
 
 impl workloads::Clients<Calls> for Clients {
@@ -60,6 +74,9 @@ impl workloads::Clients<Calls> for Clients {
             max_offsets: BTreeMap::new(),
             max_poll_extra_keys: 0,
             stalled_polls: BTreeMap::new(),
+            written: vec![0; setup.keys.len()],
+            has_fixed_shapes: false,
+            refused: None,
         }
     }
 
@@ -73,6 +90,10 @@ impl workloads::Clients<Calls> for Clients {
     }
 
     fn begin(&mut self, call: workloads::Call, act: Act, _log: &[Operation]) -> Invocation<Calls> {
+        if !act.txn.is_empty() {
+            return self.transaction(act.txn, false);
+        }
+        self.has_fixed_shapes = true;
         let value = act.value.and_then(|value| self.values.get(value as usize));
         let value = value.cloned().unwrap_or_default();
         let more_keys = act.more_keys.unwrap_or(0);
@@ -83,6 +104,10 @@ impl workloads::Clients<Calls> for Clients {
     }
 
     fn final_read(&mut self, call: workloads::Call) -> Invocation<Calls> {
+        if self.model == Model::Transactions && !self.has_fixed_shapes {
+            self.stalled_polls.remove(&call.client);
+            return self.final_transaction(call.key);
+        }
         if call.key == 0 {
             // The client starts over.
             self.next_offsets.remove(&call.client);
@@ -98,18 +123,16 @@ impl workloads::Clients<Calls> for Clients {
             ..history.clone()
         };
         let lagging = [Invariant::NoLostUpdate, Invariant::ExactSum];
-        self.model != Model::Transactions
-            && judge(&history, Claim::Eventual.into()).is_ok_and(|verdict| {
-                let mut violations = verdict.violations.iter();
-                violations.any(|violation| lagging.contains(&violation.invariant))
-            })
+        violated(&history)
+            .iter()
+            .any(|invariant| lagging.contains(invariant))
     }
 
     fn has_safety_violation(&mut self, history: &History) -> bool {
         let mut history = history.clone();
         history.tables = self.tables();
         self.take_back(&mut history.operations);
-        judge(&history, Claim::Eventual.into()).is_ok_and(|verdict| !verdict.violations.is_empty())
+        !violated(&history).is_empty()
     }
 
     fn take_back(&mut self, final_reads: &mut [Operation]) {
@@ -142,7 +165,10 @@ impl workloads::Clients<Calls> for Clients {
     ) -> Option<Status> {
         let result = match reply {
             Reply::Answered(result) => result,
-            Reply::Refused => return Some(Status::Fail),
+            Reply::Refused => {
+                self.refused = Some(call.op);
+                return Some(Status::Fail);
+            }
             Reply::Uncertain => return None,
         };
         if self.model == Model::Kafka {
@@ -160,6 +186,15 @@ impl workloads::Clients<Calls> for Clients {
         log: &[Operation],
     ) -> Option<Invocation<Calls>> {
         let polled = &log.get(call.op.at())?.action;
+        if polled.last
+            && polled.call == Call::TxnRead
+            && !self.has_fixed_shapes
+            && self.refused == Some(call.op)
+        {
+            let retries = self.stalled_polls.entry(call.client).or_default();
+            *retries += 1;
+            return (*retries <= MAX_FINAL_RETRIES).then(|| self.final_transaction(call.key));
+        }
         if !polled.last || status != Status::Ok {
             return None;
         }
@@ -209,7 +244,63 @@ impl workloads::Clients<Calls> for Clients {
     }
 }
 
+/// The invariants of the weakest claim that a history violates.
+fn violated(history: &History) -> Vec<Invariant> {
+    if history.tables.model != Model::Transactions {
+        let violations = judge(history, Claim::Eventual.into())
+            .into_iter()
+            .flat_map(|verdict| verdict.violations);
+        return violations.map(|violation| violation.invariant).collect();
+    }
+    let history = transactions::from_calls(history, None).ok();
+    let verdict =
+        history.and_then(|history| transactions::check(&history, Level::READ_UNCOMMITTED, 0).ok());
+    verdict
+        .into_iter()
+        .flat_map(|verdict| verdict.violations)
+        .map(|violation| violation.invariant)
+        .collect()
+}
+
+fn invocation(call: Call, argument: Json, last: bool) -> Invocation<Calls> {
+    Invocation {
+        action: Action {
+            call,
+            asked: Data::from(argument.clone()),
+            answered: Data::NULL,
+            last,
+        },
+        ask: Ask {
+            call,
+            asked: argument,
+        },
+    }
+}
+
 impl Clients {
+    fn final_transaction(&mut self, key: u32) -> Invocation<Calls> {
+        let read = u16::try_from(key).map(|key| (Verb::Read, key));
+        self.transaction(read.into_iter().collect(), true)
+    }
+
+    /// Begins a transaction. Each write gets the next value of its key.
+    fn transaction(&mut self, steps: MicroOps, last: bool) -> Invocation<Calls> {
+        let operations = steps.iter().filter_map(|(verb, key)| {
+            let (name, written) = (
+                self.keys.get(usize::from(key))?.as_str(),
+                &mut self.written[usize::from(key)],
+            );
+            *written += u64::from(matches!(verb, Verb::Write | Verb::Append));
+            Some(match verb {
+                Verb::Read => json!({"op": "get", "key": name}),
+                Verb::Delete => json!({"op": "delete", "key": name}),
+                Verb::Write => json!({"op": "put", "key": name, "value": *written}),
+                Verb::Append => json!({"op": "append", "key": name, "value": *written}),
+            })
+        });
+        invocation(Act::transaction(steps).call, operations.collect(), last)
+    }
+
     fn request(
         &self,
         caller: workloads::Call,
@@ -244,18 +335,7 @@ impl Clients {
             },
             |argument| (call, argument),
         );
-        Invocation {
-            action: Action {
-                call,
-                asked: Data::from(argument.clone()),
-                answered: Data::NULL,
-                last,
-            },
-            ask: Ask {
-                call,
-                asked: argument,
-            },
-        }
+        invocation(call, argument, last)
     }
 
     /// Updates the tracked offsets from the result of a log request.

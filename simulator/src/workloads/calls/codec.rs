@@ -53,6 +53,9 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
             let body = description.encode(*call, argument, request.client.as_str());
             return (body, request.ask.clone());
         }
+        if let Some(options) = self.schema.txn() {
+            return (options.encode(argument), request.ask.clone());
+        }
         let fields = spec(self.schema.model)
             .request(*call)
             .map_or(&[][..], |schema| schema.request_fields);
@@ -78,6 +81,9 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
                 Some(code) if code.is_definite() => Reply::Refused,
                 _ => Reply::Uncertain,
             });
+        }
+        if let Some(options) = self.schema.txn() {
+            return options.decode(&sent.asked, body).map(Reply::Answered);
         }
         let schema = spec(self.schema.model).request(sent.call);
         let response_field = schema.and_then(|schema| schema.response_field);
@@ -118,6 +124,9 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         if let Some(description) = &self.schema.description {
             return description.value_field(spec.final_read);
         }
+        if self.schema.txn().is_some() {
+            return Some("txn");
+        }
         let response_field = spec.request(spec.final_read)?.response_field;
         response_field.map(|(name, ..)| name)
     }
@@ -136,10 +145,15 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         } else {
             "0"
         };
+        let key = if self.schema.txn().is_some() {
+            "0"
+        } else {
+            "k1"
+        };
         let asked = match call {
             Call::Send => serde_json::json!({"key": log, "msg": value}),
             Call::Generate => Json::Null,
-            Call::TxnExecute => serde_json::json!([{"op": "put", "key": "k1", "value": value}]),
+            Call::TxnExecute => serde_json::json!([{"op": "put", "key": key, "value": value}]),
             _ => value,
         };
         let name = if spec.sends_unusual_values {
@@ -152,7 +166,7 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
             let call = spec.final_read;
             let asked = match call {
                 Call::Poll => serde_json::json!({log: 0}),
-                Call::TxnRead => serde_json::json!([{"op": "get", "key": "k1"}]),
+                Call::TxnRead => serde_json::json!([{"op": "get", "key": key}]),
                 _ => Json::Null,
             };
             probes.push(("query", Ask { call, asked }));

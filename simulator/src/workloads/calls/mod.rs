@@ -1,5 +1,5 @@
-//! Workloads of plain requests and responses: Maelstrom's, except `lin-kv` and those of transactions, and the
-//! transactions that are a task in building a store.
+//! Workloads of plain requests and responses: Maelstrom's, except `lin-kv`, and the transactions that are a task in
+//! building a store.
 //!
 //! Each has one file here (a `Spec`): its requests with their fields, weights and arguments. Its invariants are in a
 //! file of `sibcheck_checkers_core::calls`. Everything else is in this folder, once for all of them.
@@ -13,9 +13,11 @@ mod description;
 mod echo;
 mod g_set;
 mod kafka;
+mod micro_ops;
 mod queue;
 mod schema;
 mod transactions;
+mod txn;
 mod unique_ids;
 
 pub use crate::compat::calls::*;
@@ -23,7 +25,10 @@ pub use act::{Act, Mix};
 pub use clients::{Clients, Reply};
 pub use codec::Codec;
 pub use description::Description;
+pub use micro_ops::MAX_TXN_LENGTH;
 pub use schema::Schema;
+pub(crate) use txn::Messages;
+pub use txn::TransactionOptions;
 
 use std::collections::BTreeMap;
 
@@ -32,6 +37,7 @@ use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::{
     Claim,
     calls::{ANSWERED, Action, Call, ELSEWHERE, Model, RETURNED},
+    transactions::Level,
 };
 use sibcheck_stores::Key;
 
@@ -167,7 +173,11 @@ impl Workload for Calls {
     }
 
     fn claims_of(schema: &Schema, _nodes: u32) -> Vec<Claim> {
-        schema.model.claims().to_vec()
+        match schema.transactions.map(TransactionOptions::level) {
+            // Under any weaker level a node may lag behind the others.
+            Some(level) if level != Some(Level::STRICT_SERIALIZABLE) => vec![Claim::Eventual],
+            _ => schema.model.claims().to_vec(),
+        }
     }
 
     fn plain_key(at: usize) -> Key {
@@ -193,6 +203,9 @@ impl Workload for Calls {
 
     /// Every request once, in the order in which they are listed.
     fn demands(schema: &Schema, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+        if let Some(options) = schema.transactions {
+            return transactions::demands(options, nodes);
+        }
         let spec = spec(schema.model);
         let every = |mut script: Script<Act>, node| {
             for request in schema.requests() {
@@ -205,14 +218,6 @@ impl Workload for Calls {
             "every request is answered rightly",
             every(Script::default(), 0),
         )];
-        if schema.model == Model::Transactions {
-            // Their operations follow from their values.
-            let all = (0..7).fold(Script::default(), |script, _| every(script, 0));
-            scripts.push((
-                "transactions see what was done before, and what they do",
-                all,
-            ));
-        }
         if nodes > 1 && spec.has_reads() {
             let what = "what was sent to any node is shown by all in the end";
             scripts.push((what, (0..nodes).fold(Script::default(), every)));

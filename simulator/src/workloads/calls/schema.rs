@@ -9,7 +9,10 @@ use sibcheck_checkers_core::{
 use sibcheck_clocks::Actor;
 use sibcheck_stores::Key;
 
-use super::{Act, Calls, Description, RequestSchema, broadcast::neighbours, spec};
+use super::{
+    Act, Calls, Description, Messages, RequestSchema, TransactionOptions, broadcast::neighbours,
+    micro_ops::Verb, spec,
+};
 use crate::{
     protocol::object,
     workloads::{
@@ -24,6 +27,8 @@ pub struct Schema {
     pub model: Model,
     /// The description from a file. Without one, the schema is Maelstrom's.
     pub(super) description: Option<Description>,
+    /// Set if the data model is transactions.
+    pub(crate) transactions: Option<TransactionOptions>,
 }
 
 impl Schema {
@@ -32,7 +37,24 @@ impl Schema {
         Self {
             model,
             description: None,
+            transactions: match model {
+                Model::Transactions => Some(TransactionOptions::of(Messages::Execute)),
+                _ => None,
+            },
         }
+    }
+
+    pub(crate) const fn of_transactions(options: TransactionOptions) -> Self {
+        Self {
+            model: Model::Transactions,
+            description: None,
+            transactions: Some(options),
+        }
+    }
+
+    /// The options, if this is one of Maelstrom's dialects of transactions.
+    pub(super) fn txn(&self) -> Option<TransactionOptions> {
+        self.transactions.filter(|options| options.is_maelstrom())
     }
 
     /// Returns the requests that the dialect supports.
@@ -55,6 +77,7 @@ impl Schema {
     pub(super) fn kind(&self, call: Call) -> &str {
         match &self.description {
             Some(description) => description.kind(call),
+            None if self.txn().is_some() => "txn",
             None => call.message(),
         }
     }
@@ -62,9 +85,10 @@ impl Schema {
 
 impl Serialize for Schema {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match &self.description {
-            Some(description) => description.serialize(serializer),
-            None => self.model.serialize(serializer),
+        match (&self.description, self.transactions) {
+            (Some(description), _) => description.serialize(serializer),
+            (None, Some(options)) if *self != Self::of(self.model) => options.serialize(serializer),
+            (None, _) => self.model.serialize(serializer),
         }
     }
 }
@@ -76,6 +100,7 @@ impl<'de> Deserialize<'de> for Schema {
         Ok(Self {
             model: description.object,
             description: Some(description),
+            transactions: None,
         })
     }
 }
@@ -84,7 +109,9 @@ impl crate::workloads::Schema<Act> for Schema {
     fn name(&self) -> &str {
         match &self.description {
             Some(description) => &description.name,
-            None => self.model.name(),
+            None => self
+                .transactions
+                .map_or(self.model.name(), TransactionOptions::name),
         }
     }
 
@@ -119,13 +146,17 @@ impl crate::workloads::Schema<Act> for Schema {
             };
             return vec![description.encode(first, &argument, "c1")];
         }
+        if let Some(options) = self.txn() {
+            return options.probe();
+        }
         (spec(self.model).probe)().into_iter().map(object).collect()
     }
 
     fn is_spoken(&self, response: &Json) -> bool {
-        match &self.description {
-            Some(_) => response["type"] != "error",
-            None => (spec(self.model).accepts_probe_response)(response),
+        match (&self.description, self.txn()) {
+            (Some(_), _) => response["type"] != "error",
+            (None, Some(options)) => options.is_spoken(response),
+            (None, None) => (spec(self.model).accepts_probe_response)(response),
         }
     }
 
@@ -136,6 +167,9 @@ impl crate::workloads::Schema<Act> for Schema {
     fn messages(&self) -> Vec<(String, Vec<Field>)> {
         if let Some(description) = &self.description {
             return description.messages();
+        }
+        if let Some(options) = self.txn() {
+            return options.documentation();
         }
         let field = |(name, form, meaning): &(&str, &'static str, &str)| {
             ((*name).to_owned(), *form, (*meaning).to_owned())
@@ -157,7 +191,13 @@ impl crate::workloads::Schema<Act> for Schema {
 
     fn lacks(&self, act: Act) -> Option<&'static str> {
         let known = spec(self.model).request(act.call).is_some() && self.supports(act.call);
-        (!known).then_some("such a request")
+        let has_verb = |(verb, _)| {
+            self.transactions.is_some_and(|options| {
+                [Verb::Read, options.write_verb()].contains(&verb)
+                    || verb == Verb::Delete && !options.is_maelstrom()
+            })
+        };
+        (!known || !act.txn.iter().all(has_verb)).then_some("such a request")
     }
 
     fn not_exercised(&self, _nodes: u32, _opaque_seen: bool) -> Vec<String> {
@@ -168,9 +208,9 @@ impl crate::workloads::Schema<Act> for Schema {
         spec(self.model).has_keys
     }
 
-    /// Maelstrom's logs are called `"0"`, `"1"`, …, and some programs parse these names.
+    /// Maelstrom's logs and the keys of its transactions are called `"0"`, `"1"`, …, and some programs parse these names.
     fn plain_key(&self, at: usize) -> Option<Key> {
-        self.is_kafka().then(|| at.to_string().into())
+        (self.is_kafka() || self.txn().is_some()).then(|| at.to_string().into())
     }
 
     fn sends_anything(&self) -> bool {

@@ -4,7 +4,8 @@ use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 use sibcheck_stores::Key;
 
-use super::{RequestSchema, RequestState, Spec};
+use super::{Act, RequestSchema, RequestState, Spec, TransactionOptions, micro_ops::Verb};
+use crate::workloads::Script;
 
 const REQUEST_FIELDS: &[super::FieldSpec] = &[(
     "operations",
@@ -42,8 +43,44 @@ pub(super) const SPEC: Spec = Spec {
     accepts_probe_response: |response| response["type"] == "txn_execute_ok",
 };
 
-/// Returns operations on two keys of a group of three neighbouring keys; no transaction spans groups. The operations
-/// follow from the transaction's value, so that it keeps them when others are removed from its plan.
+/// Transactions that follow each other at one node, and then at every node.
+pub(super) fn demands(options: TransactionOptions, nodes: u32) -> Vec<(&'static str, Script<Act>)> {
+    let (read, write) = (Verb::Read, options.write_verb());
+    let last = if options.has_deletes() {
+        Verb::Delete
+    } else {
+        write
+    };
+    let script = |steps: &[&[(Verb, u16)]], nodes: u32| {
+        let all = (0..nodes).flat_map(|node| steps.iter().map(move |steps| (node, steps)));
+        all.fold(Script::default(), |script, (node, steps)| {
+            script.act(node, 0, Act::transaction(steps.iter().copied().collect()))
+        })
+    };
+    let plain: &[&[_]] = &[&[(write, 0), (write, 1)], &[(read, 0), (read, 1)]];
+    let mixed: &[&[_]] = &[
+        &[(read, 0), (write, 0), (read, 0)],
+        &[(write, 1), (last, 0), (read, 1)],
+        &[(read, 0), (read, 1)],
+    ];
+    let mut scripts = vec![
+        ("every request is answered rightly", script(plain, 1)),
+        (
+            "transactions see what was done before, and what they do",
+            script(mixed, 1),
+        ),
+    ];
+    if nodes > 1 {
+        scripts.push((
+            "what was sent to any node is shown by all in the end",
+            script(plain, nodes),
+        ));
+    }
+    scripts
+}
+
+/// The operations of a transaction in a plan of version 2, which holds no micro-operations: one of eight shapes, chosen by
+/// its value, on two keys of a group of three neighbouring keys.
 #[expect(clippy::unnecessary_wraps, reason = "it is a workload's `argument`")]
 fn argument(state: &RequestState<'_>) -> Option<Json> {
     let (keys, key) = (state.keys, state.key);

@@ -1,0 +1,163 @@
+//! Histories of other objects as transactions. Operations keep their numbers, clients, nodes and times.
+
+use std::sync::Arc;
+
+use serde_json::Value as Json;
+
+use super::{Builder, History, Level, MixedKey, RepeatedWrite, Transaction, check};
+use crate::{
+    Judged, calls,
+    claim::Claim,
+    history::{self, Actions, Clock, Operation, Status},
+    registers::{self, history::Action},
+};
+
+/// The field of a recorded result that holds a response with other micro-operations than its request.
+pub const MISMATCHED: &str = "mismatched response";
+
+/// Why a history cannot be checked as one of transactions.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum NotTransactions {
+    /// A key is both a register and a list.
+    #[error(transparent)]
+    MixedKey(#[from] MixedKey),
+    /// A value is written twice.
+    #[error(transparent)]
+    RepeatedWrite(#[from] RepeatedWrite),
+    /// It has appends to strings.
+    #[error(
+        "it has appends, and only reads, writes and compare-and-sets can be checked for this claim"
+    )]
+    Appends,
+}
+
+fn convert<A: Actions>(
+    source: &history::History<A>,
+    clock: Clock,
+    mut add: impl FnMut(
+        &mut Builder,
+        history::OpId,
+        &Operation<A>,
+    ) -> Result<Transaction, NotTransactions>,
+) -> Result<History, NotTransactions> {
+    let mut builder = Builder::with_keys(&source.keys);
+    let mut operations = Vec::with_capacity(source.operations.len());
+    for (op, operation) in source.numbered() {
+        let Operation {
+            client,
+            node,
+            key,
+            invoked,
+            completed,
+            status,
+            ..
+        } = *operation;
+        let action = add(&mut builder, op, operation)?;
+        operations.push(Operation {
+            client,
+            node,
+            key,
+            invoked,
+            completed,
+            status,
+            action,
+        });
+    }
+    let mut history = builder.finish(String::new(), source.clients.clone(), operations, true);
+    history.header.clone_from(&source.header);
+    history.nodes.clone_from(&source.nodes);
+    history.faults.clone_from(&source.faults);
+    history.tables.has_clock = clock == Clock::Nanoseconds;
+    Ok(history)
+}
+
+/// Converts what the clients of a run recorded: lists of `get`, `put`, `delete` and `append`, and their results.
+///
+/// # Errors
+///
+/// When a key is both a register and a list.
+pub fn from_calls(
+    source: &calls::History,
+    claimed: Option<Level>,
+) -> Result<History, NotTransactions> {
+    let mut history = convert(source, source.tables.clock, |builder, _, operation| {
+        let calls::Action {
+            asked,
+            answered,
+            last,
+            ..
+        } = &operation.action;
+        let asked = asked.to_json();
+        let steps = asked.as_array().map_or(&[][..], Vec::as_slice);
+        let is_mismatched = calls::field(answered, MISMATCHED).is_some();
+        let mut results = calls::returned(steps, answered, Json::is_array).into_iter();
+        for step in steps {
+            let (key, value) = (
+                step["key"].as_str().unwrap_or_default(),
+                step["value"].to_string(),
+            );
+            match step["op"].as_str() {
+                Some("get") => match results.next().flatten() {
+                    Some(result) => builder.read_json(key, result)?,
+                    None if operation.status != Status::Ok => builder.read(key, None)?,
+                    // The response does not tell what it read.
+                    None => {}
+                },
+                Some("append") => builder.append(key, &value)?,
+                _ => builder.write(key, &value)?,
+            }
+        }
+        Ok(builder.transaction(is_mismatched).with_final(*last))
+    })?;
+    history.tables.claimed = claimed;
+    Ok(history)
+}
+
+/// Checks plain registers, as transactions of one operation each, for `causal` or for session guarantees. The registers
+/// must not be written twice with the same value.
+///
+/// # Errors
+///
+/// When a value is written twice to a key, or there are appends.
+pub fn check_registers(
+    source: &registers::History,
+    claim: Claim,
+    max_steps: u64,
+) -> Result<Judged<Transaction>, NotTransactions> {
+    let tables = &source.tables;
+    // The initial value stands for an empty key, so writing it is a delete.
+    let text = |value: u32| match &tables.values[value as usize] {
+        _ if value == tables.initial => None,
+        Json::Null => Some("nil".to_owned()),
+        value => Some(value.to_string()),
+    };
+    let history = convert(source, tables.clock, |builder, op, operation| {
+        let key = source.key_name(operation.key).as_str();
+        let (read, written) = match operation.action {
+            Action::Read(value) => (value, None),
+            Action::Write(value) => (None, Some(value)),
+            Action::CompareAndSet {
+                expected,
+                new,
+                swapped,
+            } => (swapped.then_some(expected), swapped.then_some(new)),
+            Action::Append(_) => return Err(NotTransactions::Appends),
+        };
+        if let Some(value) = read {
+            builder.read(key, text(value).as_deref())?;
+        }
+        if let Some(value) = written {
+            builder.write(key, text(value).as_deref().unwrap_or("null"))?;
+        }
+        Ok(builder
+            .transaction(false)
+            .with_final(tables.final_reads.binary_search(&op).is_ok()))
+    })?;
+    let level = Level::of_claim(claim).unwrap_or_else(|| Level::with_guarantees(claim));
+    let verdict = check(&history, level, max_steps)?;
+    Ok(Judged {
+        history: Arc::new(history),
+        verdict,
+    })
+}

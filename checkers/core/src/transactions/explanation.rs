@@ -1,0 +1,278 @@
+//! Transactions and their anomalies in words. `T2` is the second transaction of a proof.
+
+use super::{
+    bank,
+    finding::{Dependency, Edge, Local, Proof},
+    history::{Effect, History, Step, Transaction},
+};
+use crate::{
+    history::{OpId, Status},
+    shown,
+    verdict::Violation,
+};
+
+/// How many of a list's last elements are shown.
+const MAX_ELEMENTS: usize = 5;
+
+/// Ends the sentence of a violation that Maelstrom lets pass.
+const STRICTER: &str = " (Maelstrom does not check this)";
+
+/// How many micro-operations of a transaction are shown.
+const MAX_STEPS: usize = 12;
+
+fn steps(history: &History, op: OpId) -> &[Step] {
+    history.tables.steps(&history.operations[op.at()].action)
+}
+
+fn key(history: &History, key: u32) -> String {
+    let name = shown::key(history.key_name(key).as_str());
+    // A bare number would look like a value.
+    let prefix = if name.parse::<i64>().is_ok() {
+        "key "
+    } else {
+        ""
+    };
+    format!("{prefix}{name}")
+}
+
+/// A micro-operation in the past tense: `read x = [1 2]`, `appended 3 to x`.
+fn did(history: &History, step: Step) -> String {
+    let tables = &history.tables;
+    let (name, is_list) = (key(history, step.key), tables.is_list[step.key as usize]);
+    match step.effect {
+        Effect::Write(version) if is_list => {
+            format!("appended {} to {name}", tables.shown(version))
+        }
+        Effect::Write(version) if tables.is_delete(version) => format!("deleted {name}"),
+        Effect::Write(version) => format!("wrote {name} = {}", tables.shown(version)),
+        Effect::Read { start, end } => {
+            let versions = tables.observed(start, end);
+            let cut = versions.len().saturating_sub(MAX_ELEMENTS);
+            let values: Vec<_> = versions[cut..]
+                .iter()
+                .map(|version| tables.shown(*version))
+                .collect();
+            match (is_list, values.join(" ")) {
+                (true, values) => format!(
+                    "read {name} = [{}{values}]",
+                    if cut > 0 { "… " } else { "" }
+                ),
+                (false, value) if value.is_empty() => format!("read {name} = nil"),
+                (false, value) => format!("read {name} = {value}"),
+            }
+        }
+    }
+}
+
+/// The micro-operations of a transaction, and its outcome.
+pub(super) fn transaction(history: &History, op: OpId) -> [String; 2] {
+    let status = history.operations[op.at()].status;
+    let is_known = |step: &&Step| status == Status::Ok || matches!(step.effect, Effect::Write(_));
+    let known: Vec<_> = steps(history, op).iter().filter(is_known).collect();
+    let mut parts: Vec<_> = known
+        .iter()
+        .take(MAX_STEPS)
+        .map(|step| did(history, **step))
+        .collect();
+    if known.len() > MAX_STEPS {
+        parts.push(format!("and {} more", known.len() - MAX_STEPS));
+    }
+    let outcome = match status {
+        Status::Ok if history.operations[op.at()].action.is_final => "final read",
+        Status::Ok => "committed",
+        Status::Fail => "aborted",
+        Status::Info => "outcome unknown",
+    };
+    [parts.join(", "), outcome.to_owned()]
+}
+
+pub(super) fn name(violation: &Violation<Transaction>, op: OpId) -> String {
+    let at = violation.evidence.partition_point(|earlier| *earlier < op);
+    format!("T{}", at + 1)
+}
+
+pub(super) fn sentence(history: &History, violation: &Violation<Transaction>) -> String {
+    let (kind, op, step, other, version) = match &violation.finding.0 {
+        Proof::NoOrder {
+            stuck,
+            transactions,
+        } => {
+            return format!(
+                "no order of these {} transactions explains what {} read",
+                transactions.len(),
+                name(violation, *stuck)
+            );
+        }
+        Proof::Cycle {
+            edges, forced_by, ..
+        } => {
+            let names: Vec<_> = edges
+                .iter()
+                .chain(edges.first())
+                .map(|edge| name(violation, edge.from))
+                .collect();
+            let alias = common_name(edges).filter(|_| forced_by.is_none());
+            let alias = alias.map_or(String::new(), |alias| format!(" ({alias})"));
+            return format!(
+                "each transaction of the cycle {} must precede the next{alias}",
+                names.join(" → ")
+            );
+        }
+        Proof::Local {
+            kind,
+            transaction,
+            step,
+            other,
+            version,
+        } => (*kind, *transaction, *step, *other, *version),
+    };
+    let total = |op: OpId| bank::total(history, &history.operations[op.at()].action);
+    let this = name(violation, op);
+    let read = steps(history, op)
+        .get(step as usize)
+        .map_or(String::new(), |step| {
+            format!("{this} {}", did(history, *step))
+        });
+    let that = other.map_or(String::new(), |other| name(violation, other));
+    let value = version.map_or(String::new(), |version| history.tables.shown(version));
+    match kind {
+        Local::MismatchedResponse => {
+            format!("the response to {this} has other micro-operations than its request")
+        }
+        Local::GarbageRead => format!("{read}, but nobody wrote {value}"),
+        Local::DuplicateElements => format!("{read}, which has {value} twice"),
+        Local::Divergence => {
+            let theirs = other.and_then(|other| {
+                steps(history, other)
+                    .iter()
+                    .find(|step| step.key == violation.key)
+            });
+            let theirs = theirs.map_or(String::new(), |step| did(history, *step));
+            format!("in the end {read}, but {that} {theirs}{STRICTER}")
+        }
+        Local::LostWrite => {
+            format!("in the end {read}, although {that} had committed {value} to it{STRICTER}")
+        }
+        Local::DirtyUpdate => format!(
+            "{read}, in which the committed {value} follows an element of {that}, which aborted"
+        ),
+        Local::AbortedRead => format!("{read}, but {that}, which wrote {value}, aborted"),
+        Local::IntermediateRead => format!("{read}, but {that} wrote the key again after {value}"),
+        Local::FutureRead => format!("{read} before it wrote {value} itself"),
+        Local::IncompatibleOrder if version.is_some() => {
+            format!("{read}, in which {value} does not follow the earlier append of {that}")
+        }
+        Local::IncompatibleOrder => {
+            format!("{read}, which is no prefix of the longest read of that list, by {that}")
+        }
+        Local::MissedOwnWrite => format!("{read} after its own write of {value}"),
+        Local::NonRepeatableRead => {
+            format!("{read}, although its earlier read of that key returned something else")
+        }
+        Local::LostUpdate => format!("{read}, {that} read the same, and both wrote that key"),
+        Local::WrongTotal => format!(
+            "{this} read a total of {}, and {that} one of {}",
+            total(op),
+            other.map_or(0, total)
+        ),
+        Local::NegativeBalance => read,
+    }
+}
+
+/// The name by which a shape of cycle is usually known.
+fn common_name(edges: &[Edge]) -> Option<&'static str> {
+    use Dependency::{Rw, Wr};
+    match edges.iter().map(|edge| edge.dependency).collect::<Vec<_>>()[..] {
+        [Rw, Rw] => Some("write skew"),
+        [Wr, Rw] | [Rw, Wr] => Some("fractured read"),
+        [Wr, Rw, Wr, Rw] | [Rw, Wr, Rw, Wr] => Some("long fork"),
+        _ => None,
+    }
+}
+
+/// The edges of a cycle, a line each.
+pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> String {
+    let Proof::Cycle { edges, seen, .. } = &violation.finding.0 else {
+        return String::new();
+    };
+    let lines = edges.iter().chain(seen).map(|edge| {
+        let name = |op| name(violation, op);
+        let on_key = |op: OpId| {
+            steps(history, op)
+                .iter()
+                .copied()
+                .filter(|step| Some(step.key) == edge.key)
+        };
+        let is_write = |step: &Step| matches!(step.effect, Effect::Write(_));
+        let told = |op: OpId, step: Option<Step>| {
+            format!(
+                "{} {}",
+                name(op),
+                step.map_or(String::new(), |step| did(history, step))
+            )
+        };
+        let first_write = |op| told(op, on_key(op).find(is_write));
+        let last_write = |op| told(op, on_key(op).rfind(is_write));
+        // The read of `op` that returned a write of `writer`, or else its first one.
+        let read = |op, writer: Option<OpId>| {
+            let returns_it = |step: &Step| {
+                let Effect::Read { start, end } = step.effect else {
+                    return false;
+                };
+                let mut versions = history.tables.observed(start, end).iter().rev();
+                writer.is_none_or(|writer| {
+                    versions.any(|version| {
+                        on_key(writer).any(|step| step.effect == Effect::Write(*version))
+                    })
+                })
+            };
+            told(op, on_key(op).find(returns_it))
+        };
+        let (from, to) = (name(edge.from), name(edge.to));
+        let why = match edge.dependency {
+            Dependency::Ww => {
+                let stayed = edge.reader.map_or(String::new(), |reader| {
+                    format!("; in the end {}", read(reader, Some(edge.to)))
+                });
+                format!(
+                    "{}, and later {}{stayed}",
+                    last_write(edge.from),
+                    first_write(edge.to)
+                )
+            }
+            Dependency::Wr => format!(
+                "{}, and {}",
+                last_write(edge.from),
+                read(edge.to, Some(edge.from))
+            ),
+            Dependency::Rw => format!(
+                "{}, and later {}",
+                read(edge.from, None),
+                first_write(edge.to)
+            ),
+            Dependency::Process => "one client made them in this order".to_owned(),
+            Dependency::Realtime => format!("{from} completed before {to} began"),
+            Dependency::Forced => {
+                let read = read(edge.reader.unwrap_or(edge.to), Some(edge.to));
+                format!(
+                    "{}, and {read} from {to} although it had seen {from}",
+                    last_write(edge.from)
+                )
+            }
+        };
+        let inferred = if edge.is_inferred {
+            " (inferred: the other order of these writes also ends in a cycle)"
+        } else {
+            ""
+        };
+        format!(
+            "{from} → {to} ({}): {why}{inferred}.",
+            edge.dependency.name()
+        )
+    });
+    let mut lines: Vec<String> = lines.collect();
+    if !seen.is_empty() {
+        lines.insert(edges.len(), "It had seen that through:".to_owned());
+    }
+    lines.join("\n")
+}

@@ -1,0 +1,137 @@
+//! Final reads, made at every node after all faults have healed and the cluster has settled. Every level demands:
+//!
+//! - They agree. Writes of unknown outcome are excused, since they may take effect at any time, and so are deletes.
+//! - They miss no successful write: a list has all appends, and a written register is not empty.
+//!
+//! What they return of a register is its last version, which orders the other writers before that one.
+
+use super::{
+    finding::{Dependency, Local},
+    graph::{Arc, Graph, Groups},
+    history::Effect,
+    index::{Index, NONE, note},
+};
+use crate::history::{OpId, Status};
+
+/// What final reads were compared with.
+pub(super) struct Tested {
+    /// The number of final reads of keys with successful writes.
+    pub(super) reads: u64,
+    /// A successful transaction that wrote a key whose final reads all failed.
+    pub(super) unread: Option<OpId>,
+}
+
+fn status(index: &Index<'_>, transaction: u32) -> Option<Status> {
+    let operation = index.history.operations.get(transaction as usize);
+    operation.map(|operation| operation.status)
+}
+
+/// Records the anomalies of final reads. O(final reads × writes of their keys).
+pub(super) fn check(index: &mut Index<'_>) -> Tested {
+    let (history, mut locals) = (index.history, std::mem::take(&mut index.locals));
+    let tables = &history.tables;
+    let mut reads = Vec::new();
+    for (transaction, operation) in (0..)
+        .zip(&history.operations)
+        .filter(|(_, operation)| operation.action.is_final)
+    {
+        for (step, micro) in (0..).zip(tables.steps(&operation.action)) {
+            if let Effect::Read { start, end } = micro.effect {
+                reads.push(((transaction, step, micro.key), tables.observed(start, end)));
+            }
+        }
+    }
+    reads.sort_by_key(|((.., key), _)| *key);
+    let writes = Groups::of(history.keys.len(), || {
+        let writes = (0..).zip(&index.writes).take_while(|_| !reads.is_empty());
+        let successful =
+            writes.filter(|(_, write)| status(index, write.transaction) == Some(Status::Ok));
+        successful.map(|(at, write)| (write.key, at))
+    });
+    let is_unknown = |version: &u32| status(index, index.origin(*version)) == Some(Status::Info);
+    let mut tested = Tested {
+        reads: 0,
+        unread: None,
+    };
+    for of_key in reads.chunk_by(|(one, _), (other, _)| one.2 == other.2) {
+        let key = of_key[0].0.2;
+        let is_list = tables.is_list[key as usize];
+        let mut writes = writes.get(key).iter().map(|at| index.writes[*at as usize]);
+        let successful = of_key
+            .iter()
+            .filter(|(place, _)| status(index, place.0) == Some(Status::Ok));
+        let Some(&((first, ..), expected)) = successful.clone().next() else {
+            tested.unread = tested
+                .unread
+                .or(writes.next().map(|write| OpId(write.transaction)));
+            continue;
+        };
+        for &(place, versions) in successful {
+            let known = |versions: &'_ [u32]| {
+                versions
+                    .iter()
+                    .copied()
+                    .filter(|version| !is_unknown(version))
+                    .collect::<Vec<_>>()
+            };
+            let may_be_deleted =
+                index.is_deleted[key as usize] && (versions.is_empty() || expected.is_empty());
+            let is_excused =
+                may_be_deleted || !is_list && versions.iter().chain(expected).any(is_unknown);
+            let mut returned = known(versions);
+            if returned != known(expected) && !is_excused {
+                note(&mut locals, Local::Divergence, place, first, NONE);
+            }
+            returned.sort_unstable();
+            let lacks = |version: &u32| {
+                if is_list {
+                    returned.binary_search(version).is_err()
+                } else {
+                    versions.is_empty() && !index.is_deleted[key as usize]
+                }
+            };
+            if let Some(write) = writes.clone().find(|write| lacks(&write.version)) {
+                note(
+                    &mut locals,
+                    Local::LostWrite,
+                    place,
+                    write.transaction,
+                    write.version,
+                );
+            }
+            tested.reads += u64::from(writes.len() > 0);
+        }
+    }
+    index.locals = locals;
+    tested
+}
+
+/// Orders the successful writers of each register before the one whose value a final read returned.
+pub(super) fn add_overwrites(index: &Index<'_>, graph: &mut Graph) {
+    let history = index.history;
+    let mut last = Vec::new();
+    for reader in index
+        .committed()
+        .filter(|at| history.operations[*at as usize].action.is_final)
+    {
+        last.resize(history.keys.len(), (NONE, NONE));
+        for read in index
+            .reads(reader)
+            .iter()
+            .filter(|read| !history.tables.is_list[read.key as usize])
+        {
+            last[read.key as usize] = (read.writer, reader);
+        }
+    }
+    for write in &index.writes {
+        if let Some(&(writer, reader)) = last.get(write.key as usize)
+            && ![NONE, write.transaction].contains(&writer)
+            && status(index, write.transaction) == Some(Status::Ok)
+        {
+            graph.arcs.push(Arc {
+                reader,
+                ..Arc::new(write.transaction, writer, Dependency::Ww, write.key)
+            });
+        }
+    }
+}

@@ -1,0 +1,191 @@
+//! Transactions as an [`Object`], which reports can show.
+
+use std::io;
+
+use serde_json::{Value as Json, json};
+
+use super::{
+    Dependency, Edge, Figures, History, Level, RepeatedWrite, Transaction, Verdict, check,
+    check_all, explanation,
+    history::{Effect, Scalar},
+};
+use crate::{
+    anomaly::Anomaly,
+    calls::{ANSWERED, ELSEWHERE, RETURNED},
+    claim::{Claim, Promise},
+    history::{Clock, OpId, Status},
+    invariant::{Invariant, Outcome},
+    object::{Numbers, Object},
+    registers::Budget,
+    relations::{Link, Relation},
+    verdict::Violation,
+};
+
+impl Object for Transaction {
+    type Fault = RepeatedWrite;
+
+    const NAME: &'static str = "transactions";
+    const HAS_KEYS: bool = false;
+    const INVARIANTS: &'static [Invariant] = &[
+        Invariant::NoThinAir,
+        Invariant::NoLostUpdate,
+        Invariant::StrictSerializability,
+    ];
+    const CLAIMS: &'static [Claim] = &[Claim::Convergent, Claim::Causal, Claim::Linearizable];
+    const USUAL_CLAIM: Claim = Claim::Convergent;
+
+    fn counted(_: &History) -> &'static [Invariant] {
+        Self::INVARIANTS
+    }
+
+    /// Checks the level that the history names, or else the one of the claim, or else every level.
+    fn judge(history: &History, promise: Promise) -> Result<Verdict, RepeatedWrite> {
+        let steps = Budget::default().steps;
+        match history.tables.claimed.or(Level::of_claim(promise.claim)) {
+            Some(level) => check(history, level, steps),
+            None => check_all(history, steps),
+        }
+    }
+
+    fn claim_name(verdict: &Verdict) -> &'static str {
+        verdict.figures.level.name()
+    }
+
+    fn clock(history: &History) -> Clock {
+        history.tables.clock()
+    }
+
+    fn is_write(&self) -> bool {
+        self.has_writes
+    }
+
+    fn anomaly(violation: &Violation<Self>) -> Anomaly {
+        violation.finding.anomaly()
+    }
+
+    fn sentence(history: &History, violation: &Violation<Self>) -> String {
+        explanation::sentence(history, violation)
+    }
+
+    fn label(violation: &Violation<Self>, op: OpId) -> Option<String> {
+        Some(explanation::name(violation, op))
+    }
+
+    fn proof(history: &History, violation: &Violation<Self>) -> Option<String> {
+        Some(explanation::cycle(history, violation))
+    }
+
+    fn told(history: &History, op: OpId) -> String {
+        let client = history.client_name(history.operations[op.at()].client);
+        format!("transaction {op} of {client}")
+    }
+
+    fn step(history: &History, op: OpId, numbers: Numbers<'_>) -> String {
+        Self::exchange(history, op, numbers).join(" → ")
+    }
+
+    fn exchange(history: &History, op: OpId, _: Numbers<'_>) -> [String; 2] {
+        explanation::transaction(history, op)
+    }
+
+    fn links(_: &History, violation: &Violation<Self>) -> Vec<Link> {
+        let link = |&Edge {
+                        from,
+                        to,
+                        dependency,
+                        ..
+                    }| {
+            let relation = match dependency {
+                Dependency::Wr => Relation::Visibility,
+                Dependency::Process => Relation::ProgramOrder,
+                Dependency::Realtime => Relation::RealTime,
+                Dependency::Ww | Dependency::Rw | Dependency::Forced => return None,
+            };
+            Some(Link { from, to, relation })
+        };
+        violation.finding.cycle().iter().filter_map(link).collect()
+    }
+
+    fn why_nothing_was_tested(history: &History) -> &'static str {
+        let tables = &history.tables;
+        if tables.is_bank {
+            "balances can be checked only if some were read, and only from snapshot isolation up"
+        } else if tables.values.contains(&Scalar::Deleted) {
+            "after a delete, a read of nil does not tell its writer: the levels between read committed and strict \
+             serializability are then decided only by other reads"
+        } else if tables.has_real_time {
+            "no committed transaction read anything but its own writes"
+        } else {
+            "the file has no times, which the levels with real time need, or no reads"
+        }
+    }
+
+    fn situations(history: &History, verdict: &Verdict) -> Vec<(&'static str, u64)> {
+        let (mut answered, mut returned, mut elsewhere, mut aborted, mut written_at) =
+            (0, 0, 0, 0, None);
+        for operation in &history.operations {
+            aborted += u64::from(operation.status == Status::Fail);
+            if operation.status == Status::Ok {
+                let mut steps = history.tables.steps(&operation.action).iter();
+                let has_value = steps
+                    .any(|step| matches!(step.effect, Effect::Read { start, end } if start < end));
+                answered += 1;
+                returned += u64::from(has_value);
+                elsewhere +=
+                    u64::from(has_value && written_at.is_some_and(|node| node != operation.node));
+                written_at = operation
+                    .action
+                    .has_writes
+                    .then_some(operation.node)
+                    .or(written_at);
+            }
+        }
+        let levels = verdict
+            .figures
+            .levels
+            .iter()
+            .filter_map(|(level, outcome)| {
+                let [kept, violated] = level.counters();
+                (*outcome != Outcome::Unknown).then_some((
+                    if *outcome == Outcome::Valid {
+                        kept
+                    } else {
+                        violated
+                    },
+                    1,
+                ))
+            });
+        let counts = [
+            (ANSWERED, answered),
+            (RETURNED, returned),
+            (ELSEWHERE, elsewhere),
+            ("aborted transactions", aborted),
+        ];
+        counts.into_iter().chain(levels).collect()
+    }
+
+    fn how_decided(verdict: &Verdict) -> Option<String> {
+        verdict
+            .figures
+            .is_bank
+            .then(|| "by totals and balances alone, which proves no isolation level".to_owned())
+    }
+
+    fn write_history(history: &History, writer: &mut dyn io::Write) -> io::Result<()> {
+        crate::format::write_transactions(history, writer)
+    }
+
+    fn figures_as_json(figures: &Figures) -> Option<Json> {
+        let levels = figures.levels.iter().map(|(level, outcome)| {
+            let failure = figures
+                .failures
+                .iter()
+                .find(|failure| level.implies(failure.figures.level));
+            let anomaly = failure
+                .and_then(|failure| failure.violations.first())
+                .map(|first| first.finding.anomaly().name);
+            json!({"level": level, "outcome": outcome, "anomaly": anomaly})
+        });
+        (!figures.levels.is_empty()).then(|| json!({"levels": levels.collect::<Vec<_>>()}))
+    }
+}

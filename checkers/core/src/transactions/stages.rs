@@ -1,0 +1,299 @@
+//! Runs the stages of the check for one level, and makes the verdict.
+
+use super::{
+    Dependency, Edge, Figures, Finding, History, Level, RepeatedWrite, Transaction, Verdict, bank,
+    commit_order, deletes, dependencies, final_reads,
+    finding::Proof,
+    graph::{Arc, Graph},
+    index::{Index, Locals},
+    level::{Isolation, Order},
+    search,
+};
+use crate::{
+    claim::Claim,
+    invariant::{Invariant, Outcome},
+    verdict::{Exercised, Reason, Unknown, Violation},
+};
+
+/// The violations that a stage found, or why it could not decide.
+type Found = Result<Vec<Violation<Transaction>>, Reason>;
+
+/// What all levels of a history have in common.
+pub(super) struct Checker<'h> {
+    index: Index<'h>,
+    final_reads: final_reads::Tested,
+    max_steps: u64,
+}
+
+impl<'h> Checker<'h> {
+    pub(super) fn of(history: &'h History, max_steps: u64) -> Result<Self, RepeatedWrite> {
+        let mut index = Index::of(history)?;
+        let final_reads = final_reads::check(&mut index);
+        Ok(Self {
+            index,
+            final_reads,
+            max_steps,
+        })
+    }
+
+    pub(super) fn check(&self, level: Level) -> Verdict {
+        let index = &self.index;
+        let reads: u64 = index
+            .committed()
+            .map(|reader| index.reads(reader).len() as u64)
+            .sum();
+        let reads = reads + u64::from(index.has_ambiguous_reads);
+        let mut exercised = Exercised::default();
+        exercised.add(Invariant::NoThinAir, reads);
+        exercised.add(Invariant::NoLostUpdate, self.final_reads.reads);
+        if level == Level::STRICT_SERIALIZABLE {
+            exercised.add(Invariant::StrictSerializability, reads);
+        }
+        let found = self.find(level).and_then(|violations| {
+            // The order of a client's writes shows only in the value that stays.
+            let needs_final_reads = matches!(
+                level.guarantees,
+                Some(Claim::MonotonicWrites | Claim::WritesFollowReads)
+            );
+            match self.final_reads.unread {
+                _ if !violations.is_empty() => Ok(violations),
+                // Strict serializability implies convergence, and is decided without final reads.
+                Some(write) if level != Level::STRICT_SERIALIZABLE => Err(Reason::NoFinalRead {
+                    write,
+                    left_out: None,
+                }),
+                _ if needs_final_reads && self.final_reads.reads == 0 => {
+                    Err(Reason::NotExercised {
+                        invariant: level.claim().adds()[0],
+                    })
+                }
+                _ if reads == 0
+                    || level.order == Order::RealTime && !index.history.tables.has_real_time =>
+                {
+                    Err(Reason::NothingTested)
+                }
+                _ => Ok(violations),
+            }
+        });
+        conclude(level, found, exercised)
+    }
+
+    fn find(&self, level: Level) -> Found {
+        let index = &self.index;
+        let mut violations = forbidden(&index.locals, level);
+        // Runs give a store that claims strict serializability no time to converge, so what a final read misses may not be lost.
+        let is_of_final_reads = |violation: &Violation<Transaction>| {
+            matches!(
+                violation.invariant,
+                Invariant::NoLostUpdate | Invariant::Convergence
+            )
+        };
+        if violations.is_empty()
+            || level == Level::STRICT_SERIALIZABLE && violations.iter().all(is_of_final_reads)
+        {
+            let cycle = self.find_cycle(level);
+            if violations.is_empty() || cycle.as_ref().is_ok_and(|cycle| !cycle.is_empty()) {
+                violations = cycle?;
+            }
+        }
+        // The two weakest levels demand nothing of a read of an empty key.
+        let ignores_them =
+            level.isolation <= Isolation::ReadCommitted && level.guarantees.is_none();
+        if !violations.is_empty() || !index.has_ambiguous_reads || ignores_them {
+            return Ok(violations);
+        }
+        match deletes::contradiction(index)? {
+            None => Ok(violations),
+            Some(proof) if level == Level::STRICT_SERIALIZABLE => Ok(vec![violation(proof, 0, 0)]),
+            Some(_) => Err(Reason::NothingTested),
+        }
+    }
+
+    /// The stages that need a graph.
+    fn find_cycle(&self, level: Level) -> Found {
+        let index = &self.index;
+        let cycle = |edges| {
+            Ok(vec![violation(
+                Proof::Cycle {
+                    edges,
+                    forced_by: None,
+                    seen: Vec::new(),
+                },
+                0,
+                0,
+            )])
+        };
+        let has_commit_order = level.guarantees.is_some()
+            || level.isolation > Isolation::ReadCommitted && level.isolation <= Isolation::Causal;
+        let forced = match has_commit_order.then(|| commit_order::cycle(index, level)) {
+            Some(None) => return Ok(Vec::new()),
+            forced => forced.flatten(),
+        };
+        let mut graph = dependencies::certain(index, level.order);
+        let writes_only = level.isolation == Isolation::ReadUncommitted;
+        let stages: &[Stage] = &[
+            (false, &[Dependency::Ww]),
+            (false, &[Dependency::Ww, Dependency::Wr]),
+        ];
+        if let Some(edges) = weakest_cycle(&graph, &stages[..if writes_only { 1 } else { 2 }]) {
+            return cycle(edges);
+        }
+        if let Some(proof) = forced {
+            return Ok(vec![violation(
+                self.by_weaker_rule(level).unwrap_or(proof),
+                0,
+                0,
+            )]);
+        }
+        if level.isolation <= Isolation::ReadCommitted {
+            return Ok(Vec::new());
+        }
+        let mut lost_updates = Locals::new();
+        let blocks = dependencies::add_blocks(index, &mut graph, &mut lost_updates);
+        if !lost_updates.is_empty() {
+            return Ok(forbidden(&lost_updates, level));
+        }
+        let is_split = level.isolation == Isolation::Snapshot;
+        let all = &[Dependency::Ww, Dependency::Wr, Dependency::Rw][..];
+        if let Some(edges) = weakest_cycle(
+            &graph,
+            &[(true, all), (false, all)][..if is_split { 1 } else { 2 }],
+        ) {
+            return cycle(edges);
+        }
+        if !blocks
+            .open
+            .windows(2)
+            .any(|pair| pair[0].key == pair[1].key)
+        {
+            return Ok(Vec::new());
+        }
+        match search::cycle(
+            index,
+            &graph.view(is_split, |_| true),
+            &blocks,
+            self.max_steps,
+        ) {
+            Ok(None) => Ok(Vec::new()),
+            Ok(Some(edges)) => cycle(edges),
+            Err(search::OutOfSteps) => Err(Reason::Steps {
+                steps: self.max_steps,
+            }),
+        }
+    }
+
+    /// A cycle that a weaker rule than that of a level forces.
+    fn by_weaker_rule(&self, level: Level) -> Option<Proof> {
+        let weaker = if level.guarantees.is_some() {
+            use Claim::{MonotonicReads, MonotonicWrites, ReadYourWrites, WritesFollowReads};
+            [
+                ReadYourWrites,
+                MonotonicReads,
+                MonotonicWrites,
+                WritesFollowReads,
+            ]
+            .map(Level::with_guarantees)
+            .to_vec()
+        } else {
+            vec![Level::MONOTONIC_READ_COMMITTED, Level::READ_ATOMIC]
+        };
+        let mut weaker = weaker
+            .into_iter()
+            .filter(|weaker| *weaker != level && level.implies(*weaker));
+        weaker.find_map(|weaker| commit_order::cycle(&self.index, weaker))
+    }
+}
+
+pub(super) fn check_bank(history: &History, level: Level) -> Verdict {
+    let (locals, reads) = bank::check(history);
+    let is_tested = level.isolation >= Isolation::Snapshot && reads > 0;
+    let found = is_tested
+        .then(|| forbidden(&locals, level))
+        .ok_or(Reason::NothingTested);
+    let mut verdict = conclude(level, found, Exercised::default());
+    verdict.figures.is_bank = true;
+    verdict
+}
+
+/// Whether the graph is split, and which dependencies it has besides orders.
+type Stage<'s> = (bool, &'s [Dependency]);
+
+/// A cycle of this length is easy to read, so it is preferred to a shorter one that proves less.
+const SHORT_CYCLE: usize = 4;
+
+/// A short cycle with as little order as possible, of the earliest stage that has one. The last stage has the cycles of all.
+fn weakest_cycle(graph: &Graph, stages: &[Stage<'_>]) -> Option<Vec<Edge>> {
+    const ORDERS: [Dependency; 2] = [Dependency::Process, Dependency::Realtime];
+    let cycle = |(is_split, dependencies): Stage<'_>, orders: usize| {
+        let keep = |arc: &Arc| {
+            dependencies.contains(&arc.dependency) || ORDERS[..orders].contains(&arc.dependency)
+        };
+        graph.cycle(is_split, keep)
+    };
+    let shortest = cycle(*stages.last()?, ORDERS.len())?;
+    let max_len = shortest.len().max(SHORT_CYCLE);
+    let short =
+        |stage: &Stage<'_>, orders| cycle(*stage, orders).filter(|edges| edges.len() <= max_len);
+    (0..=ORDERS.len()).find_map(|orders| stages.iter().find_map(|stage| short(stage, orders)))
+}
+
+/// The anomalies that a level forbids.
+fn forbidden(locals: &Locals, level: Level) -> Vec<Violation<Transaction>> {
+    let forbidden = locals
+        .iter()
+        .filter(|(kind, _)| kind.facts().0 <= level.isolation);
+    forbidden
+        .map(|(_, (proof, key, more))| violation(proof.clone(), *key, *more))
+        .collect()
+}
+
+fn violation(proof: Proof, key: u32, more: u64) -> Violation<Transaction> {
+    let mut evidence: Vec<_> = match &proof {
+        Proof::Local {
+            transaction, other, ..
+        } => other.iter().copied().chain([*transaction]).collect(),
+        Proof::NoOrder { transactions, .. } => transactions.clone(),
+        Proof::Cycle { edges, seen, .. } => {
+            let members = |edge: &Edge| edge.reader.into_iter().chain([edge.from, edge.to]);
+            edges.iter().chain(seen).flat_map(members).collect()
+        }
+    };
+    evidence.sort_unstable();
+    evidence.dedup();
+    let finding = Finding(proof);
+    Violation {
+        invariant: finding.anomaly().invariant,
+        key: finding
+            .cycle()
+            .iter()
+            .find_map(|edge| edge.key)
+            .unwrap_or(key),
+        evidence,
+        more,
+        finding,
+    }
+}
+
+fn conclude(level: Level, found: Found, exercised: Exercised) -> Verdict {
+    let (outcome, violations, unknown) = match found {
+        Ok(violations) if violations.is_empty() => (Outcome::Valid, violations, Vec::new()),
+        Ok(violations) => (Outcome::Violated, violations, Vec::new()),
+        Err(reason) => (
+            Outcome::Unknown,
+            Vec::new(),
+            vec![Unknown { key: None, reason }],
+        ),
+    };
+    Verdict {
+        outcome,
+        claim: level.claim(),
+        replica_monotonic: false,
+        violations,
+        unknown,
+        exercised,
+        figures: Figures {
+            level,
+            ..Figures::default()
+        },
+    }
+}

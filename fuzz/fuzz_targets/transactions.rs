@@ -1,0 +1,8 @@
+//! Compares the checker of transactions with the definitions of the isolation levels.
+
+#![cfg_attr(fuzzing, no_main)]
+
+#[macro_use]
+mod shim;
+
+target!(sibcheck::fuzzing::transactions::run);

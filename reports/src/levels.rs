@@ -1,0 +1,109 @@
+//! Which isolation levels hold and which fail, if none was claimed.
+
+use std::sync::Arc;
+
+use serde_json::{Value as Json, json};
+use sibcheck_campaign::Tally;
+use sibcheck_checkers::{
+    AnyJudged, Judged, Outcome,
+    transactions::{Level, Transaction},
+};
+
+use crate::words::count;
+
+/// The strongest levels that hold, the weakest that fail, and the weakest that are undecided.
+pub(super) struct Levels {
+    hold: Vec<Level>,
+    /// Each with its anomaly, or with the number of its runs.
+    fail: Vec<(Level, String)>,
+    undecided: Vec<Level>,
+}
+
+impl Levels {
+    fn of(outcomes: &[(Level, Outcome)], detail: impl Fn(Level) -> String) -> Option<Self> {
+        let with = |wanted| {
+            let same = outcomes.iter().filter(|(_, outcome)| *outcome == wanted);
+            same.map(|(level, _)| *level).collect::<Vec<_>>()
+        };
+        let fail = Level::weakest(&with(Outcome::Violated)).into_iter();
+        let hold = Level::strongest(&with(Outcome::Valid));
+        (!hold.is_empty()).then(|| Self {
+            hold,
+            fail: fail.map(|level| (level, detail(level))).collect(),
+            undecided: Level::weakest(&with(Outcome::Unknown)),
+        })
+    }
+
+    /// The levels of one history.
+    pub(super) fn of_history(judged: &dyn AnyJudged) -> Option<Self> {
+        let figures = &judged.of::<Transaction>()?.verdict.figures;
+        Self::of(&figures.levels, |level| {
+            let failure = figures
+                .failures
+                .iter()
+                .find(|failure| failure.figures.level == level);
+            let first = failure.and_then(|failure| failure.violations.first());
+            first.map_or(String::new(), |first| first.finding.anomaly().to_string())
+        })
+    }
+
+    /// The levels of all runs of a campaign.
+    pub(super) fn of_runs(tally: &Tally) -> Option<Self> {
+        let runs = |level: Level| level.counters().map(|name| tally.situations.count(name));
+        let outcome = |&level| match runs(level) {
+            [_, violated] if violated > 0 => (level, Outcome::Violated),
+            [kept, _] if kept >= tally.runs(Outcome::Valid).max(1) => (level, Outcome::Valid),
+            _ => (level, Outcome::Unknown),
+        };
+        let outcomes: Vec<_> = Level::ALL.iter().map(outcome).collect();
+        Self::of(&outcomes, |level| {
+            format!("in {}", count(runs(level)[1], "run"))
+        })
+    }
+
+    /// Rows of a report, each with its label.
+    pub(super) fn rows(&self) -> Vec<(&'static str, String)> {
+        let names = |levels: &[Level]| {
+            levels
+                .iter()
+                .map(|level| level.name())
+                .collect::<Vec<_>>()
+                .join(", ")
+        };
+        let fail = self
+            .fail
+            .iter()
+            .map(|(level, detail)| format!("{level} ({detail})"));
+        let rows = [
+            ("holds", names(&self.hold)),
+            ("fails", fail.collect::<Vec<_>>().join(", ")),
+            ("undecided", names(&self.undecided)),
+            (
+                "claim",
+                "none was given; to require a level: --claim LEVEL".to_owned(),
+            ),
+        ];
+        rows.into_iter()
+            .filter(|(_, text)| !text.is_empty())
+            .collect()
+    }
+
+    pub(super) fn to_json(&self) -> Json {
+        let fail: Vec<Level> = self.fail.iter().map(|(level, _)| *level).collect();
+        json!({"holds": self.hold, "fails": fail, "undecided": self.undecided})
+    }
+}
+
+/// The verdicts on the weakest levels that a history violates.
+pub(super) fn failures(judged: &dyn AnyJudged) -> Vec<Judged<Transaction>> {
+    let Some(Judged { history, verdict }) = judged.of::<Transaction>() else {
+        return Vec::new();
+    };
+    let failures = verdict.figures.failures.iter().cloned();
+    failures
+        .map(|verdict| Judged {
+            history: Arc::clone(history),
+            verdict,
+        })
+        .collect()
+}

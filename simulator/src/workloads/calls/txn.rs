@@ -1,0 +1,189 @@
+//! The dialects of transactions, and the messages of Maelstrom's `txn-list-append` and `txn-rw-register`.
+//!
+//! Clients record every transaction in the form of `txn_execute`: a list of operations, and a result for each. This file
+//! translates between that and Maelstrom's `txn`.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json, json};
+use sibcheck_checkers_core::{
+    numbers::make_numbers_exact,
+    transactions::{Level, MISMATCHED},
+};
+
+use super::micro_ops::{MAX_TXN_LENGTH, Verb};
+use crate::{protocol::object, workloads::Field};
+
+/// The messages of a dialect of transactions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Messages {
+    #[serde(rename = "transactions")]
+    Execute,
+    #[serde(rename = "txn-list-append")]
+    ListAppend,
+    #[serde(rename = "txn-rw-register")]
+    RwRegister,
+}
+
+/// A dialect of transactions, with what is claimed of its stores. A plan holds this in place of the dialect's name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct TransactionOptions {
+    #[serde(rename = "object")]
+    pub(crate) messages: Messages,
+    /// The level that is required, if it is not the dialect's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub isolation: Option<Level>,
+    /// The most micro-operations in a drawn transaction.
+    pub max_txn_length: u8,
+}
+
+impl TransactionOptions {
+    /// Maelstrom's default for [`TransactionOptions::max_txn_length`].
+    pub const MAX_TXN_LENGTH: u8 = 4;
+
+    pub(crate) const fn of(messages: Messages) -> Self {
+        Self {
+            messages,
+            isolation: None,
+            max_txn_length: Self::MAX_TXN_LENGTH,
+        }
+    }
+
+    /// Whether the dialect is one of Maelstrom's.
+    pub fn is_maelstrom(self) -> bool {
+        self.messages != Messages::Execute
+    }
+
+    /// The level that is required. With `None`, runs find out which levels hold.
+    pub fn level(self) -> Option<Level> {
+        self.isolation
+            .or((!self.is_maelstrom()).then_some(Level::STRICT_SERIALIZABLE))
+    }
+
+    pub(super) const fn name(self) -> &'static str {
+        match self.messages {
+            Messages::Execute => "transactions",
+            Messages::ListAppend => "txn-list-append",
+            Messages::RwRegister => "txn-rw-register",
+        }
+    }
+
+    pub(super) fn write_verb(self) -> Verb {
+        if self.messages == Messages::ListAppend {
+            Verb::Append
+        } else {
+            Verb::Write
+        }
+    }
+
+    /// Whether clients delete keys. Only strict serializability can be decided then.
+    pub(super) fn has_deletes(self) -> bool {
+        !self.is_maelstrom() && self.level() == Some(Level::STRICT_SERIALIZABLE)
+    }
+
+    pub(super) fn length(self) -> u8 {
+        self.max_txn_length.clamp(1, MAX_TXN_LENGTH)
+    }
+
+    /// The body of a `txn` with these operations. Keys are integers.
+    pub(super) fn encode(self, operations: &Json) -> Map<String, Json> {
+        let steps = operations
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(|operation| {
+                let key = &operation["key"];
+                let key = key
+                    .as_str()
+                    .and_then(|key| key.parse::<i64>().ok())
+                    .map_or_else(|| key.clone(), Json::from);
+                let verb = if operation["op"] == "get" {
+                    Verb::Read
+                } else {
+                    self.write_verb()
+                };
+                json!([verb, key, operation["value"]])
+            });
+        object(json!({"type": "txn", "txn": steps.collect::<Json>()}))
+    }
+
+    /// The result of each operation in a `txn_ok`.
+    pub(super) fn decode(
+        self,
+        operations: &Json,
+        body: &Map<String, Json>,
+    ) -> Result<Json, String> {
+        let mut response = body.get("txn").cloned().ok_or("it has no \"txn\"")?;
+        make_numbers_exact(&mut response);
+        let request = self.encode(operations);
+        let asked = request["txn"].as_array().map_or(&[][..], Vec::as_slice);
+        let answered = response
+            .as_array()
+            .filter(|steps| steps.iter().all(Json::is_array));
+        let answered = answered.ok_or("its \"txn\" should be the request's list of micro-operations, with the reads filled in")?;
+        let text = |value: &Json| {
+            value
+                .as_str()
+                .map_or_else(|| value.to_string(), str::to_owned)
+        };
+        let matches = |(asked, answered): (&Json, &Json)| {
+            let fields = if asked[0] == "r" { 0..2 } else { 0..3 };
+            fields
+                .into_iter()
+                .all(|at| text(&asked[at]) == text(&answered[at]))
+        };
+        if asked.len() != answered.len() || !asked.iter().zip(answered).all(matches) {
+            return Ok(json!({MISMATCHED: response}));
+        }
+        let has_lists = self.messages == Messages::ListAppend;
+        let results = answered.iter().map(|step| match &step[2] {
+            _ if step[0] != "r" => Ok(Json::Null),
+            Json::Null => Ok(if has_lists { json!([]) } else { Json::Null }),
+            value if value.is_array() == has_lists && !value.is_object() => Ok(value.clone()),
+            _ if has_lists => Err("a read in its \"txn\" should return a list, or null".to_owned()),
+            _ => Err("a read in its \"txn\" should return an integer, or null".to_owned()),
+        });
+        results.collect()
+    }
+
+    /// A write with a read, then reads alone for nodes that do not see their own writes. The first may overtake the write.
+    pub(super) fn probe(self) -> Vec<Map<String, Json>> {
+        let (put, get) = (
+            json!({"op": "put", "key": "0", "value": 1}),
+            json!({"op": "get", "key": "0"}),
+        );
+        vec![
+            self.encode(&json!([put, get])),
+            self.encode(&json!([get])),
+            self.encode(&json!([get])),
+        ]
+    }
+
+    /// Whether the last read of a response returned what this dialect's write leaves.
+    pub(super) fn is_spoken(self, response: &Json) -> bool {
+        let read = response["txn"].as_array().and_then(|steps| steps.last());
+        read.is_some_and(|read| match self.messages {
+            Messages::ListAppend => read[2].as_array().is_some_and(|list| !list.is_empty()),
+            _ => read[2].as_f64().is_some_and(|value| value > 0.0),
+        })
+    }
+
+    pub(super) fn documentation(self) -> Vec<(String, Vec<Field>)> {
+        let request = match self.messages {
+            Messages::ListAppend => {
+                "micro-operations, done in this order: [\"r\", key, null] or [\"append\", key, element]"
+            }
+            _ => "micro-operations, done in this order: [\"r\", key, null] or [\"w\", key, value]",
+        };
+        let response =
+            "the same, with what each read returned; null for a key that was never written";
+        let message = |kind: &str, meaning: &str| {
+            (
+                kind.to_owned(),
+                vec![("txn".to_owned(), "list", meaning.to_owned())],
+            )
+        };
+        vec![message("txn", request), message("txn_ok", response)]
+    }
+}

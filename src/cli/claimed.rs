@@ -1,0 +1,56 @@
+//! The value of `--claim`.
+
+use std::{fmt, str::FromStr};
+
+use sibcheck_checkers::{Claim, transactions::Level};
+
+use super::lists;
+
+/// A claim, or an isolation level. `causal` and `linearizable` are both, and count as claims here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Claimed {
+    Claim(Claim),
+    Level(Level),
+}
+
+impl Claimed {
+    /// The claim for an object that has no isolation levels.
+    pub(super) fn claim(self) -> Result<Claim, String> {
+        match self {
+            Self::Claim(claim) => Ok(claim),
+            Self::Level(level) => Err(format!(
+                "{level} is an isolation level, and these are no transactions of reads, writes and appends; correct --claim"
+            )),
+        }
+    }
+
+    /// The level for transactions.
+    pub(super) fn level(self) -> Result<Level, String> {
+        match self {
+            Self::Level(level) => Ok(level),
+            Self::Claim(claim) => Level::of_claim(claim)
+                .ok_or_else(|| format!("{claim} makes no sense of transactions, which are judged by {}; correct --claim", lists::levels())),
+        }
+    }
+}
+
+impl fmt::Display for Claimed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Claim(claim) => claim.fmt(f),
+            Self::Level(level) => level.fmt(f),
+        }
+    }
+}
+
+impl FromStr for Claimed {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Self, String> {
+        name.parse().map(Self::Claim).or_else(|error| {
+            name.parse()
+                .map(Self::Level)
+                .map_err(|_| format!("{error}; for transactions: {}", lists::levels()))
+        })
+    }
+}

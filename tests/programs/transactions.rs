@@ -1,0 +1,121 @@
+//! Tests programs with transactions: the levels that are found, Maelstrom's options, and nodes that answer wrongly.
+
+#![cfg(target_os = "linux")]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::fs;
+
+use crate::support::{Said, empty_folder, have, of_each, sibcheck};
+
+const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/nodes/python");
+
+#[test]
+fn levels_are_found_and_required() {
+    if !have("python3") {
+        return;
+    }
+    let check = "check --seed 1 --ops 60 --runs 3 --faults none --shrink-for 0s";
+    let test = "test -w txn-rw-register --seed 1 --node-count 2 --concurrency 2n --time-limit 2 --rate 100 --shrink-for 0s";
+    let cases: [(&str, String, i32, &[&str]); 8] = [
+("txn_rw_register.py --key-clocks", "check --seed 1 --ops 300 --clients 15 --keys 9 --groups 3 --runs 20 --faults none --shrink-for 0s".to_owned(), 1, &["VIOLATED: G0"]),
+        (
+            "txn_list_append.py",
+            check.to_owned(),
+            0,
+            &["holds strict-serializable", "--claim LEVEL"],
+        ),
+        (
+            "txn_list_append.py --cached",
+            format!("{check} --claim serializable"),
+            0,
+            &["VALID (claim serializable)", "--claim serializable"],
+        ),
+        (
+            "txn_list_append.py --cached",
+            format!("{check} --claim strict-serializable"),
+            1,
+            &["G-single-item-realtime"],
+        ),
+        ("txn_rw_register.py", check.to_owned(), 0, &["holds causal"]),
+        (
+            "txn_rw_register.py",
+            test.to_owned(),
+            1,
+            &["VIOLATED (claim strict-serializable)"],
+        ),
+        (
+            "txn_rw_register.py",
+            format!(
+                "{test} --consistency-models read-committed --availability total --nemesis partition --key-count 3 --max-txn-length 8"
+            ),
+            0,
+            &[
+                "VALID (claim read-committed)",
+                "--keys 3",
+                "--max-txn-length 8",
+                "ok-fraction 1.000",
+            ],
+        ),
+        (
+            "txn_rw_register.py --silent",
+            format!("{test} --consistency-models read-uncommitted"),
+            1,
+            &["Maelstrom does not check this"],
+        ),
+    ];
+    let folder = empty_folder("transactions-levels");
+    of_each(&cases, |(node, line, code, words)| {
+        let bin = format!("python3 {NODES}/{node}");
+        let line: Vec<&str> = line.split(' ').chain(["--bin", &bin]).collect();
+        Said::by(&mut sibcheck(&folder, &line)).expect(*code, words);
+    });
+}
+
+#[test]
+fn mistakes_in_a_correct_node_are_named() {
+    if !have("python3") {
+        return;
+    }
+    // The compare-and-set cannot succeed and is retried for ever, and meanwhile the node takes no other transaction.
+    let retry = [
+        (r#""from": before"#, r#""from": None"#),
+        (
+            r#"reply(request, {"type": "error", "code": 30, "text": "conflict"})"#,
+            "on_read(read)",
+        ),
+        (
+            r#"call({"type": "read"}, on_read)"#,
+            r#"callbacks or call({"type": "read"}, on_read)"#,
+        ),
+    ];
+    let cases: [(_, &[_], _, _); 3] = [
+        (
+            "altered",
+            &[(r#""txn": done}"#, r#""txn": done[::-1]}"#)],
+            1,
+            "mismatched-response",
+        ),
+        (
+            "scalar",
+            &[(
+                "else database.get(str(key))",
+                "else database.get(str(key), 0)",
+            )],
+            4,
+            "should return a list, or null",
+        ),
+        ("retry", &retry, 4, "livelock"),
+    ];
+    of_each(&cases, |(name, edits, code, words)| {
+        let folder = empty_folder(&format!("transactions-{name}"));
+        let mut text = fs::read_to_string(format!("{NODES}/txn_list_append.py")).unwrap();
+        for (right, wrong) in *edits {
+            assert!(text.contains(right), "{right}");
+            text = text.replace(right, wrong);
+        }
+        fs::write(folder.join("node.py"), text).unwrap();
+        let line = "check --dialect txn-list-append --seed 1 --ops 30 --runs 2 --faults none --shrink-for 0s --bin";
+        let line: Vec<&str> = line.split(' ').chain(["python3 node.py"]).collect();
+        Said::by(&mut sibcheck(&folder, &line)).expect(*code, &[words]);
+    });
+}

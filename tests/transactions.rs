@@ -1,0 +1,249 @@
+//! Tests transactions with the real binary: the control stores, saved findings, files, and plain registers.
+
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::{fs, path::Path};
+
+use serde_json::{Value as Json, json};
+
+use crate::support::{Said, empty_folder, sibcheck};
+
+fn run(folder: &Path, line: &str) -> Said {
+    Said::by(&mut sibcheck(folder, &line.split(' ').collect::<Vec<_>>()))
+}
+
+fn controls_hold_exactly_their_levels(runs: u32) {
+    let folder = empty_folder(&format!("transactions-controls-{runs}"));
+    for (store, holds, fails) in [
+        (
+            "read-committed",
+            json!(["strong-read-committed", "monotonic-read-committed"]),
+            json!(["read-atomic", "snapshot-isolation"]),
+        ),
+        (
+            "snapshot-isolation",
+            json!(["strong-snapshot-isolation"]),
+            json!(["serializable"]),
+        ),
+        ("serializable", json!(["strict-serializable"]), json!([])),
+    ] {
+        let said = run(
+            &folder,
+            &format!("check --store txn:{store} --seed 1 --runs {runs} --format json"),
+        )
+        .expect(0, &[]);
+        let report: Json = serde_json::from_str(&said.stdout).unwrap();
+        assert_eq!(
+            report["stores"][0]["isolation"],
+            json!({"holds": holds, "fails": fails, "undecided": []})
+        );
+    }
+}
+
+#[test]
+fn each_control_holds_exactly_its_levels() {
+    controls_hold_exactly_their_levels(100);
+}
+
+#[test]
+#[ignore = "cargo test --test all transactions::long -- --ignored"]
+fn long_each_control_holds_exactly_its_levels() {
+    controls_hold_exactly_their_levels(20_000);
+}
+
+#[test]
+fn a_write_skew_is_shrunk_saved_drawn_and_replayed() {
+    let folder = empty_folder("transactions-skew");
+    let check =
+        "check --store txn:snapshot-isolation --claim serializable --max-txn-length 6 --seed 1";
+    run(&folder, check).expect(
+        1,
+        &[
+            "G2-item",
+            "(write skew)",
+            "from 100 operations to 2",
+            "--max-txn-length 6",
+        ],
+    );
+    let saved = fs::read_dir(folder.join("sibcheck-results"))
+        .unwrap()
+        .next()
+        .unwrap()
+        .unwrap()
+        .path();
+    let read = |file: &str| fs::read_to_string(saved.join(file)).unwrap();
+    let plan: Json = serde_json::from_str(&read("plan.json")).unwrap();
+    assert_eq!(plan["sibcheck_plan"], 3);
+    assert_eq!(plan["keys"].as_array().unwrap().len(), 2);
+    for client in 0..2 {
+        assert_eq!(
+            plan["clients"][client][0]["act"]["txn"]
+                .as_array()
+                .unwrap()
+                .len(),
+            2
+        );
+    }
+    assert_eq!(read("report.html").matches("rw on key").count(), 2);
+    for line in [
+        "replay plan.json",
+        "replay history.jsonl",
+        "verify history.jsonl",
+    ] {
+        run(&saved, line).expect(1, &["G2-item"]);
+    }
+    run(&saved, "verify history.jsonl --claim snapshot-isolation").expect(0, &[]);
+    run(&saved, "verify history.jsonl --strongest").expect(
+        0,
+        &[
+            "holds strong-snapshot-isolation",
+            "fails serializable (G2-item)",
+            "T1 → T2 (rw)",
+        ],
+    );
+    for (from, to, error) in [
+        ("\"sibcheck_plan\": 3", "\"sibcheck_plan\": 2", "version 3"),
+        ("\"append\",", "\"w\",", "no words for it"),
+    ] {
+        fs::write(
+            saved.join("edited.json"),
+            read("plan.json").replace(from, to),
+        )
+        .unwrap();
+        run(&saved, "replay edited.json").expect(2, &[error]);
+    }
+}
+
+#[test]
+fn options_of_transactions_are_refused_elsewhere() {
+    let folder = empty_folder("transactions-options");
+    for (line, error) in [
+        (
+            "check --store dotted --claim serializable",
+            "takes no other isolation level",
+        ),
+        (
+            "check --store txn:serializable --claim quorum",
+            "makes no sense of transactions",
+        ),
+        ("check --store txn:serializable --nodes 3", "has one node"),
+        (
+            "check --store txn:serializable --max-txn-length 17",
+            "1..=16",
+        ),
+        ("node --store txn:serializable", "is not served"),
+    ] {
+        run(&folder, line).expect(2, &[error]);
+    }
+}
+
+#[test]
+fn a_result_folder_is_judged_by_the_level_of_its_run() {
+    let folder = empty_folder("transactions-folder");
+    run(
+        &folder,
+        "generate list-append --transactions 500 -o history.edn",
+    )
+    .expect(0, &[]);
+    run(&folder, "verify history.edn").expect(0, &["holds strict-serializable"]);
+    run(
+        &folder,
+        "generate list-append --transactions 500 --broken -o history.edn",
+    )
+    .expect(0, &[]);
+    for (options, code, words) in [
+        ("", 1, "G-single-item-realtime"),
+        ("--consistency-models serializable", 0, "claim serializable"),
+    ] {
+        fs::write(
+            folder.join("jepsen.log"),
+            format!("lein run test -w txn-list-append --bin node {options}\n"),
+        )
+        .unwrap();
+        run(&folder, "verify .").expect(code, &[words]);
+    }
+    for format in ["html", "junit", "markdown", "json", "github"] {
+        run(
+            &folder,
+            &format!("verify history.edn --claim strict-serializable --format {format}"),
+        )
+        .expect(1, &["G-single-item-realtime"]);
+    }
+}
+
+/// Each history is a list of `client function key value`, one after the other; `final` is a final read.
+#[test]
+fn plain_registers_are_checked_for_sessions_and_causality() {
+    let folder = empty_folder("transactions-registers");
+    let claims = [
+        "monotonic-reads",
+        "monotonic-writes",
+        "writes-follow-reads",
+        "session",
+        "causal",
+    ];
+    for (history, codes, anomaly) in [
+        (
+            "a write x 1, b read x 1, b write x 2, c final x 2",
+            [0, 0, 0, 0, 0],
+            "VALID",
+        ),
+        (
+            "a write x 1, b read x 1, b read x null",
+            [1, 3, 3, 1, 1],
+            "monotonic reads",
+        ),
+        (
+            "a write x 1, a write x 2, b final x 1",
+            [0, 1, 0, 1, 1],
+            "monotonic writes",
+        ),
+        (
+            "a write x 1, b read x 1, b write x 2, c final x 1",
+            [0, 0, 1, 1, 1],
+            "writes follow reads",
+        ),
+        (
+            "a write x 1, a read x null",
+            [0, 3, 3, 1, 1],
+            "read your writes",
+        ),
+        (
+            "a write x 1, a write y 1, b read y 1, b read x null",
+            [0, 3, 3, 0, 1],
+            "VALID",
+        ),
+    ] {
+        let operations = history.split(", ").zip(0..).map(|(operation, op)| {
+            let [client, function, key, value] = operation.split(' ').collect::<Vec<_>>().try_into().unwrap();
+            let mut line = json!({"op": op, "client": client, "key": key, "invoked_ns": 2 * op, "completed_ns": 2 * op + 1, "status": "ok"});
+            let value: Json = value.parse().unwrap();
+            match function {
+                "final" => line["read"] = json!({"value": value, "final": true}),
+                function => line[function] = json!({"value": value}),
+            }
+            line.to_string()
+        });
+        let lines: Vec<String> = operations.collect();
+        let header = json!({"sibcheck_history": 3, "object": "register", "origin": history, "initial": null, "operations": lines.len()});
+        fs::write(
+            folder.join("h.jsonl"),
+            format!("{header}\n{}\n", lines.join("\n")),
+        )
+        .unwrap();
+        let junit = run(&folder, "verify h.jsonl --claim session --format junit");
+        assert_eq!(
+            junit.stdout.contains("<failure"),
+            codes[3] == 1,
+            "{junit:?}"
+        );
+        for (claim, code) in claims.into_iter().zip(codes) {
+            let said =
+                run(&folder, &format!("verify h.jsonl --claim {claim}")).expect(code, &[claim]);
+            assert!(
+                claim != "session" || said.stdout.contains(anomaly),
+                "{said:?}"
+            );
+        }
+    }
+}
