@@ -6,6 +6,7 @@
 //! ignored. A file that is given by itself may also be a history of any form and name that `verify` reads.
 
 use std::{
+    collections::BTreeSet,
     ffi::OsStr,
     fmt,
     fs::{self, File},
@@ -20,7 +21,7 @@ use serde_json::Value as Json;
 use sibcheck_base::files;
 use sibcheck_campaign::{CheckedRun, RunError, Subject};
 use sibcheck_checkers::{
-    AnyJudged, Claim, History, Invariant, Object, Outcome,
+    Anomaly, AnyJudged, Claim, History, Invariant, Object, Outcome,
     format::{AnyHistory, FormatError, read_recorded},
     history::{Header, OpId, Status},
     import::{self, ImportError},
@@ -430,9 +431,10 @@ fn compare(expected: Option<(Outcome, &[Invariant])>, judged: &Arc<dyn AnyJudged
         .map(|violation| violation.invariant)
         .collect();
     let (outcome, invariants) = expected.unwrap_or((Outcome::Valid, &[]));
+    let anomalies = violations.iter().map(|violation| violation.anomaly);
     Judged {
-        expected: expected.map(|(outcome, invariants)| describe(outcome, invariants)),
-        found: describe(judged.outcome(), &violated),
+        expected: expected.map(|_| describe(outcome, invariants.iter().map(|each| (*each).into()))),
+        found: describe(judged.outcome(), anomalies),
         outcome: judged.outcome(),
         as_expected: judged.outcome() == outcome
             && invariants.iter().all(|name| violated.contains(name)),
@@ -442,11 +444,9 @@ fn compare(expected: Option<(Outcome, &[Invariant])>, judged: &Arc<dyn AnyJudged
 }
 
 /// `violated: dominance, no lost update`.
-fn describe(outcome: Outcome, invariants: &[Invariant]) -> String {
-    let mut names: Vec<Invariant> = invariants.to_vec();
-    names.sort_unstable();
-    names.dedup();
-    let names: Vec<_> = names.into_iter().map(Invariant::name).collect();
+fn describe(outcome: Outcome, anomalies: impl Iterator<Item = Anomaly>) -> String {
+    let names: BTreeSet<_> = anomalies.map(|each| (each.invariant, each.name)).collect();
+    let names: Vec<_> = names.into_iter().map(|(_, name)| name).collect();
     if names.is_empty() {
         outcome.name().to_owned()
     } else {

@@ -171,6 +171,69 @@ fn a_result_folder_is_judged_by_the_level_of_its_run() {
     }
 }
 
+#[test]
+fn small_files_are_judged_as_their_options_say() {
+    let folder = empty_folder("transactions-small");
+    let events = |all: &[(&str, u32, &str)]| {
+        let line = |(kind, process, value): &(&str, u32, &str)| {
+            format!("{{:type :{kind} :f :txn :process {process} :value {value}}}\n")
+        };
+        all.iter().map(line).collect::<String>()
+    };
+    let aborted = events(&[
+        ("ok", 2, "[]"),
+        ("fail", 0, "[[:w :x 1]]"),
+        ("ok", 1, "[[:r :x 1]]"),
+    ]);
+    let zero = events(&[
+        ("ok", 0, "[[:r :x 0] [:w :x 1]]"),
+        ("ok", 0, "[[:r :x 1] [:r :x nil]]"),
+    ]);
+    let register = |all: &[(u32, &str, &str)]| {
+        let lines = all.iter().flat_map(|(process, f, value)| {
+            ["invoke", "ok"].map(|kind| {
+                format!("{{:type :{kind} :f :{f} :process {process} :value {value}}}\n")
+            })
+        });
+        lines.collect::<String>()
+    };
+    let future = register(&[(0, "read", "1"), (0, "write", "1")]);
+    let back = register(&[(0, "write", "1"), (0, "read", "1"), (0, "read", "nil")]);
+    let plume = "# a comment\nw(1,1,0,0)\nr(1,1,1,1)\n".to_owned();
+    for (text, options, code, words) in [
+        (&aborted, "--strongest", 0, "read-committed (G1a)"),
+        (&aborted, "--format markdown", 0, "read-committed"),
+        (
+            &aborted,
+            "--format junit",
+            0,
+            r#"name="fails" value="read-committed (G1a)""#,
+        ),
+        (
+            &aborted,
+            "--claim read-committed --format junit",
+            1,
+            r#"testcase name="G1a""#,
+        ),
+        (&zero, "--claim serializable", 1, "garbage-read"),
+        (&zero, "--claim serializable --initial 0", 1, "internal"),
+        (
+            &zero,
+            "--claim serializable --initial 0 --null unknown",
+            0,
+            "VALID",
+        ),
+        (&future, "--claim causal", 2, "add --initial nil"),
+        (&future, "--claim causal --initial nil", 1, "G1c-process"),
+        (&back, "--claim monotonic-reads", 1, "T1 → T2 (wr)"),
+        (&plume, "--claim causal", 0, "VALID"),
+        (&plume, "--initial 1", 2, "leave --initial and --null out"),
+    ] {
+        fs::write(folder.join("h"), text).unwrap();
+        run(&folder, &format!("verify h {options}")).expect(code, &[words]);
+    }
+}
+
 /// Each history is a list of `client function key value`, one after the other; `final` is a final read.
 #[test]
 fn plain_registers_are_checked_for_sessions_and_causality() {

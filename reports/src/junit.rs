@@ -27,6 +27,7 @@ use super::{
     Checked, Found, Judgement, Proof, Replayed, Report, Verified,
     caveats::caveats,
     conform::{self, CaseResult},
+    levels::Levels,
     writer::{ReportContent, Writer},
 };
 
@@ -114,11 +115,21 @@ fn property(name: &str, value: &impl ToString) -> Property {
     Property::new(name, Outside(value.to_string()).to_string())
 }
 
+/// Properties for the isolation levels that hold and fail, if none was claimed.
+fn levels(levels: Option<Levels>) -> impl Iterator<Item = Property> {
+    let rows = levels.into_iter().flat_map(|levels| levels.outcomes());
+    rows.map(|(label, text)| property(label, &text))
+}
+
 /// A violation as text: a sentence, the operations that prove it, and their relations.
 fn describe(violation: &Violated<'_>) -> String {
     let key = shown::key(violation.key.as_str());
     let timeline = violation.timeline();
-    let mut lines = vec![format!("key {key}: {}", violation.sentence())];
+    let about = match violation.anomaly {
+        anomaly if anomaly == violation.invariant.into() => format!("key {key}"),
+        anomaly => anomaly.to_string(),
+    };
+    let mut lines = vec![format!("{about}: {}", violation.sentence())];
     lines.extend(timeline.moments.iter().map(Moment::line));
     lines.extend(Some(timeline.links).filter(|links| !links.is_empty()));
     lines.join("\n")
@@ -134,13 +145,11 @@ fn invariants(
         let name = invariant.name();
         let violations = found.into_iter().flatten();
         let mine = violations.filter(|violation| violation.invariant == invariant);
-        let named = |violation: &Violated<'_>| match violation.anomaly {
-            anomaly if anomaly == invariant.into() => describe(violation),
-            anomaly => format!("{anomaly}, {}", describe(violation)),
-        };
-        let violations: Vec<String> = mine.map(named).collect();
-        if !violations.is_empty() {
-            let all = violations.join("\n\n");
+        if let Some(first) = mine.clone().next() {
+            let (name, all) = (
+                first.anomaly.name,
+                mine.map(describe).collect::<Vec<_>>().join("\n\n"),
+            );
             return unsuccessful(name, NonSuccessKind::Failure, name, &all);
         }
         if found.is_some_and(|violations| !violations.is_empty()) {
@@ -189,6 +198,7 @@ fn check(checked: &Checked, report: &Report) -> TestSuite {
     if let Some(because) = checked.claim_because() {
         suite.add_property(property("claim because", &because));
     }
+    suite.add_properties(levels(Levels::of_runs(tally)));
     for caveat in caveats(checked) {
         suite.add_property(property("caveat", &caveat));
     }
@@ -277,6 +287,7 @@ fn judged(suite: &mut TestSuite, judgement: &Judgement, remarks: &[Remark]) {
     match &judgement.found {
         Found::Judged(judged) => {
             suite.add_property(property("claim", &judged.claim_name()));
+            suite.add_properties(levels(Levels::of_history(&**judged)));
             suite.add_test_cases(one(&**judged));
         }
         Found::Strongest { history, strongest } => {

@@ -63,6 +63,16 @@ impl Levels {
 
     /// Rows of a report, each with its label.
     pub(super) fn rows(&self) -> Vec<(&'static str, String)> {
+        let mut rows = self.outcomes();
+        rows.push((
+            "claim",
+            "none was given; to require a level: --claim LEVEL".to_owned(),
+        ));
+        rows
+    }
+
+    /// The levels of each outcome that has some, with its label.
+    pub(super) fn outcomes(&self) -> Vec<(&'static str, String)> {
         let names = |levels: &[Level]| {
             levels
                 .iter()
@@ -78,10 +88,6 @@ impl Levels {
             ("holds", names(&self.hold)),
             ("fails", fail.collect::<Vec<_>>().join(", ")),
             ("undecided", names(&self.undecided)),
-            (
-                "claim",
-                "none was given; to require a level: --claim LEVEL".to_owned(),
-            ),
         ];
         rows.into_iter()
             .filter(|(_, text)| !text.is_empty())

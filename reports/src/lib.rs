@@ -30,8 +30,8 @@ pub mod json;
 #[cfg(feature = "command-line")]
 mod junit;
 mod kept;
-#[cfg(feature = "command-line")]
 mod levels;
+#[cfg(feature = "command-line")]
 mod markdown;
 #[cfg(feature = "command-line")]
 mod merge;

@@ -10,7 +10,10 @@ use sibcheck_checkers::{
 
 use crate::exit::Exit;
 
-use super::{Checked, Found, Replayed, Report, Verified, conform, human, writer::ReportContent};
+use super::{
+    Checked, Found, Replayed, Report, Verified, conform, human, levels::Levels,
+    writer::ReportContent,
+};
 
 /// The width of proofs in columns.
 const WIDTH: usize = 100;
@@ -97,6 +100,17 @@ fn first_line(text: &str) -> String {
     Outside(text.lines().next().unwrap_or_default()).to_string()
 }
 
+/// The claim, or the isolation levels that hold and fail if there was none.
+fn claim(name: &str, levels: Option<Levels>) -> String {
+    let Some(levels) = levels else {
+        return format!("claim {name}");
+    };
+    let rows = levels.outcomes().into_iter();
+    rows.map(|(label, text)| format!("{label} {text}"))
+        .collect::<Vec<_>>()
+        .join("; ")
+}
+
 /// The first violation in a sentence.
 fn headline(judged: &dyn AnyJudged) -> Option<String> {
     let violations = judged.violations();
@@ -118,8 +132,8 @@ fn check(checked: &Checked, report: &Report) -> Item {
     let repeat = format!("repeat with: {}", Outside(command));
     let runs: u64 = checked.tally.outcomes.values().sum();
     let held = format!(
-        "claim {}: {} with {}",
-        checked.claim_name(),
+        "{}: {} with {}",
+        claim(checked.claim_name(), Levels::of_runs(&checked.tally)),
         count(runs, "run"),
         count(checked.tally.operations, "operation")
     );
@@ -188,7 +202,7 @@ fn verify(verified: &Verified) -> Item {
     }
     let (line, details) = match &judgement.found {
         Found::Judged(judged) => {
-            let claim = format!("claim {}", judged.claim_name());
+            let claim = claim(judged.claim_name(), Levels::of_history(&**judged));
             let line = headline(&**judged).unwrap_or(claim);
             (line, verdict(&**judged))
         }

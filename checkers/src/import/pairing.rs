@@ -147,12 +147,10 @@ impl Operations {
         // Jepsen also reports these without an invocation.
         let stands_alone = self.states[client as usize].waits_for.is_none()
             && (event.kind != Kind::Invoke
-                && event
-                    .value
-                    .as_deref()
-                    .map(Raw)
-                    .and_then(first_verb)
-                    .is_some()
+                && event.value.as_deref().map(Raw).is_some_and(|value| {
+                    let is_empty = value.is_array() && value.items().next().is_none();
+                    first_verb(value).is_some() || is_empty && event.function == Some(Function::Txn)
+                })
                 || matches!(
                     event.function,
                     Some(

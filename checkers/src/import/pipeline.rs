@@ -169,6 +169,13 @@ pub(super) fn read(
         .fill_buf()
         .map_err(|source| ImportError::Io { line: 1, source })?;
     if let Some(syntax) = sessions::Syntax::detect(beginning).filter(|_| any_object) {
+        if known.initial.is_some() || known.null_is_unknown {
+            return Err(ImportError::Fault(Fault {
+                line: 1,
+                problem: format!("{} defines the initial value itself", syntax.name()),
+                remedy: "leave --initial and --null out",
+            }));
+        }
         return read_sessions(reader, syntax, origin);
     }
     let format = Format::detect(beginning).filter(|format| *format != Format::Sibcheck);

@@ -29,7 +29,7 @@ fn lines(text: &str) -> impl Iterator<Item = (u64, &str)> {
     let ends = memchr::memchr_iter(b'\n', text.as_bytes()).chain([text.len()]);
     let lines = (1..)
         .zip(ends.map(move |end| text[std::mem::replace(&mut start, end + 1)..end].trim_ascii()));
-    lines.filter(|(_, line)| !line.is_empty() && !line.starts_with("//"))
+    lines.filter(|(_, line)| !line.is_empty() && !line.starts_with("//") && !line.starts_with('#'))
 }
 
 /// A micro-operation: whether it writes, its key and its value.
@@ -267,10 +267,7 @@ impl Sessions {
                 .map(|name| name.as_str().to_owned())
                 .collect()
         };
-        let clients = names
-            .iter()
-            .map(|name| format!("session {name}").into())
-            .collect();
+        let clients = names.iter().map(|name| format!("s{name}").into()).collect();
         self.builder
             .finish(origin.to_owned(), clients, self.operations, false)
     }

@@ -51,6 +51,10 @@ struct Interpreter {
     operations: Vec<history::Operation<Transaction>>,
     /// Whether any transaction was recorded with its invocation.
     has_real_time: bool,
+    /// The JSON text that stands for an empty register, besides null.
+    initial: Option<String>,
+    /// Whether a read of null says nothing.
+    null_is_unknown: bool,
 }
 
 fn steps(value: Raw<'_>) -> Option<SmallVec<[Step<'_>; 4]>> {
@@ -93,10 +97,15 @@ impl Interpreter {
             } else {
                 &key
             };
+            let is_initial = self.initial.as_deref() == Some(value.0);
             let added = match verb {
+                Verb::Write if is_initial => self.builder.write(key, "null"),
+                Verb::Read if self.null_is_unknown && value.is_null() => continue,
                 Verb::Write => self.builder.write(key, value.0),
                 Verb::Append => self.builder.append(key, value.0),
-                Verb::Read if !is_ok || value.is_null() => self.builder.read(key, None),
+                Verb::Read if !is_ok || value.is_null() || is_initial => {
+                    self.builder.read(key, None)
+                }
                 Verb::Read if value.is_array() => self
                     .builder
                     .read_list(key, value.items().map(|element| element.0)),
@@ -187,13 +196,17 @@ pub(super) fn interpret(all: &mut Operations, is_bank: bool, settings: &Settings
     } else {
         Interpreter::add
     };
-    let mut interpreter = all.interpret(Interpreter::default, add);
+    let start = || Interpreter {
+        initial: settings.initial.as_ref().map(ToString::to_string),
+        null_is_unknown: settings.known.null_is_unknown,
+        ..Interpreter::default()
+    };
+    let mut interpreter = all.interpret(start, add);
     // In proofs a bare number would look like a value.
     let named = |name: &Name| {
-        name.as_str().parse::<u64>().map_or_else(
-            |_| name.clone(),
-            |number| format!("process {number}").into(),
-        )
+        name.as_str()
+            .parse::<u64>()
+            .map_or_else(|_| name.clone(), |number| format!("p{number}").into())
     };
     let mut clients: Vec<Name> = all.clients.names.iter().map(named).collect();
     for (at, operation) in interpreter.operations.iter_mut().enumerate() {
@@ -215,6 +228,7 @@ pub(super) fn interpret(all: &mut Operations, is_bank: bool, settings: &Settings
         builder,
         operations,
         has_real_time,
+        ..
     } = interpreter;
     builder.finish(
         settings.origin.to_owned(),

@@ -73,7 +73,7 @@ pub(super) fn cycle(index: &Index<'_>, level: Level) -> Option<Proof> {
     let Forcing { graph, stale, .. } = forcing;
     let edges = stale.map_or_else(
         || graph.cycle(false, |_| true),
-        |stale| closed_by(index, stale),
+        |stale| closed_by(index, level, stale),
     );
     drop(graph);
     edges.map(|edges| {
@@ -83,7 +83,8 @@ pub(super) fn cycle(index: &Index<'_>, level: Level) -> Option<Proof> {
         let paths = forced.take(MAX_EXPLAINED).filter_map(|edge| {
             closed_by(
                 index,
-                Arc::new(edge.reader?.0, edge.from.0, Dependency::Rw, NONE),
+                level,
+                Arc::new(edge.reader?.0, edge.from.0, Dependency::Rw, edge.key?),
             )
         });
         let mut seen = Vec::new();
@@ -101,10 +102,20 @@ pub(super) fn cycle(index: &Index<'_>, level: Level) -> Option<Proof> {
     })
 }
 
-/// The shortest cycle of wr, session order and one more arc.
-fn closed_by(index: &Index<'_>, arc: Arc) -> Option<Vec<Edge>> {
+/// The shortest cycle of wr, session order and an arc from a reader to a writer that it had seen.
+fn closed_by(index: &Index<'_>, level: Level, arc: Arc) -> Option<Vec<Edge>> {
     let mut graph = visibility(index, Order::Session);
     graph.arcs.retain(is_causal);
+    if level.guarantees == Some(Claim::MonotonicReads) {
+        // Only an earlier read counts, even if the client wrote the value itself.
+        let client = |at: u32| index.history.operations[at as usize].client;
+        let has_read_it = |at: u32| index.reads(at).iter().any(|read| read.writer == arc.to);
+        let earlier =
+            (0..arc.from).rfind(|at| client(*at) == client(arc.from) && has_read_it(*at))?;
+        graph.arcs.clear();
+        graph.add(arc.to, earlier, Dependency::Wr, arc.key);
+        graph.add(earlier, arc.from, Dependency::Process, NONE);
+    }
     graph.arcs.push(arc);
     graph.cycle(false, |_| true)
 }

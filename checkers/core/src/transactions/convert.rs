@@ -10,6 +10,7 @@ use crate::{
     claim::Claim,
     history::{self, Actions, Clock, Operation, Status},
     registers::{self, history::Action},
+    shown,
 };
 
 /// The field of a recorded result that holds a response with other micro-operations than its request.
@@ -30,6 +31,11 @@ pub enum NotTransactions {
         "it has appends, and only reads, writes and compare-and-sets can be checked for this claim"
     )]
     Appends,
+    /// The initial value is also written, so that a read of it does not tell its writer.
+    #[error(
+        "{0} is taken for the initial value and is also written, so a read of it does not tell its writer; if the registers start empty, add --initial nil"
+    )]
+    WrittenInitial(String),
 }
 
 fn convert<A: Actions>(
@@ -126,7 +132,7 @@ pub fn check_registers(
     max_steps: u64,
 ) -> Result<Judged<Transaction>, NotTransactions> {
     let tables = &source.tables;
-    // The initial value stands for an empty key, so writing it is a delete.
+    // The initial value stands for an empty key.
     let text = |value: u32| match &tables.values[value as usize] {
         _ if value == tables.initial => None,
         Json::Null => Some("nil".to_owned()),
@@ -148,6 +154,10 @@ pub fn check_registers(
             builder.read(key, text(value).as_deref())?;
         }
         if let Some(value) = written {
+            let json = &tables.values[value as usize];
+            if value == tables.initial && !json.is_null() {
+                return Err(NotTransactions::WrittenInitial(shown::value(json)));
+            }
             builder.write(key, text(value).as_deref().unwrap_or("null"))?;
         }
         Ok(builder

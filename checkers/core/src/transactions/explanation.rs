@@ -246,7 +246,7 @@ pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> St
                 read(edge.to, Some(edge.from))
             ),
             Dependency::Rw => format!(
-                "{}, and later {}",
+                "{}, so it did not see that {}",
                 read(edge.from, None),
                 first_write(edge.to)
             ),

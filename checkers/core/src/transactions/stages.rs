@@ -42,7 +42,8 @@ impl<'h> Checker<'h> {
             .committed()
             .map(|reader| index.reads(reader).len() as u64)
             .sum();
-        let reads = reads + u64::from(index.has_ambiguous_reads);
+        // The index leaves out ambiguous reads and anomalous ones.
+        let reads = reads + u64::from(index.has_ambiguous_reads || !index.locals.is_empty());
         let mut exercised = Exercised::default();
         exercised.add(Invariant::NoThinAir, reads);
         exercised.add(Invariant::NoLostUpdate, self.final_reads.reads);
