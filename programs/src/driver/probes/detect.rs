@@ -320,11 +320,19 @@ impl Prober {
                 let mut outcome = Outcome::NoResponse;
                 for attempt in 0..attempts {
                     for (at, body) in probe.iter().enumerate() {
-                        let response = if W::AGREES_FIRST {
-                            cluster.request(attempt % nodes, body, timeout)?
-                        } else {
-                            cluster.request_all(0..nodes, body, timeout)?
-                        };
+                        let mut response = None;
+                        // A store may abort any transaction, even without a conflict.
+                        for _ in 0..ROUNDS {
+                            response = if W::AGREES_FIRST {
+                                cluster.request(attempt % nodes, body, timeout)?
+                            } else {
+                                cluster.request_all(0..nodes, body, timeout)?
+                            };
+                            let code = response.as_ref().and_then(ErrorCode::of);
+                            if !matches!(code, Some(ErrorCode::Abort | ErrorCode::TxnConflict)) {
+                                break;
+                            }
+                        }
                         let Some(response) = response else {
                             continue;
                         };
