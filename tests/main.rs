@@ -20,6 +20,7 @@ mod parts;
 mod plans;
 mod raft;
 mod readme;
+mod regions;
 mod registry;
 mod released;
 mod reports;

@@ -28,6 +28,12 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         let folder = empty_folder("registry");
         let run = |words: &[&str]| Said::by(&mut sibcheck(&folder, words));
         let check = ["check", "--store", &name, "--seed", "1", "--runs", "200"];
+        // Findings about transactions go by the names of their anomalies.
+        let breaks = if store.dialect().is_some() {
+            "T1"
+        } else {
+            breaks
+        };
         run(&check).expect(1, &[&format!("{name}: VIOLATED"), breaks]);
 
         let mut saved = fs::read_dir(folder.join("sibcheck-results")).unwrap();
@@ -35,9 +41,13 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         let replay = ["replay", plan.to_str().unwrap()];
         run(&replay).expect(1, &[breaks]);
         let text = fs::read_to_string(&plan).unwrap();
+        let is_its_own = |other: &Store| {
+            (other.profile(), other.dialect()) == (store.profile(), store.dialect())
+        };
+        let correct = Store::all().find(is_its_own).unwrap();
         let refused = read_plan(&text).unwrap_err().to_string();
         assert!(refused.contains("PlanFile"), "{refused}");
-        fs::write(&plan, text.replace(&name, &store.profile().to_string())).unwrap();
+        fs::write(&plan, text.replace(&name, &correct.to_string())).unwrap();
         assert_ne!(run(&replay).code, Some(1), "the correct store violates it");
 
         for (shard, file) in [("1/2", "1.json"), ("2/2", "2.json")] {

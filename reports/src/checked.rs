@@ -103,8 +103,12 @@ impl Checked {
     /// The name of the claim or isolation level that was checked.
     pub(super) fn claim_name(&self) -> &'static str {
         match self.shape.program.as_ref().and_then(Dialect::transactions) {
-            Some(options) if options.isolation.is_some() || options.is_maelstrom() => {
-                options.isolation.unwrap_or(Level::READ_UNCOMMITTED).name()
+            Some(options)
+                if options.isolation.is_some()
+                    || options.is_maelstrom()
+                    || options.is_store_task() =>
+            {
+                options.level().unwrap_or(Level::READ_UNCOMMITTED).name()
             }
             _ => self.shape.claim.name(),
         }
@@ -126,7 +130,9 @@ impl Checked {
     /// Why the store promises the claim, if that follows from its quorums.
     pub fn claim_because(&self) -> Option<String> {
         let (store, nodes, claim) = (self.store?.profile(), self.shape.nodes, self.shape.claim);
-        let because = store.claim_because(nodes)?;
+        let because = store
+            .claim_because(nodes)
+            .filter(|_| self.shape.program.is_none())?;
         if claim == store.claim(nodes) {
             return Some(because);
         }

@@ -170,7 +170,19 @@ impl Report {
             for line in lines {
                 match line {
                     Compared::Other { fields, .. } => {
-                        pointers.extend(fields.iter().map(|field| field.pointer.clone()));
+                        let shown = |value: &Option<_>| {
+                            value
+                                .as_ref()
+                                .map_or("nothing".to_owned(), ToString::to_string)
+                        };
+                        pointers.extend(fields.iter().map(|field| {
+                            format!(
+                                "{}: expected {}, got {}",
+                                field.pointer,
+                                shown(&field.expected),
+                                shown(&field.got)
+                            )
+                        }));
                     }
                     Compared::Missing(_) => pointers.push("a line that did not come".to_owned()),
                     Compared::Unexpected(_) => pointers.push("a line more".to_owned()),
@@ -181,7 +193,7 @@ impl Report {
         pointers.sort();
         pointers.dedup();
         self.notes
-            .push(format!("{sample}: {}", pointers.join(", ")));
+            .push(format!("{sample}: {}", pointers.join("; ")));
     }
 }
 

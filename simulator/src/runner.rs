@@ -27,7 +27,9 @@ use crate::{
         self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Happening, Nanos,
         Purpose, Random, Simulation, Traced, Traffic,
     },
-    workloads::{Call, Clients, Heard, Invocation, Request, RetryTarget, RunSetup, Workload},
+    workloads::{
+        Act, Call, Clients, Heard, Invocation, Request, RetryTarget, RunSetup, Workload, calls,
+    },
 };
 
 /// The maximum number of retries of one request. Nodes need a while to elect a leader.
@@ -357,7 +359,10 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             operations: capacity,
             clocks_agree: plan.time != Time::Lockstep,
         };
-        let client_state = W::Clients::new(setup, nodes.behaviour());
+        let mut client_state = W::Clients::new(setup, nodes.behaviour());
+        plan.program
+            .iter()
+            .for_each(|dialect| client_state.speak(dialect));
         let mut header = Header {
             origin: plan.origin.clone(),
             claim: Some(plan.claim),
@@ -883,7 +888,18 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             .arrived(op, &self.history.operations, &knowledge);
         let step = self.steps.get(op.at());
         let step = step.map(|(client, step)| &self.plan.clients[*client][*step]);
-        if step.is_some_and(|step| step.act.alone().is_some()) {
+        if let Some(Act::Calls(calls::Act {
+            fault_point: Some(point),
+            ..
+        })) = step.map(|step| step.act)
+        {
+            if self
+                .waiting_client(op)
+                .is_some_and(|client| self.client_state.is_decisive(client))
+            {
+                self.simulation.note_commit(node, point);
+            }
+        } else if step.is_some_and(|step| step.act.alone().is_some()) {
             self.simulation.note_write(node);
         }
     }
@@ -1026,6 +1042,28 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         true
     }
 
+    /// Sends the next request of an operation after a pause, in which the requests of other clients come between.
+    fn continue_operation(&mut self, Call { client, op, .. }: Call, request: W::Ask) {
+        let step = self
+            .steps
+            .get(op.at())
+            .filter(|_| self.stage == Stage::Working);
+        let pause = step.and_then(
+            |(client, step)| match self.plan.clients[*client][*step].act {
+                Act::Calls(act) => act.pause_ns,
+                _ => None,
+            },
+        );
+        let at = self.simulation.now() + pause.unwrap_or_default();
+        self.clients[client].retry = Some(RetryState {
+            request,
+            retries_left: 0,
+            deadline: at + self.timeout(),
+            may_be_in_flight: false,
+        });
+        self.simulation.set_alarm(at, Alarm::Retry(op).pack());
+    }
+
     fn resend(&mut self, client: usize, op: OpId) {
         let deadline = self.simulation.now() + self.timeout();
         let identity = self.clients[client].identity;
@@ -1039,7 +1077,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     /// Delivers a response to the client with this identity.
     fn handle_response(&mut self, identity: u32, message: N::Message) {
         let owner = self.identity_owners[identity as usize] as usize;
-        let Some((op, reply)) = self.nodes.reply(identity, message) else {
+        let Some((op, mut reply)) = self.nodes.reply(identity, message) else {
             return;
         };
         let op = OpId(op);
@@ -1056,12 +1094,15 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         {
             return;
         }
-        let operation = &mut self.history.operations[op.at()];
         let call = Call {
             client: owner,
-            key: operation.key,
+            key: self.history.operations[op.at()].key,
             op,
         };
+        if let Some(request) = self.client_state.follow_up(call, &mut reply) {
+            return self.continue_operation(call, request);
+        }
+        let operation = &mut self.history.operations[op.at()];
         let retry = self.clients[owner].retry.as_ref();
         let may_be_in_flight = retry.is_some_and(|retry| retry.may_be_in_flight);
         match self

@@ -292,6 +292,14 @@ pub(super) fn shape_of_store(arguments: &Arguments, store: Store) -> Result<Shap
     let Some(dialect) = store.dialect().and_then(|name| name.parse().ok()) else {
         return shape(arguments, Some(store.profile()));
     };
+    if store.isolation().is_none() {
+        return shape_of(
+            arguments,
+            Some(store.profile()),
+            Some(dialect),
+            nodes(arguments, Some(store.profile()))?,
+        );
+    }
     if arguments.nodes.is_some_and(|nodes| nodes > 1) {
         return Err(Failure::usage(format!(
             "the store {store} has one node; leave --nodes out"
@@ -402,7 +410,7 @@ fn shape_of(
             || arguments.max_txn_length.is_some()
         {
             return Err(Failure::usage(format!(
-                "the store {store} takes no other isolation level and no --max-txn-length; those named txn:… do"
+                "the store {store} takes no other isolation level and no --max-txn-length; raft:2pc and those named txn:… do"
             )));
         }
     }

@@ -1,18 +1,31 @@
 //! `sibcheck demo`: shows a store at work, or takes commands for it.
 
-use std::io::{self, IsTerminal};
+use std::{
+    fmt::Display,
+    io::{self, IsTerminal},
+};
 
+use clap::builder::PossibleValuesParser;
 use sibcheck_checkers::{Outcome, outside::Outside};
 use sibcheck_demo::{
-    COMMANDS, MOST_NODES, Play, Playable, Session, SteppedCluster, Usage, Wrong, play_script, raft,
+    Answer, COMMANDS, MOST_NODES, Play, Playable, Session, SteppedCluster, Usage, Wrong,
+    play_script, raft,
+    transactions::{self, Console, SCENES},
 };
 use sibcheck_reports::words::wrapped;
 use sibcheck_stores::Store;
 
 use super::{
     Exit, Failure, output,
-    prompt::{Line, Lines},
+    prompt::{AnySchema, Line, Lines},
 };
+
+fn console_commands() -> Vec<&'static str> {
+    transactions::COMMANDS
+        .iter()
+        .filter_map(|(usage, _)| usage.split(' ').next())
+        .collect()
+}
 
 fn after_help() -> String {
     let names = |commands: &[Usage]| {
@@ -22,10 +35,12 @@ fn after_help() -> String {
     let about = format!(
         "The nodes are the reference store's own, in the simulation in which it is checked: time is virtual, \
          and the same commands always give the same answers.\n\n\
-         --interactive takes {} and help. With --store raft it takes {} and help. Where standard input is no \
+         --interactive takes {} and help. With --store raft it takes {} and help, \
+         and after the command transactions {}. Where standard input is no \
          terminal, commands are read from it, and one that is wrong makes the exit code 2.",
         names(&COMMANDS),
-        names(&raft::COMMANDS)
+        names(&raft::COMMANDS),
+        console_commands().join(", ")
     );
     format!("{about}\n\n{EXAMPLES}")
 }
@@ -35,6 +50,7 @@ Examples:
   sibcheck demo                                    a scripted play, with what there is to see
   sibcheck demo --store dynamo:3-1-1 --nodes 4     the same with other quorums
   sibcheck demo --store raft                       how nodes elect a leader and agree on a log
+  sibcheck demo --store raft --scene write-skew    one scene of transactions and regions
   sibcheck demo --interactive                      your own
   sibcheck demo --interactive --store faulty:hint-written-anew
   sibcheck demo --interactive < commands.txt";
@@ -46,6 +62,10 @@ pub(super) struct Arguments {
     /// Take commands instead of playing the script
     #[arg(long, short)]
     interactive: bool,
+
+    /// Play one scene of transactions and regions on the store raft; --interactive then goes on from its end
+    #[arg(long, value_name = "NAME", value_parser = PossibleValuesParser::new(SCENES.iter().map(|scene| scene.name)))]
+    scene: Option<String>,
 
     /// Nodes of the cluster: n1, n2 and so on
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=i64::from(MOST_NODES)))]
@@ -70,6 +90,9 @@ pub(super) fn demo(arguments: &Arguments) -> Result<Exit, Failure> {
             "the demo cannot play {store}; try `sibcheck check --store {store}`"
         ))
     };
+    if arguments.scene.is_some() || store.dialect().is_some() && store.isolation().is_none() {
+        return show_transactions(arguments);
+    }
     let store = store.released().ok_or_else(unplayable)?;
     if store.has_registers() {
         let play = raft::Play::new(store, nodes, seed).map_err(|refused| usage(&refused))?;
@@ -81,6 +104,51 @@ pub(super) fn demo(arguments: &Arguments) -> Result<Exit, Failure> {
 
 fn usage(wrong: &dyn std::fmt::Display) -> Failure {
     Failure::usage(wrong.to_string())
+}
+
+/// Plays scenes of transactions, or takes their commands.
+fn show_transactions(arguments: &Arguments) -> Result<Exit, Failure> {
+    let Arguments {
+        store,
+        nodes,
+        interactive,
+        ..
+    } = *arguments;
+    if !store.profile().has_registers() {
+        return Err(Failure::usage(format!(
+            "the store {store} has no scenes; add --store raft"
+        )));
+    }
+    // A planted bug of Raft itself needs faults that these scenes do not have.
+    let store = if store.dialect().is_some() {
+        store
+    } else {
+        Store::of_transactions()
+    };
+    let is_chosen = |name: &str| {
+        arguments
+            .scene
+            .as_ref()
+            .map_or(!interactive, |chosen| chosen == name)
+    };
+    let mut last = None;
+    for scene in SCENES.iter().filter(|scene| is_chosen(scene.name)) {
+        if nodes < 3 {
+            return Err(Failure::usage(
+                "a scene needs at least 3 nodes; correct --nodes",
+            ));
+        }
+        let gap = if last.is_some() { "\n" } else { "" };
+        let text = scene
+            .play(last.insert(Console::new(store, nodes)), output::width())
+            .map_err(Failure::usage)?;
+        output::print(&format!("{gap}{}\n{text}", scene.title))?;
+    }
+    if !interactive {
+        return Ok(Exit::Holds);
+    }
+    let mut prompt = Prompt::open()?;
+    prompt.run_console(last.unwrap_or_else(|| Console::new(store, nodes)))
 }
 
 /// Plays a script on a cluster and returns its text and the verdict.
@@ -102,51 +170,102 @@ fn show<N: Playable>(
 
 /// Answers commands until the input ends or `quit`.
 fn converse<N: Playable>(mut session: Session<N>) -> Result<Exit, Failure> {
-    let play = session.play();
+    let (store, nodes) = (session.play().store(), session.play().nodes());
+    let has_transactions = store.has_registers();
+    let names = match nodes {
+        1 => "the node n1".to_owned(),
+        nodes => format!("nodes n1 to n{nodes}"),
+    };
     output::print(&format!(
-        "{} of the store {}; help tells the commands, quit ends it\n",
-        match play.nodes() {
-            1 => "the node n1".to_owned(),
-            nodes => format!("nodes n1 to n{nodes}"),
-        },
-        play.store()
+        "{names} of the store {store}; help tells the commands, quit ends it\n"
     ))?;
-    let typed = io::stdin().is_terminal() && io::stdout().is_terminal();
-    let mut lines = Lines::open(typed)?;
-    let mut exit = Exit::Holds;
-    loop {
-        let prompt = format!("{}> ", Outside(session.client()));
-        let answer = match lines.next(&prompt, session.play())? {
-            Line::Of(line) => {
-                if !typed {
-                    output::print(&format!("{prompt}{}\n", Outside(&line)))?;
+    if has_transactions {
+        output::print("transactions switches to the commands of transactions and regions\n")?;
+    }
+    let mut prompt = Prompt::open()?;
+    while let Some(line) = prompt.next(session.client(), || AnySchema::of(session.play()))? {
+        if has_transactions && line.trim() == "transactions" {
+            return prompt.run_console(Console::correct(nodes));
+        }
+        let answer = session.answer(&line, output::width());
+        if prompt.show(answer.map_err(|wrong| wrong.to_string()))? {
+            break;
+        }
+    }
+    Ok(prompt.exit)
+}
+
+/// Reads commands and shows their answers.
+struct Prompt {
+    lines: Lines,
+    is_typed: bool,
+    exit: Exit,
+}
+
+impl Prompt {
+    fn open() -> Result<Self, Failure> {
+        let is_typed = io::stdin().is_terminal() && io::stdout().is_terminal();
+        Ok(Self {
+            lines: Lines::open(is_typed)?,
+            is_typed,
+            exit: Exit::Holds,
+        })
+    }
+
+    /// The next command; `None` at the end of the input.
+    fn next(
+        &mut self,
+        name: impl Display,
+        words: impl Fn() -> AnySchema,
+    ) -> Result<Option<String>, Failure> {
+        let prompt = format!("{}> ", Outside(name));
+        loop {
+            match self.lines.next(&prompt, &words)? {
+                Line::Of(line) => {
+                    if !self.is_typed {
+                        output::print(&format!("{prompt}{}\n", Outside(&line)))?;
+                    }
+                    return Ok(Some(line));
                 }
-                let answer = session.answer(&line, output::width());
-                answer.map_err(|wrong| wrong.to_string())
+                Line::Wrong(what) => _ = self.show(Err(what))?,
+                Line::Dropped => {}
+                Line::End => return Ok(None),
             }
-            Line::Wrong(what) => Err(what),
-            Line::Dropped => continue,
-            Line::End => return Ok(exit),
-        };
+        }
+    }
+
+    /// Shows an answer or an error. Returns whether the session ends.
+    fn show(&mut self, answer: Result<Answer, String>) -> Result<bool, Failure> {
         match answer {
             Ok(answer) => {
                 output::print(&answer.text)?;
-                exit = answer
+                self.exit = answer
                     .outcome
-                    .map_or(exit, |outcome| exit.and(outcome.into()));
-                if answer.ends {
-                    return Ok(exit);
-                }
+                    .map_or(self.exit, |outcome| self.exit.and(outcome.into()));
+                Ok(answer.ends)
             }
             Err(wrong) => {
                 let told = format!("error: {}", Outside(wrong));
                 let told = wrapped(&told, "  ", "      ", output::width());
                 let error = output::bold_red("error");
                 output::print(&(told.replacen("error", &error, 1) + "\n"))?;
-                if !typed {
-                    exit = exit.and(Exit::Usage);
+                if !self.is_typed {
+                    self.exit = self.exit.and(Exit::Usage);
                 }
+                Ok(false)
             }
         }
+    }
+
+    fn run_console(&mut self, mut console: Console) -> Result<Exit, Failure> {
+        output::print(
+            "transactions and regions, on a cluster of their own; help lists the commands\n",
+        )?;
+        while let Some(line) = self.next("", || AnySchema::of_commands(console_commands()))? {
+            if self.show(console.answer(&line, output::width()))? {
+                break;
+            }
+        }
+        Ok(self.exit)
     }
 }

@@ -46,7 +46,7 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn node(arguments: &Arguments) -> Result<Exit, Failure> {
-    if arguments.store.dialect().is_some() {
+    if arguments.store.isolation().is_some() {
         let store = arguments.store;
         return Err(Failure::usage(format!(
             "the store {store} is not served; it runs only in `sibcheck check --store {store}`"

@@ -52,22 +52,22 @@ impl Lines {
         Ok(Self::Typed(Box::new(editor)))
     }
 
-    /// Reads the next line. At a prompt, the names in `play` are offered as completions.
+    /// Reads the next line. At a prompt, `words` are offered as completions.
     ///
     /// # Errors
     ///
     /// When reading fails, or a line is too long.
-    pub(super) fn next<N: Playable>(
+    pub(super) fn next(
         &mut self,
         prompt: &str,
-        play: &SteppedCluster<N>,
+        words: impl FnOnce() -> AnySchema,
     ) -> Result<Line, Failure> {
         let editor = match self {
             Self::Read(input) => return read(input),
             Self::Typed(editor) => editor,
         };
-        if let Some(words) = editor.helper_mut() {
-            *words = AnySchema::of(play);
+        if let Some(offered) = editor.helper_mut() {
+            *offered = words();
         }
         match editor.readline(prompt) {
             Ok(line) => Ok(Line::Of(line)),
@@ -116,8 +116,16 @@ pub(super) struct AnySchema {
 }
 
 impl AnySchema {
+    /// These commands alone.
+    pub(super) const fn of_commands(commands: Vec<&'static str>) -> Self {
+        Self {
+            commands,
+            others: Vec::new(),
+        }
+    }
+
     /// The names of nodes, keys and clients, and the options of commands.
-    fn of<N: Playable>(play: &SteppedCluster<N>) -> Self {
+    pub(super) fn of<N: Playable>(play: &SteppedCluster<N>) -> Self {
         let nodes = (0..play.nodes()).map(|node| node_name(node).to_string());
         let given = play.keys().iter().chain(play.clients());
         // Names that need quotes are not offered.

@@ -15,6 +15,7 @@ pub mod dynamo_messages;
 pub mod histories;
 pub mod importers;
 pub mod protocol_decode;
+pub mod regions;
 pub mod reports;
 pub mod transactions;
 
@@ -24,13 +25,14 @@ pub use sibcheck_clocks::laws as clock_merge;
 pub type Target = fn(&[u8]);
 
 /// Every target by the name it has under `fuzz/fuzz_targets/` and `corpora/fuzz/`.
-pub const TARGETS: [(&str, Target); 8] = [
+pub const TARGETS: [(&str, Target); 9] = [
     ("clock_merge", clock_merge::run),
     ("cluster_plan", cluster_plan::run),
     ("dynamo_messages", dynamo_messages::run),
     ("histories", histories::run),
     ("importers", importers::run),
     ("protocol_decode", protocol_decode::run),
+    ("regions", regions::run),
     ("reports", reports::run),
     ("transactions", transactions::run),
 ];

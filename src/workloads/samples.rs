@@ -45,6 +45,12 @@ samples! {
     "transactions": "transactions-put-and-get";
     "txn-list-append": "txn-list-append-appends-and-reads";
     "txn-rw-register": "txn-rw-register-writes-and-reads";
+    "store-occ": "store-occ-commits", "store-occ-aborts";
+    "store-mvcc": "store-mvcc-reads-the-past";
+    "store-regions": "store-regions-put-and-split";
+    "store-2pc-occ": "store-2pc-occ-commits";
+    "store-2pc-snapshots": "store-2pc-snapshots-reads";
+    "store-2pc-transactions": "store-2pc-transactions-execute";
 }
 
 /// The samples of the dialect of this name; none when there are none.

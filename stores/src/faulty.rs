@@ -9,7 +9,7 @@ use sibcheck_clocks::DvvSet;
 
 use super::{
     DotCounter, DottedRules, ReplicaRules, Sibling, VersionedRules, dotted::dot_after,
-    dynamo::Rules, raft::Safeguard,
+    dynamo::Rules, safeguards::Safeguard,
 };
 use steps::{
     advance_first_parent, advance_server_entry, append, keep_the_arrival, one_of_each_value, union,

@@ -5,7 +5,7 @@
 //! vector clocks, [`DottedStore`] by dotted version vectors. A delete writes a tombstone, which the stores
 //! treat like any other value (`V` says which values are tombstones), so that no late replica can undo a
 //! delete. [`Replica`] makes either store a node of a fully replicated cluster, a [`StoreNode`]. [`dynamo`]
-//! is a store in which each key has a few owners. [`raft`] keeps one value a key, and all nodes agree on its order.
+//! is a store in which each key has a few owners. `regions` is a transactional store with a [`raft`] group for each key range.
 //! [`Store`] names each of them, and each planted bug: a small change to one of these stores.
 
 #![cfg_attr(
@@ -25,9 +25,12 @@ mod node;
 #[path = "../../tests/support/property_tests.rs"]
 mod property_tests;
 pub mod raft;
+#[doc(hidden)]
+pub mod regions;
 mod registry;
 mod replica;
 mod requests;
+mod safeguards;
 mod siblings;
 mod storage;
 mod store;

@@ -12,7 +12,8 @@ use crate::{
         Mutation::{self, Nothing, Omit, Reconfigure, Replace},
         Step,
     },
-    raft::{Reads, Safeguard},
+    raft::Reads,
+    safeguards::Safeguard,
 };
 
 /// A built-in store.
@@ -23,6 +24,8 @@ pub(crate) struct Row {
     pub(crate) bug: Option<PlantedBug>,
     /// Set for a control of the checker of transactions, which takes only sizes and faults from its base.
     pub(crate) isolation: Option<Isolation>,
+    /// The dialect whose plans it gets, if it gets those of programs.
+    pub(crate) dialect: Option<&'static str>,
 }
 
 /// What a control of the checker of transactions gives.
@@ -55,13 +58,42 @@ impl Row {
             base,
             bug: None,
             isolation: None,
+            dialect: None,
         }
     }
 
     const fn transactional(name: &'static str, isolation: Isolation) -> Self {
         Self {
             isolation: Some(isolation),
+            dialect: Some("txn-list-append"),
             ..Self::correct(name, Versioned)
+        }
+    }
+
+    /// The store `raft` with the clients of a dialect.
+    const fn speaking(name: &'static str, dialect: &'static str) -> Self {
+        Self {
+            dialect: Some(dialect),
+            ..Self::correct(name, RaftTransactions)
+        }
+    }
+
+    /// A correct store without one safeguard, whose transactions are then not isolated as it claims.
+    const fn without(
+        name: &'static str,
+        correct: &Self,
+        omitted: Safeguard,
+        summary: &'static str,
+    ) -> Self {
+        Self {
+            dialect: correct.dialect,
+            ..Self::bug(
+                name,
+                correct.base,
+                Omit(omitted),
+                Invariant::StrictSerializability,
+                summary,
+            )
         }
     }
 
@@ -81,6 +113,7 @@ impl Row {
                 mutation,
             }),
             isolation: None,
+            dialect: None,
         }
     }
 }
@@ -110,6 +143,11 @@ const TWO_SPARE_DISKS: Quorums = Quorums {
     ..quorums(5, 3, 3)
 };
 
+pub(crate) const OCC: Row = Row::speaking("raft:occ", "store-2pc-occ");
+const SNAPSHOTS: Row = Row::speaking("raft:snapshots", "store-2pc-snapshots");
+const REGIONS: Row = Row::speaking("raft:regions", "store-regions");
+const TWO_PHASES: Row = Row::speaking("raft:2pc", "store-2pc-transactions");
+
 /// The correct stores. Other quorums and ways to read are parsed from the name.
 pub(crate) static CORRECT: &[Row] = &[
     Row::correct("versioned", Versioned),
@@ -117,6 +155,11 @@ pub(crate) static CORRECT: &[Row] = &[
     Row::correct("dynamo", Dynamo(quorums(3, 2, 2))),
     Row::correct("raft", Raft(Reads::Index)),
     Row::correct("raft:transactions", RaftTransactions),
+    OCC,
+    SNAPSHOTS,
+    Row::speaking("raft:mvcc", "store-mvcc"),
+    REGIONS,
+    TWO_PHASES,
     Row::transactional("txn:read-committed", Isolation::ReadCommitted),
     Row::transactional("txn:snapshot-isolation", Isolation::Snapshot),
     Row::transactional("txn:serializable", Isolation::Serializable),
@@ -388,5 +431,65 @@ pub(crate) static BUGS: &[Row] = &[
         Omit(Safeguard::ElectionRestriction),
         Invariant::Linearizability,
         "nodes vote for a candidate whose log is behind their own",
+    ),
+    Row::without(
+        "faulty:validate-then-write",
+        &OCC,
+        Safeguard::AtomicValidation,
+        "a commit checks versions in one step and writes in another",
+    ),
+    Row::without(
+        "faulty:reads-not-validated",
+        &OCC,
+        Safeguard::ValidateReads,
+        "a commit checks only the keys that it writes",
+    ),
+    Row::without(
+        "faulty:snapshot-reads-latest",
+        &SNAPSHOTS,
+        Safeguard::SnapshotReads,
+        "a snapshot read returns what was committed after the snapshot",
+    ),
+    Row::without(
+        "faulty:last-committer-wins",
+        &SNAPSHOTS,
+        Safeguard::FirstCommitterWins,
+        "concurrent transactions that write one key both commit",
+    ),
+    Row::without(
+        "faulty:gc-past-reader",
+        &SNAPSHOTS,
+        Safeguard::SafePoint,
+        "garbage collection discards versions that a running transaction then reads",
+    ),
+    Row::without(
+        "faulty:border-key-twice",
+        &REGIONS,
+        Safeguard::ExclusiveEnd,
+        "both halves of a split serve the key between them",
+    ),
+    Row::without(
+        "faulty:stale-epoch-write",
+        &REGIONS,
+        Safeguard::EpochCheck,
+        "a region accepts a write of a key that it has split off",
+    ),
+    Row::without(
+        "faulty:secondary-first",
+        &TWO_PHASES,
+        Safeguard::PrimaryFirst,
+        "secondary keys are committed before the primary one",
+    ),
+    Row::without(
+        "faulty:rollback-after-commit",
+        &TWO_PHASES,
+        Safeguard::AskPrimary,
+        "an old lock is rolled back although its primary key has committed",
+    ),
+    Row::without(
+        "faulty:oracle-goes-back",
+        &SNAPSHOTS,
+        Safeguard::ReplicatedOracle,
+        "a new leader hands out timestamps again",
     ),
 ];

@@ -80,11 +80,11 @@ pub enum SiblingAnswer<V, S> {
 
 /// A client's request to a store of registers.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct RegisterRequest {
+pub struct RegisterRequest<A = RegisterAct> {
     /// The key.
     pub key: Key,
     /// What is done with it.
-    pub act: RegisterAct,
+    pub act: A,
     /// The client's own number for a write that it may send again, through any node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub numbered: Option<NumberedWrite>,
@@ -105,6 +105,19 @@ impl RegisterRequest {
             numbered: None,
             reads: None,
             fresh: None,
+        }
+    }
+}
+
+impl<A> RegisterRequest<A> {
+    /// The same request with another operation.
+    pub(crate) fn map<B>(self, convert: impl FnOnce(A) -> B) -> RegisterRequest<B> {
+        RegisterRequest {
+            key: self.key,
+            act: convert(self.act),
+            numbered: self.numbered,
+            reads: self.reads,
+            fresh: self.fresh,
         }
     }
 }

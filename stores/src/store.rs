@@ -5,7 +5,7 @@ use std::{fmt, str::FromStr};
 use crate::{
     StoreName, UnknownStore,
     faulty::{Flaw, Mutation},
-    registry::{BUGS, CORRECT, Isolation, PlantedBug, Row},
+    registry::{BUGS, CORRECT, Isolation, OCC, PlantedBug, Row},
 };
 
 /// A built-in store: a correct one, or one with a planted bug. Parse it from its name.
@@ -30,6 +30,15 @@ impl Store {
         CORRECT.iter().map(of_row).chain(released).chain(later)
     }
 
+    /// The store `raft` with the clients of optimistic transactions across regions.
+    #[doc(hidden)]
+    pub fn of_transactions() -> Self {
+        Self {
+            profile: OCC.base,
+            row: Some(&OCC),
+        }
+    }
+
     /// The store whose plans it gets, which decides the workload, the faults and the claim.
     pub const fn profile(self) -> StoreName {
         self.profile
@@ -50,9 +59,9 @@ impl Store {
         self.row?.bug
     }
 
-    /// The dialect whose plans it gets, if it gets those of programs. Such a store has one node.
+    /// The dialect whose plans it gets, if it gets those of programs.
     pub fn dialect(self) -> Option<&'static str> {
-        self.isolation().map(|_| "txn-list-append")
+        self.row?.dialect
     }
 
     #[doc(hidden)]

@@ -24,6 +24,7 @@ mod real_time;
 mod registers;
 mod run_size;
 mod served_raft;
+mod store_tasks;
 mod strata;
 mod time;
 mod transactions;

@@ -50,7 +50,8 @@ pub fn judged<A: Object>(plan: &Plan, recorded: Recorded<A>) -> Result<CheckedRu
     if let (Some(options), Some(calls)) =
         (plan.transactions(), (&history as &dyn Any).downcast_ref())
     {
-        let history = transactions::from_calls(calls, options.level()).map_err(senseless)?;
+        let history = transactions::from_calls(calls, options.level(), options.is_store_task())
+            .map_err(senseless)?;
         return judged_as(plan, history, run);
     }
     judged_as(plan, history, run)

@@ -180,27 +180,57 @@ where
     }
 
     fn asked_again(request: Request<Registers>) -> RegisterRequest {
-        // The operations of a run are numbered in the order in which they begin.
-        let numbered = NumberedWrite {
-            client: request.client.as_str().to_owned(),
-            number: request.id.into(),
-        };
-        let is_write = request.ask != RegisterAct::Read;
-        RegisterRequest {
-            numbered: is_write.then_some(numbered),
-            ..Self::asked(request)
-        }
+        numbered_request(request)
     }
 
     fn answered((): &mut (), answer: N::Answer) -> registers::Reply {
-        match answer.into().answer {
-            RegisterAnswer::Value(value) => registers::Reply::Value(value.unwrap_or_default()),
-            // Clients of registers access one key per request.
-            RegisterAnswer::Done | RegisterAnswer::Each { .. } => registers::Reply::Done,
-            RegisterAnswer::Mismatch(_) => registers::Reply::Mismatch,
-            RegisterAnswer::Unavailable => registers::Reply::Failed,
-            RegisterAnswer::Unknown => registers::Reply::Uncertain,
+        register_reply(answer.into())
+    }
+}
+
+/// The request of a client that retries, which numbers its writes.
+pub(super) fn numbered_request(request: Request<Registers>) -> RegisterRequest {
+    // The operations of a run are numbered in the order in which they begin.
+    let numbered = NumberedWrite {
+        client: request.client.as_str().to_owned(),
+        number: request.id.into(),
+    };
+    let is_write = request.ask != RegisterAct::Read;
+    RegisterRequest {
+        numbered: is_write.then_some(numbered),
+        ..RegisterRequest::new(request.key, request.ask)
+    }
+}
+
+pub(super) fn register_reply(response: Answered) -> registers::Reply {
+    match response.answer {
+        RegisterAnswer::Value(value) => registers::Reply::Value(value.unwrap_or_default()),
+        // Clients of registers access one key per request.
+        RegisterAnswer::Done | RegisterAnswer::Each { .. } => registers::Reply::Done,
+        RegisterAnswer::Mismatch(_) => registers::Reply::Mismatch,
+        RegisterAnswer::Unavailable => registers::Reply::Failed,
+        RegisterAnswer::Unknown => registers::Reply::Uncertain,
+    }
+}
+
+pub(super) fn transaction_request(request: Request<Calls>) -> RegisterRequest {
+    let operations = request.ask.asked.as_array().into_iter().flatten();
+    let transaction = RegisterAct::Transaction(operations.map(parse_micro_op).collect());
+    RegisterRequest::new(request.key, transaction)
+}
+
+pub(super) fn transaction_reply(response: Answered) -> calls::Reply {
+    let read_value = |answer| match answer {
+        RegisterAnswer::Value(value) => value.unwrap_or_default(),
+        _ => Json::Null,
+    };
+    match response.answer {
+        RegisterAnswer::Each { answers, .. } => {
+            calls::Reply::Answered(answers.into_iter().map(read_value).collect())
         }
+        RegisterAnswer::Unavailable => calls::Reply::Refused,
+        // Clients of transactions send no other requests.
+        _ => calls::Reply::Uncertain,
     }
 }
 
@@ -227,24 +257,11 @@ where
     }
 
     fn asked(request: Request<Calls>) -> RegisterRequest {
-        let operations = request.ask.asked.as_array().into_iter().flatten();
-        let transaction = RegisterAct::Transaction(operations.map(parse_micro_op).collect());
-        RegisterRequest::new(request.key, transaction)
+        transaction_request(request)
     }
 
     fn answered((): &mut (), response: Answered) -> calls::Reply {
-        let read_value = |answer| match answer {
-            RegisterAnswer::Value(value) => value.unwrap_or_default(),
-            _ => Json::Null,
-        };
-        match response.answer {
-            RegisterAnswer::Each { answers, .. } => {
-                calls::Reply::Answered(answers.into_iter().map(read_value).collect())
-            }
-            RegisterAnswer::Unavailable => calls::Reply::Refused,
-            // Clients of transactions send no other requests.
-            _ => calls::Reply::Uncertain,
-        }
+        transaction_reply(response)
     }
 }
 

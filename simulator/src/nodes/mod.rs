@@ -4,8 +4,13 @@
 //! requests and decode responses, and messages between nodes are opaque.
 
 mod in_process;
+mod region_node;
+#[doc(hidden)]
+pub mod store_messages;
 
 pub use in_process::{InProcess, Packet, Serves, node_name};
+#[doc(hidden)]
+pub use region_node::SimulatedRegionNode;
 
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{Change, Load};

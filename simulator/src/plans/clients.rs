@@ -6,7 +6,7 @@ use super::{Shape, Step, Stratum};
 use crate::{
     choices::{Choices, narrow},
     simulation::{Nanos, Purpose},
-    workloads::{Acts, Dialect, Drawing, Values, Workload},
+    workloads::{Act, Acts, Dialect, Drawing, Values, Workload, calls::TransactionOptions},
 };
 
 /// The behaviour of the clients in one plan.
@@ -144,6 +144,8 @@ pub(super) fn clients<W: Workload>(
     choices: &mut impl Choices,
 ) -> Vec<Vec<Step>> {
     let clients = shape.clients.max(1);
+    let options = shape.program.as_ref().and_then(Dialect::transactions);
+    let is_interactive = options.is_some_and(TransactionOptions::is_interactive);
     // The first key of a group, right after the keys of the group before.
     let begin = |group: usize| (group as u64 * u64::from(keys)) / groups.len() as u64;
     let hot_keys: Vec<u64> = (0..groups.len())
@@ -185,6 +187,11 @@ pub(super) fn clients<W: Workload>(
                         },
                     )
                 });
+                if let (true, Act::Calls(act)) = (is_interactive, &mut step.act) {
+                    // Clients spend their time within transactions, so that these overlap.
+                    act.pause_ns = Some(Nanos(ways.think(choices).0 / 3));
+                    step.think_ns = Nanos(step.think_ns.0 / 4);
+                }
                 let act = step.act.try_into().unwrap_or(act);
                 steps.push(step.clone());
                 // Choices are only drawn if they can have an effect, so that other plans stay the same.

@@ -209,8 +209,7 @@ fn leaves(
     let node = narrow(choices.below(Purpose::Faults, nodes.into()));
     let soon = shape.period.unwrap_or(Nanos(length.0 / 4)).0.max(1);
     let spare = |faults: &[Fault]| {
-        let store = shape.store.filter(|_| shape.program.is_none());
-        store.map_or(0, |store| {
+        shape.store.map_or(0, |store| {
             spare_disks(store, nodes.saturating_sub(1), faults)
         })
     };

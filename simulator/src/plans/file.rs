@@ -9,7 +9,7 @@ use sibcheck_stores::Store;
 
 use crate::{
     simulation::FaultKind,
-    workloads::{Act, Dialect, Workload, calls::TransactionOptions, with_workload},
+    workloads::{Act, Dialect, Workload, with_workload},
 };
 
 use super::{
@@ -374,8 +374,9 @@ fn validate(plan: &Plan) -> Result<(), PlanError> {
 fn check_steps(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
     let last_key = plan.keys.len() as u64 - 1;
     let options = plan.program.as_ref().and_then(Dialect::transactions);
-    let is_outdated =
-        options.is_some_and(TransactionOptions::is_maelstrom) && plan.transactions().is_none();
+    let is_outdated = options
+        .is_some_and(|options| options.is_maelstrom() || options.is_store_task())
+        && plan.transactions().is_none();
     for (number, steps) in plan.clients.iter().enumerate() {
         for (index, step) in steps.iter().enumerate() {
             let place = |field| format!("clients[{number}][{index}].{field}");

@@ -37,7 +37,7 @@ pub(super) const REAL_TIMEOUT: Nanos = Nanos::from_millis(1_000);
 /// so most clients and peers have a message under way.
 const BURSTS: Nanos = Nanos::from_millis(2);
 
-/// After how many writes the keys of Maelstrom's transactions are replaced.
+/// After how many writes the keys of transactions are replaced, where they are.
 const WRITES_PER_KEY: [u32; 3] = [8, 16, 32];
 
 /// Draws a plan.
@@ -214,13 +214,17 @@ fn generate_of<W: Workload>(
     };
     if plan
         .transactions()
-        .is_some_and(TransactionOptions::is_maelstrom)
+        .is_some_and(TransactionOptions::rotates_keys)
     {
         let limit = choices.pick(Purpose::Shape, &WRITES_PER_KEY).copied();
         rotation::rotate_keys(&mut plan, (keys, limit.unwrap_or(u32::MAX)), |key| key);
     }
     plan.wait_for(shape);
     plan.timeout_ns = plan.timeout_ns + patience;
+    if shape.has_splits() {
+        // A commit across regions takes a round of consensus for each, and waits for locks.
+        plan.timeout_ns = plan.timeout_ns.times(3);
+    }
     if words.is_none_or(Schema::sends_anything) {
         draw_vocabulary(&mut plan, shape, stratum, choices);
     }
@@ -408,10 +412,15 @@ fn latency(typical_micros: u64, choices: &mut impl Choices) -> Latency {
 /// The approximate duration of all operations, within which faults are placed.
 fn expected_length(clients: &[Vec<Step>], network: &NetworkPlan) -> Nanos {
     let round_trip = network.client_latency.round_trip();
+    // An interactive transaction has about two.
+    let pauses = |step: &Step| match step.act {
+        Act::Calls(act) => act.pause_ns.unwrap_or_default().times(2),
+        _ => Nanos::ZERO,
+    };
     let length = |steps: &Vec<Step>| {
-        steps
-            .iter()
-            .fold(Nanos::ZERO, |sum, step| sum + step.think_ns + round_trip)
+        steps.iter().fold(Nanos::ZERO, |sum, step| {
+            sum + step.think_ns + round_trip + pauses(step)
+        })
     };
     clients.iter().map(length).max().unwrap_or_default()
 }

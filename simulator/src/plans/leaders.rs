@@ -30,6 +30,9 @@ const MOST_MOMENTS: u64 = 3;
 /// The moments from which they are drawn.
 const MOMENTS: [Moment; 3] = [Moment::Request, Moment::Answer, Moment::Takeover];
 
+/// The same where there are regions. A write is then a point within a commit or a split.
+const MOMENTS_WITH_REGIONS: [Moment; 3] = [Moment::Write, Moment::Write, Moment::Answer];
+
 /// How many messages are late where only some are, in parts per million.
 const LATE_PPM: u32 = 20_000;
 
@@ -122,8 +125,13 @@ pub(super) fn replace_leaders(
         if kinds.contains(&LeaderFault::Crash) && choices.percent(Purpose::Faults, 50) {
             faults::brief_crashes(faults, &(start..end), (nodes, length), shape, choices);
         }
+        let pool: &[Moment] = if shape.has_splits() {
+            &MOMENTS_WITH_REGIONS
+        } else {
+            &MOMENTS
+        };
         let moments: Vec<Moment> = (0..choices.between(Purpose::Faults, 1, MOST_MOMENTS))
-            .filter_map(|_| choices.pick(Purpose::Faults, &MOMENTS).copied())
+            .filter_map(|_| choices.pick(Purpose::Faults, pool).copied())
             .collect();
         relay(&moments, &kinds, (start, end), recovery, choices)
     } else {

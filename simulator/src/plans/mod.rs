@@ -196,6 +196,12 @@ impl Plan {
         each_node.saturating_mul(self.nodes.into()).min(MOST)
     }
 
+    /// Whether its clients send the requests of tasks 12 to 14 of The Store.
+    fn has_store_tasks(&self) -> bool {
+        self.transactions()
+            .is_some_and(TransactionOptions::is_store_task)
+    }
+
     /// The number of client operations. One step may be several operations.
     pub fn operations(&self) -> usize {
         self.clients

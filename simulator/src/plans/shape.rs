@@ -172,6 +172,12 @@ impl Shape {
         }
     }
 
+    /// Whether clients split regions.
+    pub(super) fn has_splits(&self) -> bool {
+        let options = self.program.as_ref().and_then(Dialect::transactions);
+        options.is_some_and(TransactionOptions::has_splits)
+    }
+
     /// The workload of the store or program.
     pub fn workload(&self) -> WorkloadName {
         workload_of(self.store, self.program.as_ref())

@@ -52,7 +52,7 @@ pub struct Field {
 }
 
 impl Difference {
-    /// Compares the lines. An expected error without a text matches any text.
+    /// Compares the lines. An expected error without a text matches any text, and an abort without a reason any reason.
     pub fn new(expected: &[Json], got: &[Json]) -> Self {
         let mut lines: BTreeMap<String, (Vec<Expected<'_>>, Vec<Actual<'_>>)> = BTreeMap::new();
         for line in expected {
@@ -132,13 +132,16 @@ fn destination(line: &Json) -> String {
 
 /// Whether a line matches the expected one.
 fn line_matches(expected: &Json, got: &Json) -> bool {
-    let any_text = expected["body"]["type"] == "error" && expected["body"].get("text").is_none();
-    if !any_text {
+    let is_error = expected["body"]["type"] == "error";
+    let explanation = if is_error { "text" } else { "reason" };
+    if !is_error && expected["body"]["committed"] != false
+        || expected["body"].get(explanation).is_some()
+    {
         return expected == got;
     }
     let mut got = got.clone();
     if let Some(body) = got.get_mut("body").and_then(Json::as_object_mut) {
-        body.remove("text");
+        body.remove(explanation);
     }
     *expected == got
 }

@@ -20,6 +20,7 @@ use std::collections::VecDeque;
 pub use faults::{Death, Fault, FaultKind, LeaderFault, Moment, PartitionShape};
 pub use latency::{Distribution, Latency, UnknownDistribution};
 pub use leader::Leadership;
+pub(crate) use moments::FaultPoint;
 pub use nemesis::{AffectedMessage, FaultRecord};
 pub use network::{Link, NetworkPlan, Traffic};
 pub use sibcheck_base::{
@@ -192,6 +193,8 @@ pub struct Simulation<M> {
     leadership: Leadership,
     /// The leader faults that wait for their trigger, oldest first. `None` if no fault targets leaders.
     awaiting_trigger: Option<VecDeque<(Moment, usize)>>,
+    /// After how many more messages [`Moment::Write`] occurs, and at which node if not at the leader.
+    countdown: Option<(u32, Option<u32>)>,
     nodes: Vec<NodeState<M>>,
     nemesis: Nemesis,
     /// Set by [`Simulation::heal`]: no more faults begin.
@@ -226,6 +229,7 @@ impl<M: Clone> Simulation<M> {
             knowledge: Knowledge::new(nodes),
             leadership: Leadership::new(nodes),
             awaiting_trigger: faults.iter().any(Fault::hits_leader).then(VecDeque::new),
+            countdown: None,
             nodes: (0..nodes).map(|_| NodeState::default()).collect(),
             nemesis: Nemesis::new(faults),
             healed: false,

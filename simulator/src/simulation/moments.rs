@@ -1,6 +1,19 @@
 //! Leader faults that wait for a trigger: a point at which the leader knows more than the others.
 
+use serde::{Deserialize, Serialize};
+
 use super::{Address, Moment, Scheduled, Simulation};
+
+/// A point within a commit or a split, which take several rounds of messages.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FaultPoint {
+    /// How many messages nodes get before it, in multiples of the number of a node's peers.
+    pub(crate) delay: u32,
+    /// Whether the fault hits the node that got the request. If not, it hits the busiest one: of many groups, the leader of
+    /// the one that is at work.
+    pub(crate) hits_coordinator: bool,
+}
 
 impl<M: Clone> Simulation<M> {
     /// The number of nodes.
@@ -34,7 +47,10 @@ impl<M: Clone> Simulation<M> {
         }
         match from {
             Address::Node(from) if from == to => {}
-            Address::Node(from) => self.leadership.arrive(from, to, self.now),
+            Address::Node(from) => {
+                self.leadership.arrive(from, to, self.now);
+                self.count_down();
+            }
             Address::Client(_) => self.trigger_if_leader(Moment::Request, to),
         }
     }
@@ -43,6 +59,24 @@ impl<M: Clone> Simulation<M> {
     pub fn note_write(&mut self, node: u32) {
         if self.awaiting_trigger.is_some() {
             self.trigger_if_leader(Moment::Write, node);
+        }
+    }
+
+    /// Notes that a request to commit or to split reaches a node. [`Moment::Write`] then occurs at `point`, unless an earlier
+    /// request is still on the way to its own.
+    pub(crate) fn note_commit(&mut self, node: u32, point: FaultPoint) {
+        let messages = point.delay.saturating_mul(self.node_count() - 1);
+        self.countdown
+            .get_or_insert((messages, point.hits_coordinator.then_some(node)));
+    }
+
+    fn count_down(&mut self) {
+        match self.countdown.take() {
+            Some((0, node)) => node
+                .or(self.leadership.leader())
+                .into_iter()
+                .for_each(|node| self.trigger(Moment::Write, node)),
+            other => self.countdown = other.map(|(left, node)| (left - 1, node)),
         }
     }
 

@@ -121,6 +121,12 @@ impl<'de> Deserialize<'de> for Dialect {
 const LATER: &[fn() -> AnySchema] = &[
     || transactions(TransactionOptions::of(Messages::ListAppend)),
     || transactions(TransactionOptions::of(Messages::RwRegister)),
+    || transactions(TransactionOptions::of(Messages::Occ)),
+    || transactions(TransactionOptions::of(Messages::Mvcc)),
+    || transactions(TransactionOptions::of(Messages::Regions)),
+    || transactions(TransactionOptions::of(Messages::RegionOcc)),
+    || transactions(TransactionOptions::of(Messages::RegionSnapshots)),
+    || transactions(TransactionOptions::of(Messages::RegionExecute)),
     #[cfg(test)]
     tests::later,
 ];

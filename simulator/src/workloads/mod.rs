@@ -13,6 +13,7 @@
 //! Plans, the runner, nodes, campaigns, corpora and reports do not depend on any of this.
 
 pub mod calls;
+mod codec;
 mod dialect;
 mod drawing;
 mod glossary;
@@ -26,6 +27,7 @@ mod values;
 
 pub use crate::compat::workloads::*;
 pub use calls::Calls;
+pub use codec::{Codec, Request};
 pub use dialect::{Dialect, DialectError, UnknownDialect};
 pub use drawing::{ClientProfile, Drawing};
 pub use glossary::Field;
@@ -43,7 +45,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwn
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::{
     Claim, Invariant, Object,
-    history::{Actions, Header, History, Name, OpId, Operation, Status},
+    history::{Actions, Header, History, OpId, Operation, Status},
 };
 use sibcheck_clocks::Actor;
 use sibcheck_stores::Key;
@@ -262,6 +264,22 @@ pub trait Clients<W: Workload> {
     /// Creates clients that have seen nothing.
     fn new(setup: RunSetup<'_>, behaviour: W::Behaviour) -> Self;
 
+    /// Tells the clients the dialect of the plan, if it has one.
+    #[doc(hidden)]
+    fn speak(&mut self, _dialect: &Dialect) {}
+
+    /// Returns the next request of an operation that takes several. After the last one, `reply` is that to the whole operation.
+    #[doc(hidden)]
+    fn follow_up(&mut self, _call: Call, _reply: &mut W::Reply) -> Option<W::Ask> {
+        None
+    }
+
+    /// Whether a client's latest request is the one that carries out its operation.
+    #[doc(hidden)]
+    fn is_decisive(&self, _client: usize) -> bool {
+        true
+    }
+
     /// Completes the header of the history.
     fn describe(&self, header: &mut Header);
 
@@ -322,76 +340,6 @@ pub trait Clients<W: Workload> {
     fn situations(&self) -> Vec<(&'static str, u64)> {
         Vec::new()
     }
-}
-
-/// A client's request to a node.
-#[derive(Clone, Debug)]
-pub struct Request<W: Workload = Siblings> {
-    /// The request id: unique in the run, and repeated in the response.
-    pub id: u32,
-    /// The client's name.
-    pub client: Name,
-    /// The number by which messages are addressed to the client.
-    pub identity: u32,
-    /// The index of the target node.
-    pub node: u32,
-    /// The key.
-    pub key: Key,
-    /// The content.
-    pub ask: W::Ask,
-}
-
-/// Encodes the requests and decodes the responses of one dialect for one run.
-pub trait Codec<'p, W: Workload>: Sized {
-    /// The state of an in-flight request that is needed to decode its response.
-    type Question;
-
-    /// Creates a codec for these nodes and this many clients. Without `values`, each value is named after its
-    /// operation.
-    fn new(
-        schema: &'p W::Words,
-        nodes: &[Actor],
-        clients: usize,
-        values: Option<&'p [Json]>,
-    ) -> Self;
-
-    /// Returns the client behaviour that this dialect requires.
-    fn behaviour(&self) -> W::Behaviour;
-
-    /// Returns the message type of a request, for diagnostics.
-    fn kind(&self, sent: &Self::Question) -> &str;
-
-    /// Encodes a request. Returns its body, without `msg_id`, and the state needed to decode its response.
-    fn ask(&mut self, request: &Request<W>) -> (Map<String, Json>, Self::Question);
-
-    /// Decodes the response to a request.
-    ///
-    /// # Errors
-    ///
-    /// Names the field that cannot be decoded, and why.
-    fn understand(
-        &mut self,
-        sent: &Self::Question,
-        body: &Map<String, Json>,
-    ) -> Result<W::Reply, String>;
-
-    /// Whether any response had an opaque clock or context.
-    fn heard_opaque(&self) -> bool {
-        false
-    }
-
-    /// Returns the response field that holds a value, or null for none. `None` if there is no such field.
-    fn value_field(&self) -> Option<&str> {
-        None
-    }
-
-    /// Returns the sequence of requests that probe whether a program accepts the value at `position`, each with its
-    /// name: a plain write, a `read`, and others that may fail.
-    fn trial(&self, position: u32, tag: u64) -> Vec<(&'static str, W::Ask)>;
-
-    /// Extracts the result of such a probe: no values for a write, the returned values for a read. `None` if it was
-    /// refused.
-    fn came(reply: W::Reply) -> Option<Vec<Json>>;
 }
 
 /// Generates, from one row for each workload, the types and macros by which plans, nodes and campaigns name a

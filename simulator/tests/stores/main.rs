@@ -7,9 +7,8 @@ mod raft_late_messages;
 mod raft_mistakes;
 mod raft_orders;
 mod raft_reads;
+mod regions;
 
-// Its compiled runner is used in place of a second one.
-use sibcheck_built_in as _;
 use sibcheck_oracles::SplitMix64;
 use sibcheck_simulator::{
     simulation::Disk,

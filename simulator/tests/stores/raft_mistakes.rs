@@ -34,7 +34,7 @@ fn judged<A: Object>(plan: &Plan, recorded: &Recorded<A>) -> (Outcome, Vec<Invar
 fn run(store: StoreName, plan: &Plan) -> (Outcome, Vec<Invariant>) {
     if store.takes_transactions() {
         let Recorded { history, run } = run_transactions(store, plan);
-        let history = from_calls(&history, None).unwrap();
+        let history = from_calls(&history, None, false).unwrap();
         judged(plan, &Recorded { history, run })
     } else {
         judged(plan, &run_registers(store, plan))

@@ -5,6 +5,7 @@
 //! - `line.rs`: parses lines; `session.rs`: runs commands and returns answers; `words.rs`: words for them.
 //! - `narrator.rs`: tells a scripted play, which is made of the same commands.
 //! - `dynamo/` and [`raft`]: what belongs to one store, with files of the same names.
+//! - [`transactions`]: the transactions and regions of the store `raft`, on a cluster of their own.
 
 mod cluster;
 mod dynamo;
@@ -13,6 +14,7 @@ mod narrator;
 pub mod raft;
 mod refusal;
 mod session;
+pub mod transactions;
 mod words;
 
 pub use cluster::{Asked, MOST_NODES, ObjectOf, OperationOf, Steppable, SteppedCluster};

@@ -59,6 +59,11 @@ impl<N: Playable> Narrator<N> {
         self.text += "\n";
     }
 
+    /// Adds text that is wrapped already.
+    pub(super) fn add(&mut self, text: &str) {
+        self.text += text;
+    }
+
     /// Runs commands and adds them with their answers to the text, after an empty line.
     pub(super) fn commands(&mut self, commands: &[&str]) -> Result<(), Wrong> {
         self.text += "\n";

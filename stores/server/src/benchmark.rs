@@ -125,7 +125,7 @@ pub(super) fn ms(ns: u64) -> f64 {
 }
 
 /// To a microsecond: nothing is more exact here.
-fn rounded(ms: f64) -> f64 {
+pub(super) fn rounded(ms: f64) -> f64 {
     (ms * 1e3).round() / 1e3
 }
 

@@ -10,6 +10,7 @@
 mod benchmark;
 mod compat;
 mod content;
+mod contention;
 mod data_folder;
 mod node;
 mod peers;
@@ -34,10 +35,7 @@ use sibcheck_simulator::{
     simulation::Nanos,
     workloads::{Registers, Siblings},
 };
-use sibcheck_stores::{
-    Setting, Store,
-    raft::{Raft, configuration::Member},
-};
+use sibcheck_stores::{Setting, Store, raft::configuration::Member, regions::RegionNode};
 
 use content::Content;
 pub use data_folder::{DataFolder, FolderError, FolderFault};
@@ -452,7 +450,7 @@ impl Server {
         let (store, cluster) = (self.store, (name, &*names));
         let (node, said) = sibcheck_stores::with_store!(store.profile(),
             siblings Node => start::<Siblings, Node<Content>>(store, cluster, folder, new, setting)?,
-            registers => start::<Registers, Raft>(store, cluster, folder, new, setting)?,
+            registers => start::<Registers, RegionNode>(store, cluster, folder, new, setting)?,
         );
         self.node = Some(node);
         Ok(said)

@@ -10,9 +10,10 @@ use sibcheck_simulator::{
 use sibcheck_stores::{
     Key, RegisterAct, RegisterAnswer, RegisterRequest,
     raft::{
-        Raft, Reads,
+        Reads,
         freshness::{Answered, Freshness},
     },
+    regions::{RegionNode, Request},
 };
 
 use super::benchmark::{Benchmark, Latencies};
@@ -30,6 +31,13 @@ fn count(envelope: &Envelope, name: &str, most: u64) -> Result<u64, Malformed> {
         let what = format!("{name:?} has to be a whole number of at most {most}");
         envelope.malformed(what)
     })
+}
+
+fn for_registers(requests: Vec<(Option<usize>, RegisterRequest)>) -> Vec<(Option<usize>, Request)> {
+    requests
+        .into_iter()
+        .map(|(way, request)| (way, Request::Register(request)))
+        .collect()
 }
 
 fn read_by(reads: Reads) -> RegisterRequest {
@@ -59,7 +67,7 @@ fn strategy(name: &str) -> Option<(RegisterRequest, &'static str)> {
 }
 
 /// Reads and writes, with each strategy to read.
-pub(super) fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<Raft>, Malformed> {
+pub(super) fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<RegionNode>, Malformed> {
     let (reads, writes) = (
         count(envelope, "read_pct", 100)?,
         count(envelope, "write_pct", 100)?,
@@ -98,7 +106,7 @@ pub(super) fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<Raft>,
     ));
     Ok(Benchmark {
         ways: strategies.len(),
-        requests,
+        requests: for_registers(requests),
         report: Box::new(move |results, _| {
             let results = strategies.iter().zip(results);
             let results = results.map(|((name, (_, promise)), way)| {
@@ -118,7 +126,7 @@ pub(super) fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<Raft>,
 }
 
 /// Reads by a read index and through the log. A new value is written before each read, so that a stale one shows.
-pub(super) fn compare_reads(envelope: &Envelope) -> Result<Benchmark<Raft>, Malformed> {
+pub(super) fn compare_reads(envelope: &Envelope) -> Result<Benchmark<RegionNode>, Malformed> {
     let reads = count(envelope, "num_reads", MOST_MEASURED / 2)?;
     // Only this node writes the key: the keys of clients are JSON texts, and this one is not.
     let key = Key::from(format!("sibcheck:benchmark:{}", envelope.dest).as_str());
@@ -141,10 +149,16 @@ pub(super) fn compare_reads(envelope: &Envelope) -> Result<Benchmark<Raft>, Malf
     requests.push((None, request(RegisterAct::Delete)));
     Ok(Benchmark {
         ways: 2,
-        requests,
+        requests: for_registers(requests),
         report: Box::new(|results, responses| {
             let mean = |way: usize| results.get(way).map(Latencies::mean_ms);
-            let (linearizable, checked) = check_reads(responses);
+            let (linearizable, checked) = check_reads(
+                &responses
+                    .iter()
+                    .cloned()
+                    .map(Answered::from)
+                    .collect::<Vec<_>>(),
+            );
             object(json!({
                 "type": "compare_read_methods_ok",
                 "read_index_avg_ms": mean(0),

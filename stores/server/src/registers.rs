@@ -4,6 +4,7 @@
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::{
+    nodes::store_messages,
     protocol::{Envelope, ErrorCode, Malformed, error_body, object},
     simulation::Nanos,
     workloads::Registers,
@@ -11,15 +12,17 @@ use sibcheck_simulator::{
 use sibcheck_stores::{
     Change, EffectsOf, Key, NumberedWrite, RegisterAct, RegisterAnswer, RegisterRequest,
     raft::{
-        Message, Raft, Reads,
+        Reads,
         freshness::{Answered, Basis, Because, Freshness},
     },
+    regions::{self, RegionNode, Request, Response, key_of as key},
 };
 
 use super::{
     benchmark::{Benchmark, ms},
+    contention,
     node::{Served, Surroundings},
-    peers::{PeerMessage, read_whole, whole},
+    peers::PeerMessage,
     read_benchmarks::{compare_reads, compare_strategies},
     requests::{Decoded, dead_node},
 };
@@ -42,6 +45,8 @@ pub(super) enum Word {
     Leave,
     Remove,
     Members,
+    /// A request of tasks 12 to 14, by its type.
+    Task(&'static str),
 }
 
 impl Word {
@@ -80,6 +85,7 @@ impl Word {
             Self::Leave => "leave",
             Self::Remove => "remove",
             Self::Members => "members",
+            Self::Task(kind) => kind,
         }
     }
 
@@ -164,16 +170,13 @@ fn transaction(
     operations.iter().map(part).collect()
 }
 
-/// The key as text: Maelstrom's keys are numbers, others use strings. A string in quotes is another key than a number.
-fn key(json: &Json) -> Key {
-    json.to_string().as_str().into()
-}
-
-impl Served<Registers> for Raft {
+impl Served<Registers> for RegionNode {
     type Word = Word;
 
     fn word(envelope: &Envelope) -> Option<Word> {
-        let mut all = Word::ALL.into_iter();
+        let mut all = Word::ALL
+            .into_iter()
+            .chain(store_messages::TYPES.map(Word::Task));
         all.find(|word| word.name() == envelope.kind())
     }
 
@@ -181,12 +184,18 @@ impl Served<Registers> for Raft {
         word: Word,
         envelope: &Envelope,
         names: &[Actor],
-    ) -> Result<Decoded<RegisterRequest>, Malformed> {
+    ) -> Result<Decoded<Request>, Malformed> {
         match word {
             Word::Join => return Ok(Decoded::Change(Change::Join)),
             Word::Leave => return Ok(Decoded::Change(Change::Leave)),
             Word::Remove => return dead_node(envelope, names).map(Decoded::Remove),
             Word::Members => return Ok(Decoded::Members),
+            Word::Task(kind) => {
+                let request = store_messages::decode(kind, &envelope.body);
+                return request
+                    .map(Decoded::Store)
+                    .map_err(|what| envelope.malformed(format!("{kind}: {what}")));
+            }
             _ => {}
         }
         let field = |name: &str| {
@@ -202,10 +211,10 @@ impl Served<Registers> for Raft {
             let parts = transaction(envelope, &field("operations")?)?;
             // The parts name the keys.
             let request = RegisterRequest::new("".into(), RegisterAct::Transaction(parts));
-            return Ok(Decoded::Store(RegisterRequest {
+            return Ok(Decoded::Store(Request::Register(RegisterRequest {
                 numbered: numbered(envelope)?,
                 ..request
-            }));
+            })));
         }
         let key = key(&field("key")?);
         let act = match word {
@@ -222,12 +231,12 @@ impl Served<Registers> for Raft {
         } else {
             numbered(envelope)?
         };
-        Ok(Decoded::Store(RegisterRequest {
+        Ok(Decoded::Store(Request::Register(RegisterRequest {
             reads: word.reads(),
             fresh: freshness(word, envelope)?,
             numbered,
             ..RegisterRequest::new(key, act)
-        }))
+        })))
     }
 
     fn tested(
@@ -277,6 +286,7 @@ impl Served<Registers> for Raft {
     fn measured(envelope: &Envelope) -> Option<Result<Benchmark<Self>, Malformed>> {
         match envelope.kind() {
             "read_benchmark" => Some(compare_strategies(envelope)),
+            "contention_benchmark" => Some(contention::benchmark(envelope)),
             "compare_read_methods" => Some(compare_reads(envelope)),
             _ => None,
         }
@@ -286,15 +296,15 @@ impl Served<Registers> for Raft {
         matches!(word, Word::ReadViaLog | Word::RywRead)
     }
 
-    fn succeeded(answered: &Answered) -> bool {
-        !matches!(
-            answered.answer,
-            RegisterAnswer::Unavailable | RegisterAnswer::Unknown
-        )
+    fn succeeded(response: &Response) -> bool {
+        !matches!(response, Response::Failed(_))
     }
 
-    fn key(request: &RegisterRequest) -> Key {
-        request.key.clone()
+    fn key(request: &Request) -> Key {
+        match request {
+            Request::Register(request) => request.key.clone(),
+            _ => Key::default(),
+        }
     }
 
     fn ok(word: Word) -> Map<String, Json> {
@@ -304,9 +314,13 @@ impl Served<Registers> for Raft {
     fn answer_body(
         word: Word,
         key: &Key,
-        Answered { answer, basis }: Answered,
+        response: Response,
         surroundings: &Surroundings<'_>,
     ) -> Map<String, Json> {
+        if let Word::Task(kind) = word {
+            return store_messages::encode(kind, response, surroundings.names);
+        }
+        let Answered { answer, basis } = response.into();
         let absent = || {
             error_body(
                 ErrorCode::KeyDoesNotExist,
@@ -355,20 +369,14 @@ impl Served<Registers> for Raft {
                 let text = format!("the key {key} has the value {found}");
                 error_body(ErrorCode::PreconditionFailed, &text)
             }
-            RegisterAnswer::Unavailable => {
-                let text = "there is no leader at present, and nothing was done";
-                error_body(ErrorCode::TemporarilyUnavailable, text)
-            }
+            RegisterAnswer::Unavailable => store_messages::failure(&regions::Failure::Unavailable),
             // The state machine has refused a retry. The error is indefinite, since the first attempt may have succeeded.
             RegisterAnswer::Unknown if basis.is_some() => {
                 let text = "the client's session has expired or has a later seq, so this write was not run again; \
                             the result of an earlier attempt is unknown";
                 error_body(ErrorCode::Crash, text)
             }
-            RegisterAnswer::Unknown => {
-                let text = "the leader is gone; the request may still take effect";
-                error_body(ErrorCode::Timeout, text)
-            }
+            RegisterAnswer::Unknown => store_messages::failure(&regions::Failure::Unknown),
         }
     }
 }
@@ -446,15 +454,19 @@ fn explained(word: Word, basis: Basis, surroundings: &Surroundings<'_>) -> Map<S
     told
 }
 
-impl PeerMessage for Message {
+impl PeerMessage for regions::Envelope {
     const TYPE: &'static str = "raft";
     const CONFIGURED: bool = true;
 
     fn body(&self) -> Json {
-        whole(self)
+        let mut body = json!(self);
+        body["type"] = Self::TYPE.into();
+        body
     }
 
     fn read(body: Json) -> Result<Self, serde_json::Error> {
-        read_whole(body)
+        let mut body = object(body);
+        body.retain(|field, _| matches!(field.as_str(), "told" | "groups"));
+        serde_json::from_value(body.into())
     }
 }

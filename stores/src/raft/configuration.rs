@@ -145,16 +145,6 @@ impl Disks {
         own: Some(Member::FIRST_DISK),
         vouched: BTreeMap::new(),
     };
-
-    /// Whether the node knows whether its disk is the first one. Until then it takes no part in Raft.
-    pub(super) const fn is_known(&self) -> bool {
-        self.own.is_some()
-    }
-
-    /// The disk's number in configurations.
-    pub(super) fn number(&self) -> u64 {
-        self.own.unwrap_or(u64::MAX)
-    }
 }
 
 #[cfg(test)]

@@ -13,65 +13,104 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Effects, Raft, Safeguard,
+    Effects, Host, Safeguard, StateMachine,
     configuration::{Disks, Member},
     message::{FirstDiskQuery, FirstDiskResponse, Place, Record},
 };
 use crate::Effect;
 
-/// The peers that vouch for a node's disk.
-pub(super) type Vouchers = BTreeSet<u32>;
+/// The identity of a node's disk, which all its groups share.
+#[derive(Debug)]
+pub(crate) struct DiskIdentity {
+    host: Host,
+    disks: Disks,
+    /// The peers that have vouched for this node's disk.
+    vouchers: BTreeSet<u32>,
+}
 
-impl Raft {
+impl DiskIdentity {
+    /// The identity that was found on storage; disks of the first release have none.
+    pub(crate) fn recovered(host: Host, disks: Option<Disks>) -> Self {
+        Self {
+            host,
+            disks: disks.unwrap_or(Disks::FIRST),
+            vouchers: BTreeSet::new(),
+        }
+    }
+
+    /// The disk's number in configurations. Until the node knows it, it takes no part in Raft.
+    pub(crate) const fn number(&self) -> Option<u64> {
+        self.disks.own
+    }
+
     /// Decides whether an empty disk is the node's first, as far as that is possible without the peers.
-    pub(super) fn init_empty_disk(&mut self, effects: &mut Effects) {
-        let is_first = self.incarnation.disk == Member::FIRST_DISK || self.nodes == 1;
-        self.disks = if is_first || !self.safeguards.has(Safeguard::NewDiskRejoins) {
+    pub(crate) fn init_empty_disk<M: StateMachine>(&mut self, effects: &mut Effects<M>) {
+        let is_first = self.host.incarnation.disk == Member::FIRST_DISK || self.host.nodes == 1;
+        self.disks = if is_first || !self.host.safeguards.has(Safeguard::NewDiskRejoins) {
             Disks::FIRST
         } else {
             Disks::default()
         };
-        self.persist_disks(effects);
+        effects.push(Effect::Persist(
+            Place::Disks,
+            Record::Disks(self.disks.clone()),
+        ));
     }
 
-    fn persist_disks(&self, effects: &mut Effects) {
-        let record = Record::Disks(self.disks.clone());
-        effects.push(Effect::Persist(Place::Disks, record));
+    fn persist<M: StateMachine>(&self, effects: &mut Effects<M>) {
+        effects.push(Effect::Persist(
+            Place::Disks,
+            Record::Disks(self.disks.clone()),
+        ));
+        effects.extend(
+            self.host
+                .safeguards
+                .has(Safeguard::SyncBeforeSend)
+                .then_some(Effect::Sync),
+        );
     }
 
-    /// Sends `FirstDiskQuery` to the peers that have not vouched for this node's disk yet.
-    pub(super) fn send_first_disk_query(&self, effects: &mut Effects) {
-        let disk = self.incarnation.disk;
-        for peer in self.peers().filter(|peer| !self.vouchers.contains(peer)) {
+    /// Sends `FirstDiskQuery` to the peers that have not vouched for this node's disk yet, while its number is unknown.
+    pub(crate) fn send_first_disk_query<M: StateMachine>(&self, effects: &mut Effects<M>) {
+        let disk = self.host.incarnation.disk;
+        for peer in self
+            .host
+            .peers()
+            .filter(|peer| self.number().is_none() && !self.vouchers.contains(peer))
+        {
             effects.push(Effect::Send(peer, FirstDiskQuery { disk }));
         }
     }
 
     /// Handles `FirstDiskQuery`: vouches for the first disk of the sender that this node hears of. It refuses unknown
     /// disks once it knows that its own is the first, or has a log: the cluster has then started without the sender.
-    pub(super) fn handle_first_disk_query(&mut self, from: u32, disk: u64, effects: &mut Effects) {
-        let has_started = self.disks.own == Some(Member::FIRST_DISK) || self.log.last().index > 0;
+    pub(crate) fn handle_first_disk_query<M: StateMachine>(
+        &mut self,
+        (from, disk): (u32, u64),
+        has_log: bool,
+        effects: &mut Effects<M>,
+    ) {
+        let has_started = self.disks.own == Some(Member::FIRST_DISK) || has_log;
         if !has_started && !self.disks.vouched.contains_key(&from) {
             self.disks.vouched.insert(from, disk);
-            self.persist_disks(effects);
-            self.sync(effects);
+            self.persist::<M>(effects);
         }
         let response = FirstDiskResponse {
             disk,
             vouches: self.disks.vouched.get(&from) == Some(&disk),
-            own: self.incarnation.disk,
+            own: self.host.incarnation.disk,
         };
         effects.push(Effect::Send(from, response));
     }
 
     /// Handles `FirstDiskResponse` from a peer whose own disk is `peer_disk`.
-    pub(super) fn handle_first_disk_response(
+    pub(crate) fn handle_first_disk_response<M: StateMachine>(
         &mut self,
         (from, peer_disk): (u32, u64),
         (disk, vouches): (u64, bool),
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
-        if self.disks.is_known() || disk != self.incarnation.disk {
+        if self.number().is_some() || disk != self.host.incarnation.disk {
             return;
         }
         if vouches {
@@ -81,12 +120,11 @@ impl Raft {
         }
         self.disks.own = if !vouches {
             Some(disk)
-        } else if self.peers().all(|peer| self.vouchers.contains(&peer)) {
+        } else if self.host.peers().all(|peer| self.vouchers.contains(&peer)) {
             Some(Member::FIRST_DISK)
         } else {
             return;
         };
-        self.persist_disks(effects);
-        self.sync(effects);
+        self.persist::<M>(effects);
     }
 }

@@ -4,13 +4,13 @@
 //! grants it. So a node that returns from a partition does not depose a working leader. Leader stickiness
 //! (thesis §4.2.3) makes nodes ignore candidates while they hear from a leader.
 //!
-//! The randomized election timeout is derived from the node, its incarnation and the term. So the same plan gives the
+//! The randomized election timeout is derived from the node, its incarnation, the group and the term. So the same plan gives the
 //! same run, and a split vote is unlikely to repeat.
 
 use sibcheck_base::random::mixed;
 
 use super::{
-    Effects, LEADER_STICKINESS_TICKS, Raft, Role, Safeguard,
+    Effects, FIRST_GROUP, Group, LEADER_STICKINESS_TICKS, Role, Safeguard, StateMachine,
     configuration::Member,
     identity::Position,
     message::{
@@ -26,10 +26,12 @@ const MIN_ELECTION_TICKS: u32 = LEADER_STICKINESS_TICKS + 1;
 /// The election timeout exceeds the minimum by fewer ticks than this.
 const ELECTION_JITTER_TICKS: u64 = 6;
 
-impl Raft {
+impl<M: StateMachine> Group<M> {
     /// Restarts the election timer with a randomized election timeout.
     pub(super) fn reset_election_timeout(&mut self) {
-        let seed = mixed(self.incarnation.disk, self.incarnation.starts) ^ u64::from(self.me);
+        let seed = mixed(self.host.incarnation.disk, self.host.incarnation.starts)
+            ^ u64::from(self.host.me)
+            ^ (self.id - FIRST_GROUP) << 32;
         let jitter = mixed(seed, self.hard_state.term) % ELECTION_JITTER_TICKS;
         self.election_timeout_ticks = MIN_ELECTION_TICKS + u32::try_from(jitter).unwrap_or(0);
     }
@@ -41,18 +43,18 @@ impl Raft {
 
     /// The election restriction: whether a candidate's log, which ends at `last`, is at least as up to date as ours.
     fn is_up_to_date(&self, last: Position) -> bool {
-        last >= self.log.last() || !self.safeguards.has(Safeguard::ElectionRestriction)
+        last >= self.log.last() || !self.host.safeguards.has(Safeguard::ElectionRestriction)
     }
 
     /// Persists the hard state: `currentTerm` and `votedFor`.
-    fn persist_hard_state(&mut self, hard_state: HardState, effects: &mut Effects) {
+    fn persist_hard_state(&mut self, hard_state: HardState, effects: &mut Effects<M>) {
         self.hard_state = hard_state;
         effects.push(Effect::Persist(Place::Promise, Record::Promise(hard_state)));
         self.sync(effects);
     }
 
     /// Moves to a later term, as a follower that has not voted.
-    pub(super) fn advance_term(&mut self, term: u64, effects: &mut Effects) {
+    pub(super) fn advance_term(&mut self, term: u64, effects: &mut Effects<M>) {
         let hard_state = HardState {
             term,
             ..HardState::default()
@@ -70,12 +72,12 @@ impl Raft {
     }
 
     /// Becomes a pre-candidate and broadcasts `PreVote`, without incrementing the term.
-    pub(super) fn start_pre_vote(&mut self, effects: &mut Effects) {
+    pub(super) fn start_pre_vote(&mut self, effects: &mut Effects<M>) {
         self.leader = None;
         self.reset_election_timeout();
         self.role = Role::PreCandidate([self.myself()].into());
         let last = self.log.last();
-        for peer in self.peers() {
+        for peer in self.host.peers() {
             self.send(peer, PreVote { last }, effects);
         }
         self.start_election_if_pre_vote_won(effects);
@@ -86,7 +88,7 @@ impl Raft {
         &mut self,
         pre_candidate: Member,
         last: Position,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         if self.is_up_to_date(last) {
             self.send(pre_candidate.node, PreVoteGranted, effects);
@@ -94,14 +96,14 @@ impl Raft {
     }
 
     /// Handles `PreVoteGranted`: counts the pre-vote.
-    pub(super) fn handle_pre_vote_granted(&mut self, from: Member, effects: &mut Effects) {
+    pub(super) fn handle_pre_vote_granted(&mut self, from: Member, effects: &mut Effects<M>) {
         if let Role::PreCandidate(pre_votes) = &mut self.role {
             pre_votes.insert(from);
             self.start_election_if_pre_vote_won(effects);
         }
     }
 
-    fn start_election_if_pre_vote_won(&mut self, effects: &mut Effects) {
+    fn start_election_if_pre_vote_won(&mut self, effects: &mut Effects<M>) {
         if let Role::PreCandidate(pre_votes) = &self.role
             && self
                 .log
@@ -114,7 +116,7 @@ impl Raft {
 
     /// Becomes a candidate in the next term and broadcasts `RequestVote`. Voters ignore it under leader stickiness,
     /// except in a leadership transfer: `resigned` is then the term of the leader that stepped down.
-    pub(super) fn start_election(&mut self, resigned: Option<u64>, effects: &mut Effects) {
+    pub(crate) fn start_election(&mut self, resigned: Option<u64>, effects: &mut Effects<M>) {
         self.mechanisms.elections += 1;
         let myself = self.myself();
         self.persist_hard_state(
@@ -125,7 +127,7 @@ impl Raft {
         self.reset_election_timeout();
         self.role = Role::Candidate([myself].into());
         let last = self.log.last();
-        for peer in self.peers() {
+        for peer in self.host.peers() {
             self.send(peer, RequestVote { last, resigned }, effects);
         }
         self.become_leader_if_elected(effects);
@@ -137,7 +139,7 @@ impl Raft {
         &mut self,
         candidate: Member,
         last: Position,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         let voted = HardState::voted_for(self.hard_state.term, candidate);
         let can_vote = self.hard_state.vote.is_none() || self.hard_state == voted;
@@ -156,7 +158,7 @@ impl Raft {
         &mut self,
         from: Member,
         granted: bool,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         if let Role::Candidate(votes) = &mut self.role
             && granted
@@ -167,7 +169,7 @@ impl Raft {
     }
 
     /// Becomes the leader if a quorum has granted its vote.
-    fn become_leader_if_elected(&mut self, effects: &mut Effects) {
+    fn become_leader_if_elected(&mut self, effects: &mut Effects<M>) {
         let Role::Candidate(votes) = &self.role else {
             return;
         };
@@ -179,8 +181,8 @@ impl Raft {
             return;
         }
         self.mechanisms.elections_won += 1;
-        self.leader = Some(self.me);
-        self.role = Role::Leader(Leader::new(self.nodes, self.log.last().index));
+        self.leader = Some(self.host.me);
+        self.role = Role::Leader(Leader::new(self.host.nodes, self.log.last().index));
         self.start_leader_term(effects);
     }
 }

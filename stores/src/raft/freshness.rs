@@ -13,8 +13,8 @@
 use serde::{Deserialize, Serialize};
 use sibcheck_base::time::Nanos;
 
-use super::{Raft, TICK};
-use crate::{Key, RegisterAct, RegisterAnswer, RegisterRequest};
+use super::{Group, StateMachine, TICK};
+use crate::{RegisterAnswer, RegisterRequest};
 
 /// How fresh a value must be, if it need not be the latest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,9 +28,9 @@ pub enum Freshness {
 
 /// A response to a client, with the state it was served from.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answered {
+pub struct Answered<R = RegisterAnswer> {
     /// The response.
-    pub answer: RegisterAnswer,
+    pub answer: R,
     /// The state it was served from; `None` if the request never reached a state machine.
     pub basis: Option<Basis>,
 }
@@ -63,7 +63,7 @@ pub enum Because {
 }
 
 /// Reads the wall clock, in nanoseconds.
-pub(super) type Clock<'a> = &'a mut dyn FnMut() -> u64;
+pub(crate) type Clock<'a> = &'a mut dyn FnMut() -> u64;
 
 /// A point in time, in ticks and by the wall clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -87,11 +87,11 @@ impl Timestamp {
     }
 }
 
-impl Raft {
+impl<M: StateMachine> Group<M> {
     /// The arrival time of a request, if its response will bound the staleness of this node's state.
     pub(super) fn arrival_time(
         &self,
-        request: &RegisterRequest,
+        request: &RegisterRequest<M::Operation>,
         wall_ns: Clock<'_>,
     ) -> Option<Timestamp> {
         matches!(request.fresh, Some(Freshness::Within(_))).then(|| Timestamp {
@@ -103,10 +103,10 @@ impl Raft {
     /// Why this node may serve a request from its own state; `None` if it may not.
     pub(super) fn local_read_reason(
         &self,
-        request: &RegisterRequest,
+        request: &RegisterRequest<M::Operation>,
         now: Option<Timestamp>,
     ) -> Option<Because> {
-        if request.act != RegisterAct::Read {
+        if !M::is_query(&request.act) {
             return None;
         }
         match request.fresh? {
@@ -128,9 +128,15 @@ impl Raft {
     }
 
     /// Serves a read from this node's state machine.
-    pub(super) fn read_locally(&self, key: &Key, because: Because) -> Answered {
+    pub(super) fn read_locally(
+        &self,
+        request: &RegisterRequest<M::Operation>,
+        because: Because,
+    ) -> Answered<M::Response> {
         Answered {
-            answer: self.state.value(key),
+            answer: self
+                .state
+                .query(&request.key, &request.act, self.host.safeguards),
             basis: Some(self.basis(because)),
         }
     }
@@ -138,7 +144,7 @@ impl Raft {
     /// This node's state, as the basis of a response.
     pub(super) fn basis(&self, because: Because) -> Basis {
         Basis {
-            node: self.me,
+            node: self.host.me,
             index: self.commit_index,
             because,
         }

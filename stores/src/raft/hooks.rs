@@ -3,25 +3,22 @@
 //!
 //! Unlike in the thesis, the target asks for the transfer, the leader does not catch it up first, and it steps down at once.
 
-use std::{collections::BTreeMap, sync::Arc};
-
-use serde_json::Value as Json;
+use std::sync::Arc;
 
 use super::{
-    Effects, Raft, Role,
+    Effects, Group, Role, StateMachine,
     configuration::Member,
     identity::Position,
     log::Snapshot,
     message::{TimeoutNow, TransferLeadership},
-    state::State,
+    state::Applying,
 };
-use crate::Key;
 
-impl Raft {
+impl<M: StateMachine> Group<M> {
     /// Starts an election in `term` or a later one, unless this node already leads. A current leader may be serving
     /// lease reads, so it is asked for a leadership transfer instead. That request is sent once, and dropped unless this
     /// node has the whole log.
-    pub fn stand_in_term(&mut self, term: u64, effects: &mut Effects) {
+    pub(crate) fn stand_in_term(&mut self, term: u64, effects: &mut Effects<M>) {
         if matches!(self.role, Role::Leader(_)) || !self.may_campaign() {
             return;
         }
@@ -35,7 +32,12 @@ impl Raft {
         }
     }
 
-    fn start_election_in_term(&mut self, term: u64, resigned: Option<u64>, effects: &mut Effects) {
+    fn start_election_in_term(
+        &mut self,
+        term: u64,
+        resigned: Option<u64>,
+        effects: &mut Effects<M>,
+    ) {
         if self.hard_state.term + 1 < term {
             self.advance_term(term - 1, effects);
         }
@@ -47,7 +49,7 @@ impl Raft {
         &mut self,
         to: Member,
         term: u64,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         let last = self.log.last().index;
         if let Role::Leader(leader) = &self.role
@@ -60,25 +62,25 @@ impl Raft {
     }
 
     /// Leadership transfer at the target: starts an election at once, since the leader of this term has stepped down.
-    pub(super) fn handle_timeout_now(&mut self, term: u64, effects: &mut Effects) {
+    pub(super) fn handle_timeout_now(&mut self, term: u64, effects: &mut Effects<M>) {
         if self.may_campaign() {
             self.start_election_in_term(term, Some(self.hard_state.term), effects);
         }
     }
 
-    /// Installs these registers as a snapshot. Returns false and does nothing if the node has peers or any register, or
+    /// Installs this state as a snapshot. Returns false and does nothing if the node has peers, or
     /// has already committed `index`: committed state must not change.
-    pub fn begin_with(
+    pub(crate) fn begin_with(
         &mut self,
-        registers: BTreeMap<Key, Json>,
+        state: M,
         (index, term): (u64, u64),
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) -> bool {
-        if self.nodes > 1 || self.state.len() > 0 || index <= self.commit_index {
+        if self.host.nodes > 1 || index <= self.commit_index {
             return false;
         }
         self.advance_term(term.max(self.hard_state.term), effects);
-        let state = Arc::new(State::with_registers(registers));
+        let state = Arc::new(state);
         let last = Position { term, index };
         let members = self.log.members_at(self.commit_index).clone();
         self.commit_index = index;
@@ -95,7 +97,7 @@ impl Raft {
 
     /// Compacts the log up to `up_to`, or to the commit index if that is lower. Returns the snapshot's last included
     /// index and term.
-    pub fn take_snapshot(&mut self, up_to: u64, effects: &mut Effects) -> (u64, u64) {
+    pub(crate) fn take_snapshot(&mut self, up_to: u64, effects: &mut Effects<M>) -> (u64, u64) {
         let index = up_to.min(self.commit_index);
         let previous = self.log.snapshot();
         if index > previous.last.index
@@ -104,7 +106,15 @@ impl Raft {
             let mut state = (*previous.state).clone();
             for index in previous.last.index + 1..=index {
                 if let Some(entry) = self.log.entry(index) {
-                    state.apply(&entry.command, index);
+                    let (members, safeguards) = (self.log.members_at(index), self.host.safeguards);
+                    state.apply(
+                        &entry.command,
+                        Applying {
+                            index,
+                            members,
+                            safeguards,
+                        },
+                    );
                 }
             }
             let snapshot = Snapshot {

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use serde_json::Value as Json;
 
-use super::{Raft, Role, identity::Position, log::Entry};
-use crate::{Key, RegisterAnswer};
+use super::{Group, Role, StateMachine, identity::Position, log::Entry};
 
 /// A node's role in the current term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,10 +49,15 @@ impl Inspected {
     }
 }
 
-impl Raft {
-    /// Inspects the node and a key. O(entries + log keys).
-    pub fn inspected(&self, key: &Key) -> Inspected {
+impl<M: StateMachine> Group<M> {
+    /// Inspects the node, given its `value` of a key. `convert` gives each entry in its released form. O(entries).
+    pub(crate) fn inspected(
+        &self,
+        value: Option<Json>,
+        convert: impl Fn(&Entry<M::Operation>) -> Arc<Entry>,
+    ) -> Inspected {
         let snapshot = self.log.snapshot().last;
+        let entries = self.log.entries_from(snapshot.index + 1, usize::MAX);
         Inspected {
             role: match self.role {
                 Role::Follower => NodeRole::Follower,
@@ -63,12 +67,9 @@ impl Raft {
             term: self.hard_state.term,
             leader: self.leader,
             snapshot,
-            entries: self.log.entries_from(snapshot.index + 1, usize::MAX),
+            entries: entries.iter().map(|entry| convert(entry)).collect(),
             committed: self.commit_index,
-            value: match self.state.value(key) {
-                RegisterAnswer::Value(value) => value,
-                _ => None,
-            },
+            value,
         }
     }
 }

@@ -10,31 +10,32 @@ use serde::{Deserialize, Serialize};
 use super::{
     configuration::Members,
     identity::Position,
-    state::{Command, State},
+    state::{Command, State, StateMachine},
 };
+use crate::RegisterAct;
 
 /// A log entry.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Entry {
+pub struct Entry<A = RegisterAct> {
     /// The term in which a leader proposed it.
     pub term: u64,
     /// The command for the state machine.
-    pub command: Command,
+    pub command: Command<A>,
 }
 
 /// The state machine after an entry. It replaces the log up to and including that entry.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Snapshot {
+pub struct Snapshot<S = State> {
     /// `lastIncludedTerm` and `lastIncludedIndex`.
     pub last: Position,
     /// The state machine.
-    pub state: Arc<State>,
+    pub state: Arc<S>,
     /// The configuration as of that entry.
     #[serde(default)]
     pub members: Members,
 }
 
-impl Snapshot {
+impl<S> Snapshot<S> {
     /// Fills in the initial configuration, all nodes, if the snapshot is of an earlier release that stored none.
     #[must_use]
     pub(super) fn or_initial_members(mut self, nodes: u32) -> Self {
@@ -46,21 +47,25 @@ impl Snapshot {
 }
 
 /// The log of a node. Indices begin with 1.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Log {
-    snapshot: Snapshot,
-    entries: VecDeque<Arc<Entry>>,
+#[derive(Clone, Debug)]
+pub(super) struct Log<M: StateMachine> {
+    snapshot: Snapshot<M>,
+    entries: VecDeque<Arc<Entry<M::Operation>>>,
     /// The configuration entries, by index.
     configurations: BTreeMap<u64, Members>,
 }
 
-impl Log {
+impl<M: StateMachine> Log<M> {
     /// Rebuilds the log from a snapshot and the stored entries, in index order. A crash may have left entries that the
     /// snapshot covers. An entry after a gap was never acknowledged.
-    pub(super) fn recovered(snapshot: Snapshot, found: Vec<(u64, Arc<Entry>)>) -> Self {
+    pub(super) fn recovered(
+        snapshot: Snapshot<M>,
+        found: Vec<(u64, Arc<Entry<M::Operation>>)>,
+    ) -> Self {
         let mut log = Self {
             snapshot,
-            ..Self::default()
+            entries: VecDeque::new(),
+            configurations: BTreeMap::new(),
         };
         for (index, entry) in found {
             if index == log.last().index + 1 {
@@ -80,7 +85,7 @@ impl Log {
             })
     }
 
-    pub(super) const fn snapshot(&self) -> &Snapshot {
+    pub(super) const fn snapshot(&self) -> &Snapshot<M> {
         &self.snapshot
     }
 
@@ -90,7 +95,7 @@ impl Log {
     }
 
     /// The entry at `index`; `None` if it was compacted or does not exist yet.
-    pub(super) fn entry(&self, index: u64) -> Option<&Arc<Entry>> {
+    pub(super) fn entry(&self, index: u64) -> Option<&Arc<Entry<M::Operation>>> {
         self.entries.get(self.offset(index)?)
     }
 
@@ -104,14 +109,14 @@ impl Log {
     }
 
     /// At most `max` entries from `index` on.
-    pub(super) fn entries_from(&self, index: u64, max: usize) -> Vec<Arc<Entry>> {
+    pub(super) fn entries_from(&self, index: u64, max: usize) -> Vec<Arc<Entry<M::Operation>>> {
         let skipped = self.offset(index).unwrap_or(0);
         let entries = self.entries.iter().skip(skipped).take(max);
         entries.cloned().collect()
     }
 
     /// Appends an entry, and returns its index.
-    pub(super) fn push(&mut self, entry: Arc<Entry>) -> u64 {
+    pub(super) fn push(&mut self, entry: Arc<Entry<M::Operation>>) -> u64 {
         let index = self.last().index + 1;
         if let Command::Members(members) = &entry.command {
             self.configurations.insert(index, members.clone());
@@ -151,7 +156,7 @@ impl Log {
 
     /// Replaces a prefix of the log with a snapshot. Later entries are kept only if the log has the snapshot's last
     /// included entry. Returns the indices of the discarded entries.
-    pub(super) fn compact_to(&mut self, snapshot: Snapshot) -> std::ops::RangeInclusive<u64> {
+    pub(super) fn compact_to(&mut self, snapshot: Snapshot<M>) -> std::ops::RangeInclusive<u64> {
         let first = self.snapshot.last.index + 1;
         let last = self.last().index;
         let continues = self.position(snapshot.last.index) == Some(snapshot.last);
@@ -175,7 +180,7 @@ mod tests {
     use super::*;
     use crate::raft::message::NoOp;
 
-    fn entry(term: u64) -> Arc<Entry> {
+    fn entry(term: u64) -> Arc<Entry<<State as StateMachine>::Operation>> {
         let command = NoOp;
         Arc::new(Entry { term, command })
     }
@@ -189,7 +194,7 @@ mod tests {
 
     #[test]
     fn a_snapshot_replaces_the_entries_it_covers() {
-        let mut log = Log::default();
+        let mut log = Log::recovered(snapshot(0, 0), Vec::new());
         for term in [1, 1, 2, 2] {
             log.push(entry(term));
         }

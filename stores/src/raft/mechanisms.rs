@@ -6,7 +6,7 @@ use crate::{Amount, Load};
 
 /// How often each mechanism was exercised on one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct MechanismCounts {
+pub(crate) struct MechanismCounts {
     /// Elections started.
     pub(super) elections: u64,
     /// Elections won.
@@ -41,7 +41,7 @@ const ELECTIONS: &str = "elections";
 
 impl MechanismCounts {
     /// The counts by name.
-    pub(super) fn named(self, reads: Reads) -> Vec<(&'static str, u64)> {
+    pub(crate) fn named(self, reads: Reads) -> Vec<(&'static str, u64)> {
         let mut all = vec![
             (ELECTIONS_WON, self.elections_won),
             (FORWARDED, self.forwarded),
@@ -55,7 +55,7 @@ impl MechanismCounts {
         all
     }
 
-    pub(super) fn load(self) -> Load {
+    pub(crate) fn load(self) -> Load {
         Load::of(vec![(ELECTIONS, Amount::Sum(self.elections))])
     }
 }

@@ -13,31 +13,31 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
-    Effects, LEADER_STICKINESS_TICKS, Raft, Role,
+    Effects, Group, LEADER_STICKINESS_TICKS, Role, StateMachine,
     configuration::{Member, Members},
     message::{ChangeMembership, Place, Record, RemoveServer},
     state::Command,
 };
 use crate::{Change, Effect, Membership};
 
-impl Raft {
+impl<M: StateMachine> Group<M> {
     /// This node with its disk.
     pub(super) fn myself(&self) -> Member {
         Member {
-            node: self.me,
-            disk: self.disks.number(),
+            node: self.host.me,
+            disk: self.disk.unwrap_or(u64::MAX),
         }
     }
 
     /// Whether this node may start an election: until it knows that its removal is committed. If only its own log has
     /// the entry that removes it, it may be the only node that can be elected (thesis §4.2.2).
-    pub(super) fn may_campaign(&self) -> bool {
+    pub(crate) fn may_campaign(&self) -> bool {
         let mut configurations = self.log.members_since(self.commit_index);
-        self.disks.is_known() && configurations.any(|members| members.contains(self.myself()))
+        self.disk.is_some() && configurations.any(|members| members.contains(self.myself()))
     }
 
     /// Persists whether this node is to join or leave, and requests that from the leader.
-    pub(super) fn request_change(&mut self, change: Change, effects: &mut Effects) {
+    pub(crate) fn request_change(&mut self, change: Change, effects: &mut Effects<M>) {
         if self.pending_changes.own_change != change {
             self.pending_changes.own_change = change;
             self.persist_pending_changes(effects);
@@ -46,14 +46,25 @@ impl Raft {
     }
 
     /// Persists that another node is permanently down, and requests its removal from the leader.
-    pub(super) fn request_removal(&mut self, node: u32, effects: &mut Effects) {
-        if node < self.nodes && node != self.me && self.pending_changes.removals.insert(node) {
+    pub(crate) fn request_removal(&mut self, node: u32, effects: &mut Effects<M>) {
+        if node < self.host.nodes
+            && node != self.host.me
+            && self.pending_changes.removals.insert(node)
+        {
             self.persist_pending_changes(effects);
         }
         self.send_pending_changes(effects);
     }
 
-    fn persist_pending_changes(&self, effects: &mut Effects) {
+    /// Takes over the pending changes of another group on this node.
+    pub(super) fn inherit_pending_changes(&mut self, other: &Self, effects: &mut Effects<M>) {
+        if self.pending_changes != other.pending_changes {
+            self.pending_changes = other.pending_changes.clone();
+            self.persist_pending_changes(effects);
+        }
+    }
+
+    fn persist_pending_changes(&self, effects: &mut Effects<M>) {
         let record = Record::Wishes(self.pending_changes.clone());
         effects.push(Effect::Persist(Place::Wishes, record));
         self.sync(effects);
@@ -61,19 +72,19 @@ impl Raft {
 
     /// Sends the leader the pending changes that the committed configuration lacks. They are resent on every tick, so a
     /// lost message or leader does not matter, and a late message has no lasting effect.
-    pub(super) fn send_pending_changes(&mut self, effects: &mut Effects) {
+    pub(super) fn send_pending_changes(&mut self, effects: &mut Effects<M>) {
         if !self.pending_changes.removals.is_empty() {
             self.send_pending_removals(effects);
         }
         self.send_own_change(effects);
     }
 
-    fn send_pending_removals(&mut self, effects: &mut Effects) {
+    fn send_pending_removals(&mut self, effects: &mut Effects<M>) {
         let members = self.log.members_at(self.commit_index).clone();
         self.clear_completed_removals(&members, effects);
         let Some(leader) = self.leader else { return };
         for node in self.pending_changes.removals.clone() {
-            if leader == self.me {
+            if leader == self.host.me {
                 self.handle_remove_server(node, effects);
             } else {
                 effects.push(Effect::Send(leader, RemoveServer { node }));
@@ -82,7 +93,7 @@ impl Raft {
     }
 
     /// Drops the pending removals of nodes that are not in the committed configuration. If one rejoins, it stays.
-    pub(super) fn clear_completed_removals(&mut self, members: &Members, effects: &mut Effects) {
+    pub(super) fn clear_completed_removals(&mut self, members: &Members, effects: &mut Effects<M>) {
         let is_member = |node: &u32| members.sets().flatten().any(|member| member.node == *node);
         if !self.pending_changes.removals.iter().all(is_member) {
             self.pending_changes.removals.retain(is_member);
@@ -90,7 +101,7 @@ impl Raft {
         }
     }
 
-    fn send_own_change(&mut self, effects: &mut Effects) {
+    fn send_own_change(&mut self, effects: &mut Effects<M>) {
         let (member, change) = (self.myself(), self.pending_changes.own_change);
         let is_as_requested = |members: &Members| {
             members.next.is_none() && members.now.contains(&member) == (change == Change::Join)
@@ -100,10 +111,10 @@ impl Raft {
             .members_since(self.commit_index)
             .all(is_as_requested);
         match self.leader {
-            Some(leader) if !is_done && leader == self.me => {
+            Some(leader) if !is_done && leader == self.host.me => {
                 self.handle_change_membership(member, change, effects);
             }
-            Some(leader) if !is_done && self.disks.is_known() => {
+            Some(leader) if !is_done && self.disk.is_some() => {
                 let disk = member.disk;
                 effects.push(Effect::Send(leader, ChangeMembership { disk, change }));
             }
@@ -118,7 +129,7 @@ impl Raft {
         &mut self,
         member: Member,
         change: Change,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         let Role::Leader(leader) = &self.role else {
             return;
@@ -141,13 +152,13 @@ impl Raft {
     }
 
     /// Handles `RemoveServer`: the leader removes a node, whichever disk it has.
-    pub(super) fn handle_remove_server(&mut self, node: u32, effects: &mut Effects) {
+    pub(super) fn handle_remove_server(&mut self, node: u32, effects: &mut Effects<M>) {
         let disk = Member::FIRST_DISK;
         self.handle_change_membership(Member { node, disk }, Change::Leave, effects);
     }
 
     /// The latest configuration in this node's log.
-    pub(super) fn known_membership(&self) -> Membership {
+    pub(crate) fn known_membership(&self) -> Membership {
         let positions = |set: &BTreeSet<Member>| set.iter().map(|member| member.node).collect();
         let members = self.log.members();
         Membership {
@@ -164,7 +175,7 @@ impl Raft {
 
     /// The leader leaves joint consensus once `C_old,new` is committed. Once `C_new` is committed, a leader that is not
     /// in it steps down (thesis §4.2.2).
-    pub(super) fn advance_membership_change(&mut self, effects: &mut Effects) {
+    pub(super) fn advance_membership_change(&mut self, effects: &mut Effects<M>) {
         let Role::Leader(leader) = &self.role else {
             return;
         };

@@ -11,27 +11,27 @@ use super::{
     freshness::Basis,
     identity::{Position, RequestKey},
     log::{Entry, Snapshot},
-    state::Command,
+    state::{Command, State},
 };
-use crate::{Change, RegisterAnswer, RegisterRequest, RequestId};
+use crate::{Change, RegisterAct, RegisterAnswer, RegisterRequest, RequestId};
 
 pub use crate::compat::raft_message::*;
 
-pub(super) use Command::Nothing as NoOp;
-pub(super) use Consensus::{
+pub(crate) use Command::Nothing as NoOp;
+pub(crate) use Consensus::{
     Append as AppendEntries, Appended as AppendAccepted, HandOver as TransferLeadership,
     Install as InstallSnapshot, Mismatch as AppendRejected, RequestVote, SoundOut as PreVote,
     TakeOver as TimeoutNow, Vote as RequestVoteResponse, WouldVote as PreVoteGranted,
 };
-pub(super) use Message::{
+pub(crate) use Message::{
     Ask as Forward, Change as ChangeMembership, First as FirstDiskResponse,
     IsFirst as FirstDiskQuery, Remove as RemoveServer, Tell as ForwardResponse,
 };
 
-/// A message from node to node.
+/// A message between the members of a group, whose state machine has operations `A`, responses `R` and snapshots `S`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Message {
+pub enum Message<A = RegisterAct, R = RegisterAnswer, S = State> {
     /// A Raft RPC or its response, with the sender's term.
     Consensus {
         /// The sender's current term.
@@ -40,7 +40,7 @@ pub enum Message {
         #[serde(default, skip_serializing_if = "is_first_disk")]
         disk: u64,
         /// The RPC.
-        body: Consensus,
+        body: Consensus<A, S>,
     },
     /// `Forward`: a client request, forwarded to the leader (thesis §6.2).
     Ask {
@@ -49,14 +49,14 @@ pub enum Message {
         /// The sender's oldest pending request. Earlier ones have completed or timed out.
         oldest: RequestId,
         /// The request.
-        what: RegisterRequest,
+        what: RegisterRequest<A>,
     },
     /// `ForwardResponse`: the leader's response to a forwarded request.
     Tell {
         /// Identifies the request.
         request: RequestKey,
         /// The response.
-        answer: RegisterAnswer,
+        answer: R,
         /// The leader's state when it responded.
         basis: Basis,
     },
@@ -91,7 +91,7 @@ pub enum Message {
 /// The Raft RPCs and their responses (paper, figures 2 and 13).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Consensus {
+pub enum Consensus<A = RegisterAct, S = State> {
     /// `RequestVote`: a candidate asks for a vote (paper §5.2).
     RequestVote {
         /// `lastLogTerm` and `lastLogIndex` of the candidate.
@@ -127,7 +127,7 @@ pub enum Consensus {
         /// `prevLogTerm` and `prevLogIndex`: the entry that precedes the new ones.
         previous: Position,
         /// The entries.
-        entries: Vec<Arc<Entry>>,
+        entries: Vec<Arc<Entry<A>>>,
         /// `leaderCommit`: the leader's commit index.
         committed: u64,
         /// The leader's latest heartbeat round, which confirms its leadership for `ReadIndex`.
@@ -136,7 +136,7 @@ pub enum Consensus {
     /// `InstallSnapshot`: the leader sends its snapshot, having compacted entries that the follower lacks (paper §7).
     Install {
         /// The snapshot.
-        snapshot: Snapshot,
+        snapshot: Snapshot<S>,
         /// As in `AppendEntries`.
         round: u64,
     },
@@ -178,7 +178,7 @@ pub enum Place {
 /// A record of the persistent state.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Record {
+pub enum Record<A = RegisterAct, S = State> {
     /// The number of starts.
     Starts(u64),
     /// The [`HardState`]: current term and vote.
@@ -188,9 +188,9 @@ pub enum Record {
     /// The [`PendingChanges`].
     Wishes(PendingChanges),
     /// The snapshot that replaces the compacted entries.
-    Snapshot(Snapshot),
+    Snapshot(Snapshot<S>),
     /// A log entry.
-    Entry(Arc<Entry>),
+    Entry(Arc<Entry<A>>),
 }
 
 /// The term and vote, which must be durable before the node responds to an RPC (paper, figure 2).

@@ -1,4 +1,4 @@
-//! A linearizable store of registers: a replicated state machine whose log the nodes agree on by Raft.
+//! Raft: a group of nodes agrees on a log, and applies it to a state machine. `regions` builds the store from such groups.
 //!
 //! The leader appends each write to its log, replicates the entry, and responds once a majority has stored it. A
 //! follower that receives no heartbeat within its election timeout starts an election. The new leader has every
@@ -13,13 +13,13 @@
 //! | terms, election timeout, pre-vote, `RequestVote`, leader stickiness | `election.rs` |
 //! | `AppendEntries`, heartbeat, `CheckQuorum`, no-op, commit, apply | `replication.rs` |
 //! | log compaction, `InstallSnapshot` | `replication.rs`, [`log`] |
-//! | state machine, client sessions | [`state`], [`identity`] |
+//! | the interface of state machines; request ids | [`state`], [`identity`] |
 //! | forwarding to the leader, `ReadIndex`, lease reads | `requests.rs` |
 //! | follower reads of stale values | [`freshness`] |
 //! | membership changes, joint consensus | `membership.rs`, [`configuration`] |
 //! | loss of persistent state | `disks.rs` |
 //! | leadership transfer | `hooks.rs` |
-//! | read modes; the safeguards that planted bugs omit | `rules.rs` |
+//! | read modes | `rules.rs` |
 //!
 //! Timeouts are counted in ticks. Only leases and reads of bounded staleness use the wall clock.
 
@@ -42,7 +42,6 @@ pub mod message;
 mod replication;
 mod requests;
 mod rules;
-mod split_transactions;
 #[doc(hidden)]
 pub mod state;
 
@@ -51,12 +50,12 @@ pub use inspected::{Inspected, NodeRole};
 pub(super) use mechanisms::mechanisms;
 #[doc(hidden)]
 pub use message::Message;
-pub(crate) use rules::Safeguard;
-use rules::Safeguards;
 pub use rules::{Reads, UnknownReads};
+pub(crate) use {disks::DiskIdentity, state::StateMachine};
 
 #[doc(hidden)]
 pub use crate::compat::RaftRules as Rules;
+pub use crate::compat::raft_node::Raft;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -66,11 +65,10 @@ use std::{
 use sibcheck_base::time::Nanos;
 
 use super::{
-    Change, Effect, EffectsOf, Load, Membership, RegisterRequest, RequestId, Setting, Store,
-    StoreName, StoreNode,
+    Effect, RequestId,
+    safeguards::{Safeguard, Safeguards},
 };
-use configuration::{Disks, Member, PendingChanges};
-use disks::Vouchers;
+use configuration::{Member, PendingChanges};
 use freshness::{Answered, FreshnessBound};
 use identity::{Incarnation, RequestKey};
 use log::{Log, Snapshot};
@@ -83,31 +81,55 @@ use message::{
 };
 use replication::Leader;
 use requests::PendingRequest;
-use split_transactions::SplitTransactions;
-use state::State;
 
-/// The effects of a node.
-pub(crate) type Effects = EffectsOf<Raft>;
+/// The messages of a group with this state machine.
+pub(crate) type MessageOf<M> =
+    Message<<M as StateMachine>::Operation, <M as StateMachine>::Response, M>;
 
-/// A Raft server (paper, figure 2).
+/// The records of a group with this state machine.
+pub(crate) type RecordOf<M> = Record<<M as StateMachine>::Operation, M>;
+
+/// The effects of a group. Its node adds the group's id to messages and places.
+pub(crate) type Effects<M> =
+    Vec<Effect<Answered<<M as StateMachine>::Response>, MessageOf<M>, Place, RecordOf<M>>>;
+
+/// Identifies a Raft group within its cluster.
+pub(crate) type GroupId = u64;
+
+/// The group with which a cluster begins. All nodes are its initial members.
+pub(crate) const FIRST_GROUP: GroupId = 1;
+
+/// What all groups on a node have in common.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Host {
+    pub(crate) me: u32,
+    pub(crate) nodes: u32,
+    pub(crate) reads: Reads,
+    pub(crate) safeguards: Safeguards,
+    pub(crate) incarnation: Incarnation,
+}
+
+impl Host {
+    fn peers(self) -> impl Iterator<Item = u32> {
+        (0..self.nodes).filter(move |node| *node != self.me)
+    }
+}
+
+/// One node's part of a Raft group: a server of the paper's figure 2.
 #[derive(Debug)]
-pub struct Raft {
-    me: u32,
-    nodes: u32,
-    reads: Reads,
-    safeguards: Safeguards,
-    incarnation: Incarnation,
-    disks: Disks,
-    /// The peers that have vouched for this node's disk.
-    vouchers: Vouchers,
+pub(crate) struct Group<M: StateMachine> {
+    id: GroupId,
+    host: Host,
+    /// The number of the node's disk, once it is known: see `disks.rs`.
+    pub(crate) disk: Option<u64>,
     pending_changes: PendingChanges,
     hard_state: HardState,
-    log: Log,
+    log: Log<M>,
     /// The state machine, with all committed entries applied.
-    state: Arc<State>,
+    state: Arc<M>,
     /// The index of the last committed entry. Entries are applied at once, so it is also the paper's `lastApplied`.
     commit_index: u64,
-    role: Role,
+    role: Role<M::Operation>,
     /// The leader of the current term, if known.
     leader: Option<u32>,
     /// Leader stickiness: the remaining ticks in which this node ignores candidates, having heard from a leader.
@@ -117,27 +139,25 @@ pub struct Raft {
     /// The entries that this node proposed as leader, by index: their term and the request that awaits them.
     proposals: BTreeMap<u64, (u64, RequestKey)>,
     /// The client requests without a response yet.
-    pending_requests: BTreeMap<RequestId, PendingRequest>,
+    pending_requests: BTreeMap<RequestId, PendingRequest<M::Operation>>,
     /// The pending reads that wait until this node has applied the entry at this index.
     awaiting_apply: BTreeSet<(u64, RequestId)>,
     /// How stale the state machine is at most, if known.
     freshness_bound: Option<FreshnessBound>,
     /// The ticks since this incarnation started.
     ticks: u64,
-    /// The transactions that a planted bug splits into single operations.
-    split_transactions: SplitTransactions,
-    mechanisms: MechanismCounts,
+    pub(crate) mechanisms: MechanismCounts,
 }
 
 /// A node's role in the current term (paper, figure 4).
 #[derive(Debug)]
-enum Role {
+enum Role<A> {
     Follower,
     /// In the pre-vote phase, with the pre-votes granted so far.
     PreCandidate(BTreeSet<Member>),
     /// In an election, with the votes granted so far.
     Candidate(BTreeSet<Member>),
-    Leader(Leader),
+    Leader(Leader<A>),
 }
 
 /// The time between two ticks, which is also the heartbeat interval.
@@ -150,116 +170,94 @@ pub(super) const FAILOVER_TIME: Nanos = TICK.times(15);
 /// lease must be shorter.
 const LEADER_STICKINESS_TICKS: u32 = 5;
 
-/// The only timer.
-const TICK_TIMER: u32 = 0;
-
-impl StoreNode for Raft {
-    type Request = RegisterRequest;
-    type Answer = Answered;
-    type Message = Message;
-    type Place = Place;
-    type Record = Record;
-
-    const BATCHES_TEAR: bool = true;
-
-    fn create(setting: Setting) -> Self {
-        Self::new(StoreName::Raft(Reads::default()), setting)
-    }
-
-    fn new(store: StoreName, setting: Setting) -> Self {
-        Self::build(store.into(), setting)
-    }
-
-    fn build(store: Store, setting: Setting) -> Self {
-        Self {
-            me: setting.position,
-            nodes: u32::try_from(setting.cluster.len())
-                .unwrap_or(u32::MAX)
-                .max(1),
-            reads: store.base().reads(),
-            safeguards: Safeguards {
-                omitted: store.mutation().omitted(),
-            },
-            incarnation: Incarnation {
-                disk: setting.disk,
-                starts: 0,
-            },
-            disks: Disks::FIRST,
-            vouchers: Vouchers::new(),
-            pending_changes: PendingChanges::default(),
-            hard_state: HardState::default(),
-            log: Log::default(),
-            state: Arc::default(),
-            commit_index: 0,
+impl<M: StateMachine> Group<M> {
+    /// Recovers a group from its records. Without any, a group other than the first has neither members nor state: it
+    /// votes and follows, but cannot lead until it has a snapshot.
+    pub(crate) fn recovered(
+        id: GroupId,
+        host: Host,
+        records: impl IntoIterator<Item = (Place, RecordOf<M>)>,
+    ) -> Self {
+        let (mut snapshot, mut entries) = (Snapshot::default(), BTreeMap::new());
+        let (mut hard_state, mut pending_changes) = Default::default();
+        for (place, record) in records {
+            match (place, record) {
+                (_, Record::Promise(found)) => hard_state = found,
+                (_, Record::Wishes(found)) => pending_changes = found,
+                (_, Record::Snapshot(found)) => snapshot = found,
+                (Place::Entry(index), Record::Entry(entry)) => _ = entries.insert(index, entry),
+                // The other records belong to the node.
+                _ => {}
+            }
+        }
+        if id == FIRST_GROUP {
+            snapshot = snapshot.or_initial_members(host.nodes);
+        }
+        let mut group = Self {
+            id,
+            host,
+            disk: None,
+            pending_changes,
+            hard_state,
+            state: Arc::clone(&snapshot.state),
+            commit_index: snapshot.last.index,
+            log: Log::recovered(snapshot, entries.into_iter().collect()),
             role: Role::Follower,
             leader: None,
-            leader_stickiness_ticks: 0,
+            // A node that restarts may have heard from a leader just before it crashed.
+            leader_stickiness_ticks: if host.incarnation.starts > 1 {
+                LEADER_STICKINESS_TICKS
+            } else {
+                0
+            },
             election_timeout_ticks: 0,
             proposals: BTreeMap::new(),
             pending_requests: BTreeMap::new(),
             awaiting_apply: BTreeSet::new(),
             freshness_bound: None,
             ticks: 0,
-            split_transactions: SplitTransactions::new(),
             mechanisms: MechanismCounts::default(),
-        }
+        };
+        group.reset_election_timeout();
+        group
     }
 
-    /// Recovers the persistent state.
-    fn start(&mut self, records: &mut dyn Iterator<Item = (Place, Record)>, effects: &mut Effects) {
-        let (mut snapshot, mut entries) = (Snapshot::default(), BTreeMap::new());
-        for (place, record) in records {
-            match (place, record) {
-                (_, Record::Starts(starts)) => self.incarnation.starts = starts,
-                (_, Record::Promise(hard_state)) => self.hard_state = hard_state,
-                (_, Record::Disks(disks)) => self.disks = disks,
-                (_, Record::Wishes(pending_changes)) => self.pending_changes = pending_changes,
-                (_, Record::Snapshot(found)) => snapshot = found,
-                (Place::Entry(index), Record::Entry(entry)) => {
-                    entries.insert(index, entry);
-                }
-                // No other combination is ever written.
-                (_, Record::Entry(_)) => {}
-            }
-        }
-        let snapshot = snapshot.or_initial_members(self.nodes);
-        self.commit_index = snapshot.last.index;
-        self.state = Arc::clone(&snapshot.state);
-        self.log = Log::recovered(snapshot, entries.into_iter().collect());
-        if self.incarnation.starts > 0 {
-            // The node may have heard from a leader just before it crashed.
-            self.leader_stickiness_ticks = LEADER_STICKINESS_TICKS;
-        } else {
-            self.init_empty_disk(effects);
-        }
-        self.incarnation.starts += 1;
-        effects.push(Effect::Persist(
-            Place::Starts,
-            Record::Starts(self.incarnation.starts),
-        ));
-        effects.push(Effect::Sync);
-        self.reset_election_timeout();
-        if self.nodes == 1 {
-            self.start_election(None, effects);
-            return;
-        }
-        effects.push(Effect::SetTimer(TICK, TICK_TIMER));
-        if !self.disks.is_known() {
-            self.send_first_disk_query(effects);
-        }
+    /// Creates an empty group on the same node as this one.
+    pub(crate) fn sibling(&self, id: GroupId, effects: &mut Effects<M>) -> Self {
+        let mut group = Self::recovered(id, self.host, []);
+        (group.disk, group.leader_stickiness_ticks) = (self.disk, 0);
+        group.inherit_pending_changes(self, effects);
+        group
     }
 
-    fn request(
+    /// The state machine, with all entries up to [`Self::commit_index`] applied.
+    pub(crate) fn state(&self) -> &M {
+        &self.state
+    }
+
+    pub(crate) const fn commit_index(&self) -> u64 {
+        self.commit_index
+    }
+
+    pub(crate) const fn leader(&self) -> Option<u32> {
+        self.leader
+    }
+
+    pub(crate) const fn is_leader(&self) -> bool {
+        matches!(self.role, Role::Leader(_))
+    }
+
+    pub(crate) fn has_log(&self) -> bool {
+        self.log.last().index > 0
+    }
+
+    /// Handles a message from a peer.
+    pub(crate) fn handle_message(
         &mut self,
-        id: RequestId,
-        request: RegisterRequest,
-        wall_ns: &mut dyn FnMut() -> u64,
-        effects: &mut Effects,
+        from: u32,
+        message: &MessageOf<M>,
+        effects: &mut Effects<M>,
     ) {
-        self.handle_client_request(id, request, wall_ns, effects);
-    }
-
-    fn message(&mut self, from: u32, message: &Message, effects: &mut Effects) {
         match message {
             Forward {
                 request,
@@ -286,24 +284,20 @@ impl StoreNode for Raft {
                 self.handle_change_membership(member, *change, effects);
             }
             RemoveServer { node } => self.handle_remove_server(*node, effects),
-            FirstDiskQuery { disk } => self.handle_first_disk_query(from, *disk, effects),
-            FirstDiskResponse { disk, vouches, own } => {
-                self.handle_first_disk_response((from, *own), (*disk, *vouches), effects);
-            }
+            // These are for the node's `DiskIdentity`.
+            FirstDiskQuery { .. } | FirstDiskResponse { .. } => {}
         }
     }
 
     /// Handles a tick: a leader sends a heartbeat, and any other node counts down its election timeout.
-    fn timer(&mut self, _: u32, effects: &mut Effects) {
-        effects.push(Effect::SetTimer(TICK, TICK_TIMER));
+    pub(crate) fn tick(&mut self, effects: &mut Effects<M>) {
         self.ticks += 1;
         self.retry_requests(effects);
-        if !self.disks.is_known() {
-            self.send_first_disk_query(effects);
+        if self.disk.is_none() {
             return;
         }
         self.send_pending_changes(effects);
-        if matches!(self.role, Role::Leader(_)) {
+        if self.is_leader() {
             self.broadcast_heartbeat(effects);
             return;
         }
@@ -314,50 +308,29 @@ impl StoreNode for Raft {
         }
     }
 
-    fn change_members(&mut self, change: Change, effects: &mut Effects) {
-        self.request_change(change, effects);
-    }
-
-    fn remove_member(&mut self, node: u32, effects: &mut Effects) {
-        self.request_removal(node, effects);
-    }
-
-    fn membership(&self) -> Option<Membership> {
-        Some(self.known_membership())
-    }
-
-    fn situations(&self) -> Vec<(&'static str, u64)> {
-        self.mechanisms.named(self.reads)
-    }
-
-    fn load(&self) -> Load {
-        self.mechanisms.load()
-    }
-}
-
-impl Raft {
-    fn peers(&self) -> impl Iterator<Item = u32> + use<> {
-        let me = self.me;
-        (0..self.nodes).filter(move |node| *node != me)
-    }
-
     /// Sends an RPC with the current term.
-    fn send(&self, to: u32, body: Consensus, effects: &mut Effects) {
-        let (term, disk) = (self.hard_state.term, self.disks.number());
+    fn send(&self, to: u32, body: Consensus<M::Operation, M>, effects: &mut Effects<M>) {
+        let (term, disk) = (self.hard_state.term, self.myself().disk);
         let message = Message::Consensus { term, disk, body };
         effects.push(Effect::Send(to, message));
     }
 
     /// Makes all writes so far durable before any later message leaves the node.
-    fn sync(&self, effects: &mut Effects) {
-        if self.safeguards.has(Safeguard::SyncBeforeSend) {
+    fn sync(&self, effects: &mut Effects<M>) {
+        if self.host.safeguards.has(Safeguard::SyncBeforeSend) {
             effects.push(Effect::Sync);
         }
     }
 
     /// Applies leader stickiness and the rules for terms (paper §5.1), then dispatches an RPC to its handler.
-    fn handle_rpc(&mut self, from: Member, term: u64, body: &Consensus, effects: &mut Effects) {
-        if !self.disks.is_known() {
+    fn handle_rpc(
+        &mut self,
+        from: Member,
+        term: u64,
+        body: &Consensus<M::Operation, M>,
+        effects: &mut Effects<M>,
+    ) {
+        if self.disk.is_none() {
             return;
         }
         let is_disruptive = match body {

@@ -4,7 +4,7 @@
 use std::{collections::VecDeque, ops::RangeInclusive, sync::Arc};
 
 use super::{
-    Effects, LEADER_STICKINESS_TICKS, Raft, Role, Safeguard,
+    Effects, Group, LEADER_STICKINESS_TICKS, Role, Safeguard, StateMachine,
     configuration::{Member, Members},
     freshness::Because,
     identity::{Position, RequestKey},
@@ -13,14 +13,14 @@ use super::{
         AppendAccepted, AppendEntries, AppendRejected, InstallSnapshot, NoOp, Place, Record,
     },
     requests::PendingRead,
-    state::Command,
+    state::{Applying, Command},
 };
-use crate::{Effect, RegisterAct, RegisterAnswer};
+use crate::Effect;
 
 /// The maximum number of entries in one `AppendEntries`.
 const MAX_ENTRIES_PER_MESSAGE: usize = 64;
 
-/// Log compaction waits for this many entries, or for as many as there are keys and clients if that is more, so that a
+/// Log compaction waits for this many entries, or for as many as the state machine has items if that is more, so that a
 /// snapshot costs no more than the entries it replaces.
 const MIN_COMPACTION_ENTRIES: u64 = 32;
 
@@ -29,7 +29,7 @@ const CHECK_QUORUM_TICKS: u32 = 2 * LEADER_STICKINESS_TICKS;
 
 /// The volatile state of a leader (paper, figure 2).
 #[derive(Debug)]
-pub(super) struct Leader {
+pub(super) struct Leader<A> {
     /// The progress of each node, by position. The leader's own element is unused.
     followers: Vec<Progress>,
     /// The latest heartbeat round. Responses from a majority confirm the leadership as of that round.
@@ -37,7 +37,7 @@ pub(super) struct Leader {
     /// The index of this term's no-op. Once it is committed, so is everything that earlier terms may have committed.
     pub(super) no_op_index: u64,
     /// The `ReadIndex` reads that wait for their heartbeat round, in order.
-    pub(super) pending_reads: VecDeque<PendingRead>,
+    pub(super) pending_reads: VecDeque<PendingRead<A>>,
     /// The ticks since a majority last responded, for `CheckQuorum`.
     ticks_without_quorum: u32,
     /// The end of the lease by the leader's wall clock. No other leader can be elected before it.
@@ -61,7 +61,7 @@ struct Progress {
     ticks_since_response: u32,
 }
 
-impl Leader {
+impl<A> Leader<A> {
     /// The state of a newly elected leader whose log ends at `last_index`.
     pub(super) fn new(nodes: u32, last_index: u64) -> Self {
         let initial = Progress {
@@ -145,20 +145,20 @@ impl Leader {
     }
 }
 
-impl Raft {
+impl<M: StateMachine> Group<M> {
     /// Starts a leader's term: appends a no-op entry and sends the first heartbeat.
-    pub(super) fn start_leader_term(&mut self, effects: &mut Effects) {
+    pub(super) fn start_leader_term(&mut self, effects: &mut Effects<M>) {
         let last = self.log.last().index;
         if let (Role::Leader(leader), true) = (
             &mut self.role,
-            self.safeguards.has(Safeguard::NoOpAtTermStart),
+            self.host.safeguards.has(Safeguard::NoOpAtTermStart),
         ) {
             // The planted bug that commits entries of earlier terms by counting replicas needs no no-op.
             leader.no_op_index =
-                last + u64::from(self.safeguards.has(Safeguard::CommitCurrentTermOnly));
+                last + u64::from(self.host.safeguards.has(Safeguard::CommitCurrentTermOnly));
         }
-        if self.safeguards.has(Safeguard::NoOpAtTermStart)
-            && self.safeguards.has(Safeguard::CommitCurrentTermOnly)
+        if self.host.safeguards.has(Safeguard::NoOpAtTermStart)
+            && self.host.safeguards.has(Safeguard::CommitCurrentTermOnly)
         {
             self.propose(NoOp, None, effects);
         }
@@ -168,11 +168,18 @@ impl Raft {
     /// Appends a command to the leader's log and replicates it.
     pub(super) fn propose(
         &mut self,
-        command: Command,
+        command: Command<M::Operation>,
         request_key: Option<RequestKey>,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
-        let is_write = matches!(&command, Command::Act { act, .. } if act.is_blind_write());
+        let early_response = match &command {
+            Command::Act { act, .. }
+                if !self.host.safeguards.has(Safeguard::CommitBeforeResponse) =>
+            {
+                M::blind_response(act)
+            }
+            _ => None,
+        };
         let entry = Arc::new(Entry {
             term: self.hard_state.term,
             command,
@@ -180,12 +187,8 @@ impl Raft {
         let index = self.log.push(Arc::clone(&entry));
         effects.push(Effect::Persist(Place::Entry(index), Record::Entry(entry)));
         self.sync(effects);
-        if let (Some(request_key), true, false) = (
-            request_key,
-            is_write,
-            self.safeguards.has(Safeguard::CommitBeforeResponse),
-        ) {
-            self.respond(request_key, RegisterAnswer::Done, Because::Logged, effects);
+        if let Some((request_key, response)) = request_key.zip(early_response) {
+            self.respond(request_key, response, Because::Logged, effects);
         } else if let Some(request_key) = request_key {
             self.proposals
                 .insert(index, (self.hard_state.term, request_key));
@@ -194,15 +197,15 @@ impl Raft {
         self.advance_commit_index(effects);
     }
 
-    pub(super) fn broadcast_append_entries(&mut self, effects: &mut Effects) {
-        for peer in self.peers() {
+    pub(super) fn broadcast_append_entries(&mut self, effects: &mut Effects<M>) {
+        for peer in self.host.peers() {
             self.send_append_entries(peer, effects);
         }
     }
 
     /// Sends `AppendEntries` from a follower's `next_index` on; without entries it is a heartbeat. Sends
     /// `InstallSnapshot` instead if those entries were compacted.
-    fn send_append_entries(&mut self, peer: u32, effects: &mut Effects) {
+    fn send_append_entries(&mut self, peer: u32, effects: &mut Effects<M>) {
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
@@ -232,7 +235,7 @@ impl Raft {
     }
 
     /// Runs `CheckQuorum`, stepping down if no majority has responded for too long, and otherwise sends a heartbeat.
-    pub(super) fn broadcast_heartbeat(&mut self, effects: &mut Effects) {
+    pub(super) fn broadcast_heartbeat(&mut self, effects: &mut Effects<M>) {
         let myself = self.myself();
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -246,7 +249,7 @@ impl Raft {
         }
         // With the planted bug, the leader must not step down before its overlong lease ends.
         let max_ticks = CHECK_QUORUM_TICKS
-            * if self.safeguards.has(Safeguard::ShortLease) {
+            * if self.host.safeguards.has(Safeguard::ShortLease) {
                 1
             } else {
                 3
@@ -260,7 +263,7 @@ impl Raft {
     }
 
     /// Starts a heartbeat round. `ReadIndex` reads wait until a majority has acknowledged it.
-    pub(super) fn start_heartbeat_round(&mut self, effects: &mut Effects) {
+    pub(super) fn start_heartbeat_round(&mut self, effects: &mut Effects<M>) {
         if let Role::Leader(leader) = &mut self.role {
             leader.round += 1;
         }
@@ -273,7 +276,7 @@ impl Raft {
         from: Member,
         result: Result<u64, u64>,
         round: u64,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -308,7 +311,7 @@ impl Raft {
     }
 
     /// Advances `commit_index` to the highest `match_index` of a quorum, if that entry is of the current term.
-    fn advance_commit_index(&mut self, effects: &mut Effects) {
+    fn advance_commit_index(&mut self, effects: &mut Effects<M>) {
         let Role::Leader(leader) = &self.role else {
             return;
         };
@@ -319,7 +322,7 @@ impl Raft {
         // An entry of an earlier term can still be overwritten although a majority has it (paper, figure 8). It is
         // committed together with the first entry of the current term.
         let is_safe = term == Some(self.hard_state.term)
-            || !self.safeguards.has(Safeguard::CommitCurrentTermOnly);
+            || !self.host.safeguards.has(Safeguard::CommitCurrentTermOnly);
         if index > self.commit_index && is_safe {
             self.commit_and_apply(index, effects);
             self.advance_membership_change(effects);
@@ -327,7 +330,7 @@ impl Raft {
     }
 
     /// Advances `commit_index` to `index`, applies the entries to the state machine, and responds to their requests.
-    fn commit_and_apply(&mut self, index: u64, effects: &mut Effects) {
+    fn commit_and_apply(&mut self, index: u64, effects: &mut Effects<M>) {
         while self.commit_index < index {
             let Some(entry) = self.log.entry(self.commit_index + 1).cloned() else {
                 break;
@@ -337,10 +340,15 @@ impl Raft {
                 self.clear_completed_removals(members, effects);
             }
             let state = Arc::make_mut(&mut self.state);
-            if !self.safeguards.has(Safeguard::DeduplicateRequests) {
+            if !self.host.safeguards.has(Safeguard::DeduplicateRequests) {
                 state.clear_sessions();
             }
-            let response = state.apply(&entry.command, self.commit_index);
+            let applying = Applying {
+                index: self.commit_index,
+                members: self.log.members_at(self.commit_index),
+                safeguards: self.host.safeguards,
+            };
+            let response = state.apply(&entry.command, applying);
             // Another leader may have committed the entry, or overwritten it.
             if let Some((term, request_key)) = self.proposals.remove(&self.commit_index)
                 && let Some(response) = response
@@ -355,8 +363,8 @@ impl Raft {
     }
 
     /// Log compaction: replaces the applied entries with a snapshot, if there are enough of them.
-    fn compact_log(&mut self, effects: &mut Effects) {
-        let threshold = if self.safeguards.has(Safeguard::SessionsInSnapshots) {
+    fn compact_log(&mut self, effects: &mut Effects<M>) {
+        let threshold = if self.host.safeguards.has(Safeguard::SessionsInSnapshots) {
             MIN_COMPACTION_ENTRIES.max(self.state.size() as u64)
         } else {
             // Frequent snapshots expose this planted bug sooner.
@@ -371,7 +379,7 @@ impl Raft {
         };
         self.mechanisms.compactions += 1;
         let mut state = Arc::clone(&self.state);
-        if !self.safeguards.has(Safeguard::SessionsInSnapshots) {
+        if !self.host.safeguards.has(Safeguard::SessionsInSnapshots) {
             Arc::make_mut(&mut state).clear_sessions();
         }
         let snapshot = Snapshot {
@@ -383,10 +391,10 @@ impl Raft {
     }
 
     /// Replaces a prefix of the log with a snapshot, in memory and on storage.
-    pub(super) fn replace_log_prefix(&mut self, snapshot: Snapshot, effects: &mut Effects) {
+    pub(super) fn replace_log_prefix(&mut self, snapshot: Snapshot<M>, effects: &mut Effects<M>) {
         let last = snapshot.last.index;
         let discarded = self.log.compact_to(snapshot.clone());
-        let remove = |entries: RangeInclusive<u64>, effects: &mut Effects| {
+        let remove = |entries: RangeInclusive<u64>, effects: &mut Effects<M>| {
             let places = entries.rev().map(Place::Entry);
             effects.extend(places.map(Effect::Remove));
         };
@@ -412,9 +420,9 @@ impl Raft {
     pub(super) fn handle_append_entries(
         &mut self,
         from: u32,
-        (mut prev_log, entries): (Position, &[Arc<Entry>]),
+        (mut prev_log, entries): (Position, &[Arc<Entry<M::Operation>>]),
         (leader_commit, round): (u64, u64),
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         self.follow_leader(from);
         let match_index = prev_log.index + entries.len() as u64;
@@ -477,7 +485,7 @@ impl Raft {
     }
 
     /// Removes the entries from `index` on, the last one first: a crash may keep only some of the removals.
-    fn truncate_log(&mut self, index: u64, effects: &mut Effects) {
+    fn truncate_log(&mut self, index: u64, effects: &mut Effects<M>) {
         while self.log.last().index >= index && self.log.len() > 0 {
             effects.push(Effect::Remove(Place::Entry(self.log.last().index)));
             self.log.pop();
@@ -485,25 +493,32 @@ impl Raft {
         }
     }
 
+    /// Replaces the state machine and the log with a snapshot of committed state beyond `commit_index`.
+    pub(crate) fn restore(&mut self, snapshot: Snapshot<M>, effects: &mut Effects<M>) {
+        self.commit_index = snapshot.last.index;
+        self.proposals = self.proposals.split_off(&(self.commit_index + 1));
+        self.state = Arc::clone(&snapshot.state);
+        self.replace_log_prefix(snapshot, effects);
+        self.sync(effects);
+        self.serve_reads_awaiting_apply(effects);
+    }
+
     /// Handles `InstallSnapshot`. A snapshot that does not exceed `commit_index` is only acknowledged.
     pub(super) fn handle_install_snapshot(
         &mut self,
         from: u32,
-        snapshot: &Snapshot,
+        snapshot: &Snapshot<M>,
         round: u64,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         self.follow_leader(from);
         let match_index = snapshot.last.index;
         if match_index > self.commit_index {
             self.mechanisms.snapshots_installed += 1;
-            self.commit_index = match_index;
-            self.proposals = self.proposals.split_off(&(match_index + 1));
-            self.state = Arc::clone(&snapshot.state);
-            let snapshot = snapshot.clone().or_initial_members(self.nodes);
-            self.replace_log_prefix(snapshot, effects);
-            self.sync(effects);
-            self.serve_reads_awaiting_apply(effects);
+            self.restore(
+                snapshot.clone().or_initial_members(self.host.nodes),
+                effects,
+            );
         }
         self.send(
             from,
@@ -513,12 +528,5 @@ impl Raft {
             },
             effects,
         );
-    }
-}
-
-impl RegisterAct {
-    /// Whether the operation changes the key regardless of its current value.
-    const fn is_blind_write(&self) -> bool {
-        matches!(self, Self::Write(_) | Self::Delete)
     }
 }

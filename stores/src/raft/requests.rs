@@ -2,13 +2,13 @@
 //! serves a read through the log, by `ReadIndex` (thesis §6.4) or under a lease (thesis §6.4.1).
 
 use super::{
-    Effects, Raft, Reads, Role, Safeguard,
+    Effects, Group, Reads, Role, Safeguard, StateMachine,
     freshness::{Answered, Basis, Because, Clock, Freshness, Timestamp},
     identity::RequestKey,
     message::{Forward, ForwardResponse},
     state::Command,
 };
-use crate::{Effect, Key, RegisterAct, RegisterAnswer, RegisterRequest, RequestId};
+use crate::{Effect, Key, RegisterRequest, RequestId};
 
 /// A request times out after this many ticks.
 const REQUEST_TIMEOUT_TICKS: u32 = 25;
@@ -22,8 +22,8 @@ const LEASE_NS: u64 = 50_000_000;
 
 /// A client request without a response yet.
 #[derive(Clone, Debug)]
-pub(super) struct PendingRequest {
-    request: RegisterRequest,
+pub(super) struct PendingRequest<A> {
+    request: RegisterRequest<A>,
     /// The arrival time, if the response will bound the staleness of this node's state.
     received_at: Option<Timestamp>,
     ticks: u32,
@@ -33,9 +33,10 @@ pub(super) struct PendingRequest {
 
 /// A `ReadIndex` read that waits at the leader.
 #[derive(Debug)]
-pub(super) struct PendingRead {
+pub(super) struct PendingRead<A> {
     pub(super) request_key: RequestKey,
     key: Key,
+    query: A,
     /// The state machine must have applied the entries up to this index.
     read_index: u64,
     /// A majority must have acknowledged this heartbeat round.
@@ -47,38 +48,26 @@ pub(super) struct PendingRead {
 /// The duration of a lease with a planted bug: long enough for another leader to be elected.
 const LONG_LEASE_NS: u64 = 10 * LEASE_NS;
 
-impl Raft {
-    /// Handles a client request: serves it locally if it accepts this node's state, and otherwise submits it.
-    pub(super) fn handle_client_request(
+impl<M: StateMachine> Group<M> {
+    /// Handles a client request, whose id must exceed those of earlier ones. Serves it locally if it accepts this node's
+    /// state. Otherwise it is forwarded to the leader, and retried until it completes or times out. If a read only needs
+    /// a certain entry applied, a follower first waits for that entry until its next tick.
+    pub(crate) fn handle_client_request(
         &mut self,
         id: RequestId,
-        request: RegisterRequest,
-        wall_ns: Clock<'_>,
-        effects: &mut Effects,
+        request: RegisterRequest<M::Operation>,
+        mut wall_ns: Option<Clock<'_>>,
+        effects: &mut Effects<M>,
     ) {
-        let now = self.arrival_time(&request, wall_ns);
+        let received_at = wall_ns
+            .as_mut()
+            .and_then(|wall_ns| self.arrival_time(&request, *wall_ns));
         let skips_leader =
-            request.act == RegisterAct::Read && !self.safeguards.has(Safeguard::LeaderOnlyReads);
+            M::is_query(&request.act) && !self.host.safeguards.has(Safeguard::LeaderOnlyReads);
         let bug_reason = skips_leader.then_some(Because::Reached);
-        if let Some(reason) = bug_reason.or_else(|| self.local_read_reason(&request, now)) {
-            effects.push(Effect::Reply(id, self.read_locally(&request.key, reason)));
-        } else if self.safeguards.has(Safeguard::AtomicTransactions) {
-            self.submit_request(id, request, now, Some(wall_ns), effects);
-        } else {
-            self.submit_split(id, request, wall_ns, effects);
+        if let Some(reason) = bug_reason.or_else(|| self.local_read_reason(&request, received_at)) {
+            return effects.push(Effect::Reply(id, self.read_locally(&request, reason)));
         }
-    }
-
-    /// Forwards a request to the leader; it is retried until it completes or times out. If a read only needs a certain
-    /// entry applied, a follower first waits for that entry until its next tick.
-    pub(super) fn submit_request(
-        &mut self,
-        id: RequestId,
-        request: RegisterRequest,
-        received_at: Option<Timestamp>,
-        wall_ns: Option<Clock<'_>>,
-        effects: &mut Effects,
-    ) {
         let required_index = request.required_index();
         let pending = PendingRequest {
             request,
@@ -87,7 +76,7 @@ impl Raft {
             forwarded_in_term: None,
         };
         self.pending_requests.insert(id, pending);
-        if let Some(index) = required_index.filter(|_| self.leader != Some(self.me)) {
+        if let Some(index) = required_index.filter(|_| self.leader != Some(self.host.me)) {
             self.awaiting_apply.insert((index, id));
         } else {
             self.forward_to_leader(id, wall_ns, effects);
@@ -95,7 +84,7 @@ impl Raft {
     }
 
     /// Removes and returns a pending request.
-    fn take_pending(&mut self, id: RequestId) -> Option<PendingRequest> {
+    fn take_pending(&mut self, id: RequestId) -> Option<PendingRequest<M::Operation>> {
         let pending = self.pending_requests.remove(&id)?;
         if let Some(index) = pending.request.required_index() {
             self.awaiting_apply.remove(&(index, id));
@@ -104,23 +93,15 @@ impl Raft {
     }
 
     /// Serves the reads that waited for an entry which is now applied.
-    pub(super) fn serve_reads_awaiting_apply(&mut self, effects: &mut Effects) {
+    pub(super) fn serve_reads_awaiting_apply(&mut self, effects: &mut Effects<M>) {
         while let Some((index, id)) = self.awaiting_apply.first().copied()
             && index <= self.commit_index
         {
             let Some(pending) = self.take_pending(id) else {
                 return;
             };
-            let response = self.read_locally(&pending.request.key, Because::Reached);
-            self.reply(id, response, effects);
-        }
-    }
-
-    fn reply(&mut self, id: RequestId, response: Answered, effects: &mut Effects) {
-        if self.safeguards.has(Safeguard::AtomicTransactions) {
+            let response = self.read_locally(&pending.request, Because::Reached);
             effects.push(Effect::Reply(id, response));
-        } else {
-            self.complete_part(id, response, effects);
         }
     }
 
@@ -129,7 +110,7 @@ impl Raft {
         &mut self,
         id: RequestId,
         wall_ns: Option<Clock<'_>>,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         let oldest = self
             .pending_requests
@@ -142,11 +123,11 @@ impl Raft {
         pending.forwarded_in_term = Some(self.hard_state.term);
         let request = pending.request.clone();
         let request_key = RequestKey {
-            node: self.me,
-            life: self.incarnation,
+            node: self.host.me,
+            life: self.host.incarnation,
             id,
         };
-        if leader == self.me {
+        if leader == self.host.me {
             self.handle_forward(request_key, oldest, request, wall_ns, effects);
             return;
         }
@@ -171,17 +152,17 @@ impl Raft {
             numbered,
             reads,
             ..
-        }: RegisterRequest,
+        }: RegisterRequest<M::Operation>,
         wall_ns: Option<Clock<'_>>,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         if !matches!(self.role, Role::Leader(_)) {
             return;
         }
-        let reads = reads.unwrap_or(self.reads);
-        if act == RegisterAct::Read && reads != Reads::Log {
+        let reads = reads.unwrap_or(self.host.reads);
+        if M::is_query(&act) && reads != Reads::Log {
             let wall_ns = wall_ns.filter(|_| reads == Reads::Lease);
-            self.serve_read(request_key, key, wall_ns, effects);
+            self.serve_read(request_key, (key, act), wall_ns, effects);
             return;
         }
         let command = Command::Act {
@@ -189,7 +170,7 @@ impl Raft {
             oldest,
             key,
             act,
-            numbered: numbered.filter(|_| self.safeguards.has(Safeguard::DeduplicateRetries)),
+            numbered: numbered.filter(|_| self.host.safeguards.has(Safeguard::DeduplicateRetries)),
         };
         self.propose(command, Some(request_key), effects);
     }
@@ -198,9 +179,9 @@ impl Raft {
     fn serve_read(
         &mut self,
         request_key: RequestKey,
-        key: Key,
+        (key, query): (Key, M::Operation),
         wall_ns: Option<Clock<'_>>,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         let now_ns = wall_ns.map(|now| now());
         let Role::Leader(leader) = &mut self.role else {
@@ -208,15 +189,16 @@ impl Raft {
         };
         let is_no_op_committed = self.commit_index >= leader.no_op_index;
         let has_lease = now_ns.is_some_and(|now| now < leader.lease_until_ns);
-        if is_no_op_committed && has_lease || !self.safeguards.has(Safeguard::ReadIndex) {
+        if is_no_op_committed && has_lease || !self.host.safeguards.has(Safeguard::ReadIndex) {
             self.mechanisms.lease_reads += u64::from(has_lease);
-            let response = self.state.value(&key);
+            let response = self.state.query(&key, &query, self.host.safeguards);
             self.respond(request_key, response, Because::Leased, effects);
             return;
         }
         leader.pending_reads.push_back(PendingRead {
             request_key,
             key,
+            query,
             read_index: self.commit_index.max(leader.no_op_index),
             round: leader.round + 1,
             received_ns: now_ns,
@@ -227,21 +209,23 @@ impl Raft {
 
     /// Completes `ReadIndex`: serves the reads whose heartbeat round is confirmed and whose read index is applied. A
     /// lease read among them renews the lease.
-    pub(super) fn serve_confirmed_reads(&mut self, effects: &mut Effects) {
+    pub(super) fn serve_confirmed_reads(&mut self, effects: &mut Effects<M>) {
         let myself = self.myself();
         while let Role::Leader(leader) = &mut self.role {
             let confirmed_round = leader.confirmed_round(self.log.members(), myself);
-            let is_ready = |read: &mut PendingRead| {
+            let is_ready = |read: &mut PendingRead<_>| {
                 read.round <= confirmed_round && read.read_index <= self.commit_index
             };
             let Some(read) = leader.pending_reads.pop_front_if(is_ready) else {
                 return;
             };
             if let Some(start_ns) = read.received_ns {
-                let is_short = self.safeguards.has(Safeguard::ShortLease);
+                let is_short = self.host.safeguards.has(Safeguard::ShortLease);
                 leader.lease_until_ns = start_ns + if is_short { LEASE_NS } else { LONG_LEASE_NS };
             }
-            let response = self.state.value(&read.key);
+            let response = self
+                .state
+                .query(&read.key, &read.query, self.host.safeguards);
             self.respond(read.request_key, response, Because::Confirmed, effects);
         }
     }
@@ -250,12 +234,12 @@ impl Raft {
     pub(super) fn respond(
         &mut self,
         request_key: RequestKey,
-        response: RegisterAnswer,
+        response: M::Response,
         reason: Because,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
         let basis = self.basis(reason);
-        if request_key.node == self.me {
+        if request_key.node == self.host.me {
             self.handle_forward_response(request_key, response, basis, effects);
         } else {
             let message = ForwardResponse {
@@ -272,11 +256,11 @@ impl Raft {
     pub(super) fn handle_forward_response(
         &mut self,
         request_key: RequestKey,
-        response: RegisterAnswer,
+        response: M::Response,
         basis: Basis,
-        effects: &mut Effects,
+        effects: &mut Effects<M>,
     ) {
-        if request_key.life != self.incarnation {
+        if request_key.life != self.host.incarnation {
             return;
         }
         let Some(pending) = self.take_pending(request_key.id) else {
@@ -286,20 +270,19 @@ impl Raft {
             self.update_freshness_bound(received_at, basis.index);
         }
         let basis = Some(basis);
-        self.reply(
+        effects.push(Effect::Reply(
             request_key.id,
             Answered {
                 answer: response,
                 basis,
             },
-            effects,
-        );
+        ));
     }
 
     /// Retries pending requests, since the leader may have changed or a message been lost, and fails those that have
     /// timed out.
-    pub(super) fn retry_requests(&mut self, effects: &mut Effects) {
-        let (term, is_leader) = (self.hard_state.term, self.leader == Some(self.me));
+    pub(super) fn retry_requests(&mut self, effects: &mut Effects<M>) {
+        let (term, is_leader) = (self.hard_state.term, self.leader == Some(self.host.me));
         let (mut to_retry, mut timed_out) = (Vec::new(), Vec::new());
         for (id, pending) in &mut self.pending_requests {
             pending.ticks += 1;
@@ -316,12 +299,14 @@ impl Raft {
             let forwarded_in_term = self
                 .take_pending(id)
                 .and_then(|pending| pending.forwarded_in_term);
-            let response = match forwarded_in_term {
-                // The request never left this node.
-                None => RegisterAnswer::Unavailable,
-                Some(_) => RegisterAnswer::Unknown,
-            };
-            self.reply(id, response.into(), effects);
+            let answer = M::timed_out(forwarded_in_term.is_some());
+            effects.push(Effect::Reply(
+                id,
+                Answered {
+                    answer,
+                    basis: None,
+                },
+            ));
         }
         for id in to_retry {
             self.forward_to_leader(id, None, effects);
@@ -329,7 +314,7 @@ impl Raft {
     }
 }
 
-impl RegisterRequest {
+impl<A> RegisterRequest<A> {
     /// The index that a node must have applied to serve this request, if that is the only condition.
     const fn required_index(&self) -> Option<u64> {
         match self.fresh {

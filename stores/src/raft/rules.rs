@@ -1,4 +1,4 @@
-//! The read modes (thesis §6.4), and the safeguards that planted bugs omit.
+//! The read modes (thesis §6.4).
 
 use std::{fmt, str::FromStr};
 
@@ -65,48 +65,5 @@ impl FromStr for Reads {
         let mut all = Self::VARIANTS.iter().copied();
         let found = all.find(|reads| <&str>::from(reads) == text);
         found.ok_or_else(|| UnknownReads(text.to_owned()))
-    }
-}
-
-/// A part of the algorithm that a planted bug may omit. A correct node has them all.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Safeguard {
-    /// The hard state and log entries are durable before any message that depends on them is sent.
-    SyncBeforeSend,
-    /// A node votes only for a candidate whose log is at least as up to date as its own (paper §5.4.1).
-    ElectionRestriction,
-    /// A write is acknowledged only once it is committed.
-    CommitBeforeResponse,
-    /// An entry of an earlier term is committed only together with one of the current term (paper §5.4.2).
-    CommitCurrentTermOnly,
-    /// A new leader commits a no-op entry, since it does not know the commit index before (paper §8).
-    NoOpAtTermStart,
-    /// A leader confirms its leadership with a round of heartbeats before it serves a read.
-    ReadIndex,
-    /// Only the leader serves linearizable reads.
-    LeaderOnlyReads,
-    /// A leader's lease ends before another leader can be elected.
-    ShortLease,
-    /// A forwarded request that is in the log twice is applied once.
-    DeduplicateRequests,
-    /// A write that its client retries is recognized by the client's sequence number.
-    DeduplicateRetries,
-    /// Snapshots include the client sessions that deduplicate requests.
-    SessionsInSnapshots,
-    /// A node that has lost its disk joins as a new member instead of voting as the old one.
-    NewDiskRejoins,
-    /// A transaction is one log entry.
-    AtomicTransactions,
-}
-
-/// The safeguards of a node: all, unless a planted bug omits one.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Safeguards {
-    pub(super) omitted: Option<Safeguard>,
-}
-
-impl Safeguards {
-    pub(super) fn has(self, safeguard: Safeguard) -> bool {
-        self.omitted != Some(safeguard)
     }
 }

@@ -7,9 +7,13 @@
 //! ```
 //!
 //! - A write of null is a delete. `"mismatched":true` marks a response with other micro-operations than its request.
+//! - `"details"` has what the tasks of The Store add: version numbers, a timestamp, regions.
 //! - Names, times, status, faults and expected verdicts have the same form as in a history of siblings.
 
-use std::io::{self, BufRead, Write};
+use std::{
+    collections::BTreeMap,
+    io::{self, BufRead, Write},
+};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -24,7 +28,7 @@ use super::{
 use crate::{
     history::{Name, OpId, Operation, Status, TimeNs},
     interned::Interned,
-    transactions::{builder::Builder, history::History, level::Level},
+    transactions::{builder::Builder, details::Details, history::History, level::Level},
 };
 
 #[derive(Serialize, Deserialize)]
@@ -56,6 +60,8 @@ struct OperationLine {
     mismatched: bool,
     #[serde(default, rename = "final", skip_serializing_if = "std::ops::Not::not")]
     is_final: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    details: Option<Details>,
 }
 
 /// Writes the history of a run. The same history gives the same bytes.
@@ -97,6 +103,7 @@ pub(crate) fn write_transactions(history: &History, writer: &mut dyn Write) -> i
                 .collect(),
             mismatched: operation.action.is_mismatched,
             is_final: operation.action.is_final,
+            details: history.tables.details.get(&op.0).cloned(),
         };
         line(writer, &written)?;
     }
@@ -111,6 +118,7 @@ pub(super) fn read(
     let faults = read_faults(&mut lines, header.faults)?;
     let (mut builder, mut names, mut operations) =
         (Builder::default(), Interned::default(), Vec::new());
+    let mut details = BTreeMap::new();
     while let Some(line) = lines.read()? {
         let read: OperationLine = line.parse()?;
         line.expect_number(operations.len() as u64, read.op)?;
@@ -139,6 +147,7 @@ pub(super) fn read(
             };
             added.map_err(|mixed| line.malformed(mixed.to_string(), "use each key in one way"))?;
         }
+        details.extend(read.details.map(|found| (read.op.0, found)));
         operations.push(Operation {
             client: names.clients.number(read.client.as_str()),
             node: names.nodes.number(read.node.as_str()),
@@ -166,6 +175,7 @@ pub(super) fn read(
     let mut history = builder.finish(header.origin, names.clients.names, operations, true);
     history.header.expect = header.expect.map(ExpectLine::expectation);
     (history.nodes, history.faults) = (names.nodes.names, faults);
+    history.tables.details = details;
     (history.tables.has_clock, history.tables.claimed) = (true, header.isolation);
     Ok(history)
 }

@@ -1,10 +1,12 @@
 //! Histories of other objects as transactions. Operations keep their numbers, clients, nodes and times.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use serde_json::Value as Json;
 
-use super::{Builder, History, Level, MixedKey, RepeatedWrite, Transaction, check};
+use super::{
+    Builder, History, Level, MixedKey, RepeatedWrite, Transaction, check, details::Details,
+};
 use crate::{
     Judged, calls,
     claim::Claim,
@@ -78,7 +80,8 @@ fn convert<A: Actions>(
     Ok(history)
 }
 
-/// Converts what the clients of a run recorded: lists of `get`, `put`, `delete` and `append`, and their results.
+/// Converts what the clients of a run recorded: lists of `get`, `put`, `delete` and `append`, and their results. With
+/// `has_details`, versions, timestamps and regions in them are checked, too.
 ///
 /// # Errors
 ///
@@ -86,8 +89,10 @@ fn convert<A: Actions>(
 pub fn from_calls(
     source: &calls::History,
     claimed: Option<Level>,
+    has_details: bool,
 ) -> Result<History, NotTransactions> {
-    let mut history = convert(source, source.tables.clock, |builder, _, operation| {
+    let mut details = BTreeMap::new();
+    let mut history = convert(source, source.tables.clock, |builder, op, operation| {
         let calls::Action {
             asked,
             answered,
@@ -97,6 +102,13 @@ pub fn from_calls(
         let asked = asked.to_json();
         let steps = asked.as_array().map_or(&[][..], Vec::as_slice);
         let is_mismatched = calls::field(answered, MISMATCHED).is_some();
+        if has_details {
+            let results = answered.to_json();
+            details.extend(
+                Details::of(steps, results.as_array().map_or(&[], Vec::as_slice))
+                    .map(|found| (op.0, found)),
+            );
+        }
         let mut results = calls::returned(steps, answered, Json::is_array).into_iter();
         for step in steps {
             let (key, value) = (
@@ -111,12 +123,13 @@ pub fn from_calls(
                     None => {}
                 },
                 Some("append") => builder.append(key, &value)?,
+                Some("split" | "gc") => {}
                 _ => builder.write(key, &value)?,
             }
         }
         Ok(builder.transaction(is_mismatched).with_final(*last))
     })?;
-    history.tables.claimed = claimed;
+    (history.tables.claimed, history.tables.details) = (claimed, details);
     Ok(history)
 }
 

@@ -77,7 +77,12 @@ pub(super) fn transaction(history: &History, op: OpId) -> [String; 2] {
     if known.len() > MAX_STEPS {
         parts.push(format!("and {} more", known.len() - MAX_STEPS));
     }
+    if let Some(details) = history.tables.details.get(&op.0) {
+        parts.extend(details.shown());
+    }
     let outcome = match status {
+        Status::Ok if steps(history, op).is_empty() => "done",
+        Status::Fail if steps(history, op).is_empty() => "no result",
         Status::Ok if history.operations[op.at()].action.is_final => "final read",
         Status::Ok => "committed",
         Status::Fail => "aborted",
@@ -91,6 +96,7 @@ pub(super) fn name(violation: &Violation<Transaction>, op: OpId) -> String {
     format!("T{}", at + 1)
 }
 
+#[expect(clippy::too_many_lines, reason = "an arm for each anomaly")]
 pub(super) fn sentence(history: &History, violation: &Violation<Transaction>) -> String {
     let (kind, op, step, other, version) = match &violation.finding.0 {
         Proof::NoOrder {
@@ -176,6 +182,22 @@ pub(super) fn sentence(history: &History, violation: &Violation<Transaction>) ->
             other.map_or(0, total)
         ),
         Local::NegativeBalance => read,
+        Local::VersionReused => {
+            format!("{read} with the version number that {that} read with another value")
+        }
+        Local::VersionRegression => format!(
+            "{read} with a version number no greater than the one that its writer {that} had read"
+        ),
+        Local::StaleVersion => format!(
+            "{read}, although {that} had shown the later version {value} up to that timestamp"
+        ),
+        Local::FutureVersion => format!("{read}, which {that} wrote at a later timestamp or time"),
+        Local::RegionGap => format!("the regions that {this} listed leave keys out"),
+        Local::RegionOverlap => format!("the regions that {this} listed overlap"),
+        Local::WrongRegion if other.is_some() => {
+            format!("{read} in a region that did not hold this key when {that} listed it")
+        }
+        Local::WrongRegion => format!("{read} in a region whose range does not hold this key"),
     }
 }
 

@@ -71,10 +71,18 @@ pub(super) enum Local {
     LostUpdate,
     WrongTotal,
     NegativeBalance,
+    VersionReused,
+    VersionRegression,
+    StaleVersion,
+    FutureVersion,
+    RegionGap,
+    RegionOverlap,
+    WrongRegion,
 }
 
 impl Local {
     /// The weakest isolation that forbids it, its name, and the rule that it breaks.
+    #[expect(clippy::too_many_lines, reason = "a table")]
     pub(super) const fn facts(self) -> (Isolation, &'static str, &'static str) {
         use Isolation::{
             MonotonicReadCommitted, ReadAtomic, ReadCommitted, ReadUncommitted, Snapshot,
@@ -151,6 +159,37 @@ impl Local {
                 "transfers keep the sum of all balances",
             ),
             Self::NegativeBalance => (Snapshot, "negative-value", "no balance is negative"),
+            Self::VersionReused => (
+                ReadUncommitted,
+                "version-reused",
+                "a version number stands for one value of its key",
+            ),
+            Self::VersionRegression => (
+                ReadUncommitted,
+                "version-regression",
+                "a write has a greater version number than what it replaced",
+            ),
+            Self::StaleVersion => (
+                ReadUncommitted,
+                "stale-version",
+                "a read returns the latest version up to its timestamp",
+            ),
+            Self::FutureVersion => (
+                ReadUncommitted,
+                "future-version",
+                "a read returns no version after its timestamp",
+            ),
+            Self::RegionGap => (ReadUncommitted, "region-gap", "every key is in a region"),
+            Self::RegionOverlap => (
+                ReadUncommitted,
+                "region-overlap",
+                "no key is in two regions",
+            ),
+            Self::WrongRegion => (
+                ReadUncommitted,
+                "wrong-region",
+                "a key is served by the region that holds it",
+            ),
         }
     }
 }

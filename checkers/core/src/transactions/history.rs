@@ -4,11 +4,11 @@
 //! write that made it. The exception is a delete, after which a register is empty again. Reads of transactions that did
 //! not complete successfully are ignored.
 
-use std::ops::Range;
+use std::{collections::BTreeMap, ops::Range};
 
 use serde_json::Value as Json;
 
-use super::level::Level;
+use super::{details::Details, level::Level};
 use crate::{
     history::{self, Actions, Clock, Name},
     shown,
@@ -81,6 +81,8 @@ pub struct Tables {
     /// Whether times are nanoseconds, and not positions.
     pub(crate) has_clock: bool,
     pub(crate) claimed: Option<Level>,
+    /// By operation.
+    pub(crate) details: BTreeMap<u32, Details>,
 }
 
 impl Tables {

@@ -4,7 +4,7 @@
 //! level's anomalies occurs. The check is sound and complete, or says that it is undecided. It goes from weak to strong
 //! and stops at the first stage that fails, so that it names the weakest anomaly:
 //!
-//! 1. `index`, `final_reads`: the writer of each read, and anomalies of single reads.
+//! 1. `index`, `final_reads`, `store_tasks`: the writer of each read, and anomalies of single reads.
 //! 2. `dependencies`, `graph`: cycles of certain dependencies, G0 and G1c.
 //! 3. `commit_order`, `causal_past`: read atomic, causal and their like.
 //! 4. `dependencies` again, and `search`: snapshot isolation and serializability.
@@ -36,6 +36,7 @@ mod commit_order;
 mod convert;
 mod deletes;
 mod dependencies;
+pub(crate) mod details;
 mod explanation;
 mod final_reads;
 mod finding;
@@ -46,6 +47,7 @@ pub(crate) mod level;
 mod object;
 mod search;
 mod stages;
+mod store_tasks;
 
 pub use builder::{Builder, MixedKey};
 #[doc(hidden)]
@@ -72,7 +74,8 @@ pub struct Figures {
     pub levels: Vec<(Level, Outcome)>,
     /// After [`check_all`]: the verdicts on the weakest levels that are violated, unless this verdict is one.
     pub failures: Vec<Verdict>,
-    is_bank: bool,
+    /// What was checked, if not the level's anomalies.
+    decided_by: Option<&'static str>,
 }
 
 impl Default for Figures {
@@ -81,7 +84,7 @@ impl Default for Figures {
             level: Level::READ_UNCOMMITTED,
             levels: Vec::new(),
             failures: Vec::new(),
-            is_bank: false,
+            decided_by: None,
         }
     }
 }

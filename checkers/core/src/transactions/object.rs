@@ -165,10 +165,7 @@ impl Object for Transaction {
     }
 
     fn how_decided(verdict: &Verdict) -> Option<String> {
-        verdict
-            .figures
-            .is_bank
-            .then(|| "by totals and balances alone, which proves no isolation level".to_owned())
+        verdict.figures.decided_by.map(str::to_owned)
     }
 
     fn write_history(history: &History, writer: &mut dyn io::Write) -> io::Result<()> {

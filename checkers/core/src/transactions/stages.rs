@@ -7,7 +7,7 @@ use super::{
     graph::{Arc, Graph},
     index::{Index, Locals},
     level::{Isolation, Order},
-    search,
+    search, store_tasks,
 };
 use crate::{
     claim::Claim,
@@ -29,6 +29,7 @@ impl<'h> Checker<'h> {
     pub(super) fn of(history: &'h History, max_steps: u64) -> Result<Self, RepeatedWrite> {
         let mut index = Index::of(history)?;
         let final_reads = final_reads::check(&mut index);
+        store_tasks::check(&mut index);
         Ok(Self {
             index,
             final_reads,
@@ -76,12 +77,18 @@ impl<'h> Checker<'h> {
                 _ => Ok(violations),
             }
         });
-        conclude(level, found, exercised)
+        let mut verdict = conclude(level, found, exercised);
+        verdict.figures.decided_by = store_tasks::has_timestamps(index.history)
+            .then_some("by the timestamps that clients chose");
+        verdict
     }
 
     fn find(&self, level: Level) -> Found {
         let index = &self.index;
         let mut violations = forbidden(&index.locals, level);
+        if store_tasks::has_timestamps(index.history) {
+            return Ok(violations);
+        }
         // Runs give a store that claims strict serializability no time to converge, so what a final read misses may not be lost.
         let is_of_final_reads = |violation: &Violation<Transaction>| {
             matches!(
@@ -212,7 +219,8 @@ pub(super) fn check_bank(history: &History, level: Level) -> Verdict {
         .then(|| forbidden(&locals, level))
         .ok_or(Reason::NothingTested);
     let mut verdict = conclude(level, found, Exercised::default());
-    verdict.figures.is_bank = true;
+    verdict.figures.decided_by =
+        Some("by totals and balances alone, which proves no isolation level");
     verdict
 }
 

@@ -12,7 +12,7 @@ use sibcheck_simulator::{
     plans::Shape,
     protocol::ErrorCode,
     with_words,
-    workloads::{Dialect, Schema as _, Topology, Workload as _},
+    workloads::{Dialect, Schema as _, Topology, Workload as _, calls::TransactionOptions},
 };
 
 use crate::driver::{FailureKind, NodeFailure, NodeNames, deviations};
@@ -143,6 +143,11 @@ impl Prober {
                 dialect,
                 Dialect::Store(_) | Dialect::Calls(Model::PnCounter)
             )
+        });
+        remaining.retain(|dialect| {
+            !dialect
+                .transactions()
+                .is_some_and(TransactionOptions::combines_tasks)
         });
         guess::sort_by_likelihood(&mut remaining, &self.program);
         while !remaining.is_empty() && (all || results.confirmed.is_empty()) {

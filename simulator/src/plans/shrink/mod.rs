@@ -5,7 +5,8 @@
 //! message must be on its way when a link is cut. So plans are edited in a form with absolute times
 //! (`script.rs`), where removing one operation moves no other. The edits, the most promising first:
 //!
-//! 1. keep only the operations in the evidence of the failure, at their old times or spread evenly;
+//! 1. keep only the operations in the evidence of the failure, at their old times or spread evenly, or
+//!    with a little of their surroundings (`excerpt.rs`);
 //! 2. remove ever smaller groups of faults and operations (delta debugging, Zeller & Hildebrandt
 //!    2002);
 //! 3. use plainer operations, fewer nodes, keys and clients; milder, shorter faults; rounder times;
@@ -17,6 +18,7 @@
 //! After each success it starts over, and it ends when no edit helps any more. No plan is tried
 //! twice, and the result depends only on the plan and on the results of its runs.
 
+mod excerpt;
 mod faults;
 mod operations;
 mod script;
@@ -82,6 +84,8 @@ pub struct Shrinker {
 enum Edit {
     /// Keep only the steps of one set of suspects, spread anew if a spacing is given.
     Suspects(usize, Option<Spacing>),
+    /// Keep the excerpt that this seed selects.
+    Excerpt(u64),
     /// Remove the faults that affected nothing.
     DropIdle,
     Operations(OperationEdit),
@@ -94,12 +98,18 @@ enum Edit {
 }
 
 /// The stages, the most promising first.
-const STAGES: [fn(&Shrinker) -> Vec<Edit>; 11] = [
+const STAGES: [fn(&Shrinker) -> Vec<Edit>; 12] = [
     |shrinker| {
         let suspects = 0..shrinker.sighting.suspects.len();
         let ways = [None, Some(Spacing::ALL[0]), Some(Spacing::ALL[1])];
         suspects
             .flat_map(|which| ways.map(|way| Edit::Suspects(which, way)))
+            .collect()
+    },
+    |shrinker| {
+        let is_open = shrinker.best.has_store_tasks() && shrinker.best.operations() > 6;
+        (0..if is_open { EXCERPTS } else { 0 })
+            .map(Edit::Excerpt)
             .collect()
     },
     |shrinker| {
@@ -145,6 +155,9 @@ const STAGES: [fn(&Shrinker) -> Vec<Edit>; 11] = [
 /// So many operations are few enough to be read as they are.
 const FEW: usize = 10;
 
+/// How many excerpts are tried.
+const EXCERPTS: u64 = 1_500;
+
 /// How many seeds are tried for steady fates.
 const SEEDS: u64 = 500;
 
@@ -163,6 +176,9 @@ impl Edit {
                 if let Some(spacing) = spacing {
                     edited.respace(spacing);
                 }
+            }
+            Self::Excerpt(seed) => {
+                excerpt::excerpt(&mut edited, shrinker.sighting.suspects.first()?, seed)?;
             }
             Self::DropIdle => {
                 let mut position = 0;

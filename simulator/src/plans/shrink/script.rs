@@ -139,8 +139,10 @@ impl Script {
 
     /// Gives every message this latency. Operations that timed out still do.
     pub(super) fn set_latency(&mut self, ns: Nanos) {
+        // Their operations take many messages, and pauses between these.
+        let has_store_tasks = self.plan.has_store_tasks();
         for line in &mut self.lines {
-            if line.took < self.plan.timeout_ns {
+            if line.took < self.plan.timeout_ns && !has_store_tasks {
                 line.took = ns.times(legs(line.step.act));
             }
         }
@@ -148,7 +150,7 @@ impl Script {
         self.plan.network.client_latency = latency;
         self.plan.network.node_latency = latency;
         self.plan.network.links.clear();
-        if self.plan.time == Time::Lockstep {
+        if self.plan.time == Time::Lockstep && !has_store_tasks {
             self.plan.be_patient();
         }
     }

@@ -4,13 +4,13 @@ use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
 use sibcheck_checkers_core::{Claim, calls::Call};
 
 use super::{
-    Calls, Schema, Spec, TransactionOptions,
+    Calls, Messages, Schema, Spec, TransactionOptions,
     micro_ops::{MicroOps, Verb},
     spec,
 };
 use crate::{
-    choices::Choices,
-    simulation::Purpose,
+    choices::{Choices, narrow},
+    simulation::{FaultPoint, Nanos, Purpose},
     workloads::{Acts, ClientProfile, Drawing, Values},
 };
 
@@ -30,7 +30,25 @@ pub struct Act {
     /// The micro-operations of a transaction.
     #[serde(default, skip_serializing_if = "MicroOps::is_empty")]
     pub(super) txn: MicroOps,
+    /// The timestamp at which it reads or writes, where clients choose that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) timestamp: Option<u32>,
+    /// Where within this commit or split a fault begins that waits for a write.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) fault_point: Option<FaultPoint>,
+    /// How long the client waits between the requests of an interactive transaction.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) pause_ns: Option<Nanos>,
 }
+
+/// Of a hundred operations, how many are splits, and how many collect garbage, in dialects that have them.
+const SPLITS_AND_COLLECTIONS: [u64; 2] = [10, 5];
+
+/// The timestamps that clients choose are multiples of ten up to this many, so that reads meet those of writes.
+const TIMESTAMPS: u64 = 40;
+
+/// A commit across three regions takes about this many broadcasts and their responses.
+pub(crate) const MAX_FAULT_DELAY: u64 = 20;
 
 fn deserialize_by_name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Call, D::Error> {
     let name = String::deserialize(deserializer)?;
@@ -53,6 +71,9 @@ impl Act {
             value: sends_value(call).then_some(value),
             more_keys: None,
             txn: MicroOps::default(),
+            timestamp: None,
+            fault_point: None,
+            pause_ns: None,
         }
     }
 
@@ -64,10 +85,26 @@ impl Act {
         };
         Self {
             call,
-            value: None,
-            more_keys: None,
             txn,
+            ..Self::of(Call::TxnRead, 0)
         }
+    }
+
+    /// The same act with other micro-operations.
+    fn with_steps(self, txn: MicroOps) -> Self {
+        Self {
+            call: Self::transaction(txn).call,
+            txn,
+            ..self
+        }
+    }
+
+    pub(crate) fn is_split(self) -> bool {
+        self.txn.iter().any(|(verb, _)| verb == Verb::Split)
+    }
+
+    pub(crate) fn is_gc(self) -> bool {
+        self.txn.iter().any(|(verb, _)| verb == Verb::Gc)
     }
 
     /// The keys of its micro-operations.
@@ -80,7 +117,7 @@ impl Act {
         let mapped = |(verb, key): (Verb, u16)| {
             (
                 verb,
-                u16::try_from(map(key.into(), verb != Verb::Read)).unwrap_or(u16::MAX),
+                u16::try_from(map(key.into(), verb.is_write())).unwrap_or(u16::MAX),
             )
         };
         self.txn = self.txn.iter().map(mapped).collect();
@@ -104,8 +141,20 @@ impl Acts for Act {
             more_keys: None,
             ..self
         });
-        let transactions = self.txn.plainer().into_iter().map(Self::transaction);
-        of_one_key.into_iter().chain(transactions).collect()
+        let transactions = self
+            .txn
+            .plainer()
+            .into_iter()
+            .map(|txn| self.with_steps(txn));
+        let without_pause = self.pause_ns.map(|_| Self {
+            pause_ns: None,
+            ..self
+        });
+        of_one_key
+            .into_iter()
+            .chain(transactions)
+            .chain(without_pause)
+            .collect()
     }
 
     fn alone(self) -> Option<Self> {
@@ -135,6 +184,33 @@ pub struct Mix {
     /// Whether writes and reads alternate.
     balanced: bool,
     transactions: Option<TransactionOptions>,
+}
+
+fn draw_transaction(
+    options: TransactionOptions,
+    verbs: &[(Verb, u64)],
+    choices: &mut impl Choices,
+) -> Act {
+    let mut others = [Verb::Split, Verb::Gc]
+        .into_iter()
+        .zip(SPLITS_AND_COLLECTIONS);
+    let other = others.find(|(verb, percent)| {
+        options.allows(*verb, 1) && choices.percent(Purpose::Operations, *percent)
+    });
+    let mut act = Act::transaction(match other {
+        Some((verb, _)) => [(verb, 0)].into_iter().collect(),
+        None => MicroOps::draw(options.length(), verbs, choices),
+    });
+    if options.messages == Messages::Mvcc {
+        act.timestamp = Some(10 * narrow(choices.between(Purpose::Operations, 1, TIMESTAMPS)));
+    }
+    if options.has_splits() && (act.txn.has_writes() || other.is_some()) {
+        act.fault_point = Some(FaultPoint {
+            delay: narrow(choices.below(Purpose::Operations, MAX_FAULT_DELAY)),
+            hits_coordinator: choices.percent(Purpose::Operations, 60),
+        });
+    }
+    act
 }
 
 impl Drawing<Calls> for Mix {
@@ -197,7 +273,7 @@ impl Drawing<Calls> for Mix {
                 (options.write_verb(), 4 * writes),
                 (Verb::Delete, deletes * writes),
             ];
-            return Act::transaction(MicroOps::draw(options.length(), &verbs, choices));
+            return draw_transaction(options, &verbs, choices);
         }
         let weights: Vec<u64> = self.requests.iter().map(|(_, weight)| *weight).collect();
         let at = match weights.len() {
@@ -224,12 +300,23 @@ impl Drawing<Calls> for Mix {
         Act::of(call, values.position(known))
     }
 
-    /// A write at one node is followed by a read at another.
+    /// A write at one node is followed by a read at another, and a split by a write.
     fn passed_on(&self, act: Act, _value: u32) -> Option<Act> {
-        if act.txn.has_writes() {
-            return Some(Act::transaction(
-                act.txn.iter().map(|(_, key)| (Verb::Read, key)).collect(),
-            ));
+        let next = |(verb, key)| {
+            (
+                if verb == Verb::Split {
+                    Verb::Write
+                } else {
+                    Verb::Read
+                },
+                key,
+            )
+        };
+        if act.txn.has_writes() || act.is_split() {
+            return Some(Act {
+                fault_point: None,
+                ..act.with_steps(act.txn.iter().map(next).collect())
+            });
         }
         let read = self.final_read.filter(|read| !read.is_write());
         read.filter(|_| act.call.is_write())

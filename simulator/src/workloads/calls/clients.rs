@@ -1,6 +1,6 @@
 //! The clients of a run: what they request, and how responses are recorded.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::{
@@ -12,11 +12,12 @@ use sibcheck_checkers_core::{
 use sibcheck_stores::Key;
 
 use super::{
-    Act, Ask, Calls, RequestState,
+    Act, Ask, Calls, Messages, RequestState,
     micro_ops::{MicroOps, Verb},
     spec,
+    store_tasks::{Conversation, LAST_TIMESTAMP},
 };
-use crate::workloads::{self, Invocation, RunSetup};
+use crate::workloads::{self, Dialect, Invocation, RunSetup};
 
 /// One operation, as it is recorded.
 type Operation = history::Operation<Action>;
@@ -61,6 +62,12 @@ pub struct Clients {
     has_fixed_shapes: bool,
     /// The last operation that a node refused.
     refused: Option<OpId>,
+    /// The messages of transactions.
+    messages: Messages,
+    /// The operation in progress of each client, where one may take several requests.
+    conversations: BTreeMap<usize, Conversation>,
+    /// The timestamps at which each key was written.
+    timestamps: BTreeSet<(u16, u32)>,
 }
 
 impl workloads::Clients<Calls> for Clients {
@@ -77,7 +84,31 @@ impl workloads::Clients<Calls> for Clients {
             written: vec![0; setup.keys.len()],
             has_fixed_shapes: false,
             refused: None,
+            messages: Messages::Execute,
+            conversations: BTreeMap::new(),
+            timestamps: BTreeSet::new(),
         }
+    }
+
+    fn speak(&mut self, dialect: &Dialect) {
+        self.messages = dialect
+            .transactions()
+            .map_or(self.messages, |options| options.messages);
+    }
+
+    fn follow_up(&mut self, call: workloads::Call, reply: &mut Reply) -> Option<Ask> {
+        let conversation = self.conversations.get_mut(&call.client)?;
+        let Some(last) = conversation.advance(std::mem::replace(reply, Reply::Uncertain)) else {
+            return Some(ask(conversation));
+        };
+        *reply = last;
+        None
+    }
+
+    fn is_decisive(&self, client: usize) -> bool {
+        self.conversations
+            .get(&client)
+            .is_none_or(Conversation::is_decisive)
     }
 
     fn describe(&self, _header: &mut Header) {}
@@ -91,7 +122,7 @@ impl workloads::Clients<Calls> for Clients {
 
     fn begin(&mut self, call: workloads::Call, act: Act, _log: &[Operation]) -> Invocation<Calls> {
         if !act.txn.is_empty() {
-            return self.transaction(act.txn, false);
+            return self.transaction(call.client, (act.txn, act.timestamp), false);
         }
         self.has_fixed_shapes = true;
         let value = act.value.and_then(|value| self.values.get(value as usize));
@@ -106,7 +137,7 @@ impl workloads::Clients<Calls> for Clients {
     fn final_read(&mut self, call: workloads::Call) -> Invocation<Calls> {
         if self.model == Model::Transactions && !self.has_fixed_shapes {
             self.stalled_polls.remove(&call.client);
-            return self.final_transaction(call.key);
+            return self.final_transaction(call);
         }
         if call.key == 0 {
             // The client starts over.
@@ -147,6 +178,12 @@ impl workloads::Clients<Calls> for Clients {
             return String::new();
         }
         match action.answered.to_json() {
+            // Version numbers and regions may differ.
+            Json::Array(items)
+                if !self.conversations.is_empty() && items.first().is_some_and(Json::is_object) =>
+            {
+                items[0]["value"].to_string()
+            }
             Json::Array(items) => {
                 let mut items: Vec<String> = items.iter().map(ToString::to_string).collect();
                 items.sort_unstable();
@@ -193,7 +230,7 @@ impl workloads::Clients<Calls> for Clients {
         {
             let retries = self.stalled_polls.entry(call.client).or_default();
             *retries += 1;
-            return (*retries <= MAX_FINAL_RETRIES).then(|| self.final_transaction(call.key));
+            return (*retries <= MAX_FINAL_RETRIES).then(|| self.final_transaction(call));
         }
         if !polled.last || status != Status::Ok {
             return None;
@@ -252,7 +289,7 @@ fn violated(history: &History) -> Vec<Invariant> {
             .flat_map(|verdict| verdict.violations);
         return violations.map(|violation| violation.invariant).collect();
     }
-    let history = transactions::from_calls(history, None).ok();
+    let history = transactions::from_calls(history, None, true).ok();
     let verdict =
         history.and_then(|history| transactions::check(&history, Level::READ_UNCOMMITTED, 0).ok());
     verdict
@@ -277,28 +314,62 @@ fn invocation(call: Call, argument: Json, last: bool) -> Invocation<Calls> {
     }
 }
 
+/// The latest request of a conversation.
+fn ask(conversation: &Conversation) -> Ask {
+    Ask {
+        call: Call::TxnExecute,
+        asked: conversation.request.clone(),
+    }
+}
+
 impl Clients {
-    fn final_transaction(&mut self, key: u32) -> Invocation<Calls> {
-        let read = u16::try_from(key).map(|key| (Verb::Read, key));
-        self.transaction(read.into_iter().collect(), true)
+    fn final_transaction(&mut self, call: workloads::Call) -> Invocation<Calls> {
+        let read = u16::try_from(call.key).map(|key| (Verb::Read, key));
+        self.transaction(call.client, (read.into_iter().collect(), None), true)
     }
 
     /// Begins a transaction. Each write gets the next value of its key.
-    fn transaction(&mut self, steps: MicroOps, last: bool) -> Invocation<Calls> {
+    fn transaction(
+        &mut self,
+        client: usize,
+        (steps, timestamp): (MicroOps, Option<u32>),
+        last: bool,
+    ) -> Invocation<Calls> {
         let operations = steps.iter().filter_map(|(verb, key)| {
             let (name, written) = (
                 self.keys.get(usize::from(key))?.as_str(),
                 &mut self.written[usize::from(key)],
             );
             *written += u64::from(matches!(verb, Verb::Write | Verb::Append));
-            Some(match verb {
+            let mut operation = match verb {
                 Verb::Read => json!({"op": "get", "key": name}),
                 Verb::Delete => json!({"op": "delete", "key": name}),
                 Verb::Write => json!({"op": "put", "key": name, "value": *written}),
                 Verb::Append => json!({"op": "append", "key": name, "value": *written}),
-            })
+                Verb::Split => json!({"op": "split", "key": name}),
+                Verb::Gc => json!({"op": "gc"}),
+            };
+            if self.messages == Messages::Mvcc {
+                operation["timestamp"] = if verb == Verb::Read {
+                    timestamp.unwrap_or(LAST_TIMESTAMP)
+                } else {
+                    // No two versions of a key get the same timestamp.
+                    let mut candidates = timestamp.unwrap_or(1)..=u32::MAX;
+                    candidates.find(|free| self.timestamps.insert((key, *free)))?
+                }
+                .into();
+            }
+            Some(operation)
         });
-        invocation(Act::transaction(steps).call, operations.collect(), last)
+        let operations: Vec<Json> = operations.collect();
+        let conversation = Conversation::begin(self.messages, &operations);
+        let mut invocation = invocation(Act::transaction(steps).call, operations.into(), last);
+        self.conversations.remove(&client);
+        if let Some(conversation) = conversation {
+            invocation.ask = ask(&conversation);
+            self.conversations.insert(client, conversation);
+        }
+        invocation
     }
 
     fn request(

@@ -7,9 +7,9 @@ use sibcheck_checkers_core::{
 };
 use sibcheck_clocks::Actor;
 
-use super::{Ask, Calls, Reply, Schema, kafka, spec};
+use super::{Ask, Calls, Reply, Schema, kafka, spec, store_tasks};
 use crate::{
-    protocol::{ErrorCode, message_type},
+    protocol::{ErrorCode, message_type, object},
     workloads::{self, Request},
 };
 
@@ -19,6 +19,13 @@ pub struct Codec {
     schema: Schema,
     /// The values with which a program is probed.
     values: Vec<Json>,
+}
+
+impl Codec {
+    /// Whether the argument of a request is its body, as in the tasks of The Store.
+    fn is_whole_body(&self, ask: &Ask) -> bool {
+        self.schema.model == Model::Transactions && ask.asked.is_object()
+    }
 }
 
 impl<'p> workloads::Codec<'p, Calls> for Codec {
@@ -41,7 +48,12 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
     }
 
     fn kind(&self, sent: &Ask) -> &str {
-        self.schema.kind(sent.call)
+        let kind = sent.asked["type"]
+            .as_str()
+            .filter(|_| self.is_whole_body(sent));
+        let known =
+            kind.and_then(|kind| store_tasks::TYPES.into_iter().find(|known| *known == kind));
+        known.unwrap_or_else(|| self.schema.kind(sent.call))
     }
 
     fn ask(&mut self, request: &Request<Calls>) -> (Map<String, Json>, Ask) {
@@ -52,6 +64,9 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         if let Some(description) = &self.schema.description {
             let body = description.encode(*call, argument, request.client.as_str());
             return (body, request.ask.clone());
+        }
+        if self.is_whole_body(&request.ask) {
+            return (object(argument.clone()), request.ask.clone());
         }
         if let Some(options) = self.schema.txn() {
             return (options.encode(argument), request.ask.clone());
@@ -72,6 +87,9 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
     }
 
     fn understand(&mut self, sent: &Ask, body: &Map<String, Json>) -> Result<Reply, String> {
+        if self.is_whole_body(sent) {
+            return store_tasks::decode(self.kind(sent), body.clone().into());
+        }
         if message_type(body) == "error" {
             return Ok(match ErrorCode::of(body) {
                 // Nothing is left in the queue.
@@ -127,12 +145,25 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         if self.schema.txn().is_some() {
             return Some("txn");
         }
+        if self.schema.store_task_probe().is_some() {
+            return Some("value");
+        }
         let response_field = spec.request(spec.final_read)?.response_field;
         response_field.map(|(name, ..)| name)
     }
 
     /// The result of an echo is compared with what was sent. Other reads may lag, and are not compared.
     fn trial(&self, position: u32, _tag: u64) -> Vec<(&'static str, Ask)> {
+        if let Some([write, read]) = self.schema.store_task_probe() {
+            let ask = |call, body: Map<String, Json>| Ask {
+                call,
+                asked: body.into(),
+            };
+            return vec![
+                ("write", ask(Call::TxnExecute, write)),
+                ("query", ask(Call::TxnRead, read)),
+            ];
+        }
         let spec = spec(self.schema.model);
         let value = self
             .values

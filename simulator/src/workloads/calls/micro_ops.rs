@@ -20,6 +20,18 @@ pub(super) enum Verb {
     Append,
     #[serde(rename = "delete")]
     Delete,
+    /// Lists the regions, and splits one at the key. Like `Gc`, it stands alone.
+    #[serde(rename = "split")]
+    Split,
+    /// Collects all garbage.
+    #[serde(rename = "gc")]
+    Gc,
+}
+
+impl Verb {
+    pub(super) const fn is_write(self) -> bool {
+        matches!(self, Self::Write | Self::Append | Self::Delete)
+    }
 }
 
 /// A verb, and the position of its key in the plan.
@@ -47,7 +59,7 @@ impl MicroOps {
     }
 
     pub(super) fn has_writes(self) -> bool {
-        self.iter().any(|(verb, _)| verb != Verb::Read)
+        self.iter().any(|(verb, _)| verb.is_write())
     }
 
     /// Draws up to `max_length` verbs with these weights. The keys are left to the caller.

@@ -16,17 +16,22 @@ mod kafka;
 mod micro_ops;
 mod queue;
 mod schema;
+mod store_tasks;
 mod transactions;
 mod txn;
 mod unique_ids;
 
 pub use crate::compat::calls::*;
+pub(crate) use act::MAX_FAULT_DELAY;
 pub use act::{Act, Mix};
 pub use clients::{Clients, Reply};
 pub use codec::Codec;
 pub use description::Description;
 pub use micro_ops::MAX_TXN_LENGTH;
 pub use schema::Schema;
+#[doc(hidden)]
+pub use store_tasks::TYPES as STORE_TASK_REQUESTS;
+pub(crate) use store_tasks::decode as decode_response;
 pub(crate) use txn::Messages;
 pub use txn::TransactionOptions;
 
@@ -52,7 +57,7 @@ pub struct Calls;
 pub struct Ask {
     /// The request.
     pub call: Call,
-    /// The request's argument; null if it has none.
+    /// The request's argument; null if it has none. In the tasks of `store_tasks.rs` it is the whole body.
     pub asked: Json,
 }
 

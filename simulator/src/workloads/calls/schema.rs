@@ -11,10 +11,10 @@ use sibcheck_stores::Key;
 
 use super::{
     Act, Calls, Description, Messages, RequestSchema, TransactionOptions, broadcast::neighbours,
-    micro_ops::Verb, spec,
+    spec, store_tasks,
 };
 use crate::{
-    protocol::object,
+    protocol::{message_type, object},
     workloads::{
         DialectError, Field, MembershipSchema, Topology, Workload, glossary::response_type,
     },
@@ -57,6 +57,11 @@ impl Schema {
         self.transactions.filter(|options| options.is_maelstrom())
     }
 
+    /// A write and a read of a task of The Store, if the dialect has other requests than `txn_execute` for them.
+    pub(super) fn store_task_probe(&self) -> Option<[Map<String, Json>; 2]> {
+        store_tasks::probe(self.transactions?.messages)
+    }
+
     /// Returns the requests that the dialect supports.
     pub(super) fn requests(&self) -> impl Iterator<Item = &'static RequestSchema> {
         let requests = spec(self.model).requests.iter();
@@ -78,7 +83,22 @@ impl Schema {
         match &self.description {
             Some(description) => description.kind(call),
             None if self.txn().is_some() => "txn",
-            None => call.message(),
+            None => match (
+                self.transactions.map(|options| options.messages),
+                call.is_write(),
+            ) {
+                (Some(Messages::Occ | Messages::RegionOcc | Messages::RegionSnapshots), true) => {
+                    "occ_commit"
+                }
+                (Some(Messages::Occ | Messages::RegionOcc | Messages::RegionSnapshots), false) => {
+                    "occ_read"
+                }
+                (Some(Messages::Mvcc), true) => "mvcc_put",
+                (Some(Messages::Mvcc), false) => "mvcc_get",
+                (Some(Messages::Regions), true) => "region_put",
+                (Some(Messages::Regions), false) => "region_get",
+                _ => call.message(),
+            },
         }
     }
 }
@@ -149,6 +169,9 @@ impl crate::workloads::Schema<Act> for Schema {
         if let Some(options) = self.txn() {
             return options.probe();
         }
+        if let Some([write, _]) = self.store_task_probe() {
+            return vec![write];
+        }
         (spec(self.model).probe)().into_iter().map(object).collect()
     }
 
@@ -156,7 +179,10 @@ impl crate::workloads::Schema<Act> for Schema {
         match (&self.description, self.txn()) {
             (Some(_), _) => response["type"] != "error",
             (None, Some(options)) => options.is_spoken(response),
-            (None, None) => (spec(self.model).accepts_probe_response)(response),
+            (None, None) => match self.store_task_probe() {
+                Some([write, _]) => response["type"] == response_type(message_type(&write)),
+                None => (spec(self.model).accepts_probe_response)(response),
+            },
         }
     }
 
@@ -170,6 +196,9 @@ impl crate::workloads::Schema<Act> for Schema {
         }
         if let Some(options) = self.txn() {
             return options.documentation();
+        }
+        if let Some(options) = self.transactions.filter(|options| options.is_store_task()) {
+            return store_tasks::documentation(options.messages);
         }
         let field = |(name, form, meaning): &(&str, &'static str, &str)| {
             ((*name).to_owned(), *form, (*meaning).to_owned())
@@ -191,11 +220,10 @@ impl crate::workloads::Schema<Act> for Schema {
 
     fn lacks(&self, act: Act) -> Option<&'static str> {
         let known = spec(self.model).request(act.call).is_some() && self.supports(act.call);
+        let length = act.txn.iter().count();
         let has_verb = |(verb, _)| {
-            self.transactions.is_some_and(|options| {
-                [Verb::Read, options.write_verb()].contains(&verb)
-                    || verb == Verb::Delete && !options.is_maelstrom()
-            })
+            self.transactions
+                .is_some_and(|options| options.allows(verb, length))
         };
         (!known || !act.txn.iter().all(has_verb)).then_some("such a request")
     }
@@ -210,6 +238,19 @@ impl crate::workloads::Schema<Act> for Schema {
 
     /// Maelstrom's logs and the keys of its transactions are called `"0"`, `"1"`, …, and some programs parse these names.
     fn plain_key(&self, at: usize) -> Option<Key> {
+        if self
+            .transactions
+            .is_some_and(TransactionOptions::has_splits)
+        {
+            // The published regions cover the keys from "a" to "z".
+            const LETTERS: &str = "hocvkrfyndubitplwesgmxjq";
+            let (round, letter) = (at / LETTERS.len(), &LETTERS[at % LETTERS.len()..][..1]);
+            return Some(if round == 0 {
+                letter.into()
+            } else {
+                format!("{letter}{round}").into()
+            });
+        }
         (self.is_kafka() || self.txn().is_some()).then(|| at.to_string().into())
     }
 

@@ -4,7 +4,9 @@ use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::calls::Call;
 use sibcheck_stores::Key;
 
-use super::{Act, RequestSchema, RequestState, Spec, TransactionOptions, micro_ops::Verb};
+use super::{
+    Act, Messages, RequestSchema, RequestState, Spec, TransactionOptions, micro_ops::Verb,
+};
 use crate::workloads::Script;
 
 const REQUEST_FIELDS: &[super::FieldSpec] = &[(
@@ -54,7 +56,14 @@ pub(super) fn demands(options: TransactionOptions, nodes: u32) -> Vec<(&'static 
     let script = |steps: &[&[(Verb, u16)]], nodes: u32| {
         let all = (0..nodes).flat_map(|node| steps.iter().map(move |steps| (node, steps)));
         all.fold(Script::default(), |script, (node, steps)| {
-            script.act(node, 0, Act::transaction(steps.iter().copied().collect()))
+            let length = if options.has_single_steps() {
+                1
+            } else {
+                steps.len()
+            };
+            steps.chunks(length).fold(script, |script, steps| {
+                script.act(node, 0, Act::transaction(steps.iter().copied().collect()))
+            })
         })
     };
     let plain: &[&[_]] = &[&[(write, 0), (write, 1)], &[(read, 0), (read, 1)]];
@@ -70,6 +79,46 @@ pub(super) fn demands(options: TransactionOptions, nodes: u32) -> Vec<(&'static 
             script(mixed, 1),
         ),
     ];
+    if options.has_splits() {
+        let split: &[&[_]] = &[
+            plain[0],
+            &[(Verb::Split, 1)],
+            plain[1],
+            plain[0],
+            &[(Verb::Split, 1)],
+            plain[1],
+        ];
+        scripts.push((
+            "a split loses nothing, and both halves are listed",
+            script(split, 1),
+        ));
+    }
+    if options.messages == Messages::Mvcc {
+        let steps = [
+            (write, 200),
+            (write, 100),
+            (read, 50),
+            (read, 100),
+            (read, 150),
+            (read, 300),
+        ];
+        let script = steps
+            .into_iter()
+            .fold(Script::default(), |script, (verb, timestamp)| {
+                script.act(
+                    0,
+                    0,
+                    Act {
+                        timestamp: Some(timestamp),
+                        ..Act::transaction([(verb, 0)].into_iter().collect())
+                    },
+                )
+            });
+        scripts.push((
+            "a read returns the latest version up to its timestamp",
+            script,
+        ));
+    }
     if nodes > 1 {
         scripts.push((
             "what was sent to any node is shown by all in the end",

@@ -22,6 +22,21 @@ pub(crate) enum Messages {
     ListAppend,
     #[serde(rename = "txn-rw-register")]
     RwRegister,
+    #[serde(rename = "store-occ")]
+    Occ,
+    #[serde(rename = "store-mvcc")]
+    Mvcc,
+    #[serde(rename = "store-regions")]
+    Regions,
+    /// `Occ` with splits and garbage collection.
+    #[serde(rename = "store-2pc-occ")]
+    RegionOcc,
+    /// The same under snapshot isolation.
+    #[serde(rename = "store-2pc-snapshots")]
+    RegionSnapshots,
+    /// `Execute` with splits and garbage collection.
+    #[serde(rename = "store-2pc-transactions")]
+    RegionExecute,
 }
 
 /// A dialect of transactions, with what is claimed of its stores. A plan holds this in place of the dialect's name.
@@ -52,13 +67,65 @@ impl TransactionOptions {
 
     /// Whether the dialect is one of Maelstrom's.
     pub fn is_maelstrom(self) -> bool {
-        self.messages != Messages::Execute
+        matches!(self.messages, Messages::ListAppend | Messages::RwRegister)
+    }
+
+    /// Whether the dialect has messages of tasks 12 to 14 of The Store.
+    #[doc(hidden)]
+    pub fn is_store_task(self) -> bool {
+        !self.is_maelstrom() && self.messages != Messages::Execute
+    }
+
+    /// Whether the dialect combines tasks, with requests that only the store `raft` has. It is never detected.
+    #[doc(hidden)]
+    pub const fn combines_tasks(self) -> bool {
+        matches!(
+            self.messages,
+            Messages::RegionOcc | Messages::RegionSnapshots | Messages::RegionExecute
+        )
+    }
+
+    /// Whether a transaction takes several requests.
+    pub(crate) const fn is_interactive(self) -> bool {
+        matches!(
+            self.messages,
+            Messages::Occ | Messages::RegionOcc | Messages::RegionSnapshots
+        )
+    }
+
+    /// Whether clients split regions.
+    pub(crate) fn has_splits(self) -> bool {
+        self.combines_tasks() || self.messages == Messages::Regions
+    }
+
+    /// Whether keys are replaced by fresh ones as they are written.
+    pub(crate) fn rotates_keys(self) -> bool {
+        self.is_maelstrom() || self.has_splits()
+    }
+
+    /// Whether clients may send a micro-operation in a transaction of this length.
+    pub(super) fn allows(self, verb: Verb, length: usize) -> bool {
+        match verb {
+            Verb::Split => self.has_splits() && length == 1,
+            Verb::Gc => self.combines_tasks() && length == 1,
+            _ if length > 1 && self.has_single_steps() => false,
+            Verb::Delete => matches!(self.messages, Messages::Execute | Messages::RegionExecute),
+            _ => [Verb::Read, self.write_verb()].contains(&verb),
+        }
+    }
+
+    pub(super) const fn has_single_steps(self) -> bool {
+        matches!(self.messages, Messages::Mvcc | Messages::Regions)
     }
 
     /// The level that is required. With `None`, runs find out which levels hold.
     pub fn level(self) -> Option<Level> {
-        self.isolation
-            .or((!self.is_maelstrom()).then_some(Level::STRICT_SERIALIZABLE))
+        self.isolation.or_else(|| match self.messages {
+            Messages::ListAppend | Messages::RwRegister => None,
+            Messages::Occ => "serializable".parse().ok(),
+            Messages::RegionSnapshots => "strong-snapshot-isolation".parse().ok(),
+            _ => Some(Level::STRICT_SERIALIZABLE),
+        })
     }
 
     pub(super) const fn name(self) -> &'static str {
@@ -66,6 +133,12 @@ impl TransactionOptions {
             Messages::Execute => "transactions",
             Messages::ListAppend => "txn-list-append",
             Messages::RwRegister => "txn-rw-register",
+            Messages::Occ => "store-occ",
+            Messages::Mvcc => "store-mvcc",
+            Messages::Regions => "store-regions",
+            Messages::RegionOcc => "store-2pc-occ",
+            Messages::RegionSnapshots => "store-2pc-snapshots",
+            Messages::RegionExecute => "store-2pc-transactions",
         }
     }
 
@@ -79,11 +152,18 @@ impl TransactionOptions {
 
     /// Whether clients delete keys. Only strict serializability can be decided then.
     pub(super) fn has_deletes(self) -> bool {
-        !self.is_maelstrom() && self.level() == Some(Level::STRICT_SERIALIZABLE)
+        self.allows(Verb::Delete, 1) && self.level() == Some(Level::STRICT_SERIALIZABLE)
     }
 
     pub(super) fn length(self) -> u8 {
-        self.max_txn_length.clamp(1, MAX_TXN_LENGTH)
+        self.max_txn_length.clamp(
+            1,
+            if self.has_single_steps() {
+                1
+            } else {
+                MAX_TXN_LENGTH
+            },
+        )
     }
 
     /// The body of a `txn` with these operations. Keys are integers.

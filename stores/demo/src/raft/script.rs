@@ -11,7 +11,12 @@ use sibcheck_stores::{
     raft::{Inspected, NodeRole, Raft, Reads},
 };
 
-use crate::{narrator::Narrator, refusal::Refusal, session::Wrong};
+use crate::{
+    narrator::Narrator,
+    refusal::Refusal,
+    session::Wrong,
+    transactions::{Console, SCENES},
+};
 
 use super::play::Play;
 
@@ -45,7 +50,23 @@ pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong>
     cut_off(&mut narrator)?;
     far_behind(&mut narrator)?;
     costs(&mut narrator)?;
+    if store.flaw().is_none() {
+        transactions(&mut narrator, width);
+    }
     verdict(narrator)
+}
+
+/// Plays the scenes of transactions and regions, each on a new cluster.
+fn transactions(narrator: &mut Narrator<Raft>, width: usize) {
+    let nodes = narrator.session.play().nodes();
+    for scene in &SCENES {
+        narrator.scene(&format!(
+            "{} (--scene {}, on a new cluster)",
+            scene.title, scene.name
+        ));
+        let played = scene.play(&mut Console::correct(nodes), width);
+        narrator.add(&played.unwrap_or_else(|error| error));
+    }
 }
 
 /// The leader and the others, in their present parts.

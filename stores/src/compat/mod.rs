@@ -3,6 +3,8 @@
 
 #![allow(missing_docs, reason = "the rows of the registry describe them")]
 
+pub(crate) mod raft_node;
+
 use sibcheck_base::{claim::Claim, fault_name::FaultName, invariant::Invariant, names::variants};
 use strum::{IntoStaticStr, VariantArray};
 
@@ -153,6 +155,10 @@ impl Default for RaftRules {
 pub(crate) mod raft_configuration {
     #[deprecated = "renamed"]
     pub use crate::raft::configuration::PendingChanges as Wishes;
+}
+
+pub(crate) mod raft_state {
+    pub use crate::regions::State;
 }
 
 pub(crate) mod raft_message {

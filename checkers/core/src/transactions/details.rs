@@ -1,0 +1,116 @@
+//! What the tasks of The Store tell besides values: version numbers, timestamps and regions.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use crate::shown;
+
+/// A region in a response.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Region {
+    /// The text of its id.
+    pub(super) id: String,
+    /// Its first key, and the one after its last; an empty end is that of the key space.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) range: Option<(String, String)>,
+}
+
+impl Region {
+    pub(super) fn excludes(&self, key: &str) -> bool {
+        self.range.as_ref().is_some_and(|(start, end)| {
+            key < start.as_str() || !end.is_empty() && key >= end.as_str()
+        })
+    }
+
+    /// `region 2 ["g", "m")`, safe to print.
+    fn shown(&self) -> String {
+        let bound = |key: &String| shown::value(&Json::from(key.as_str()));
+        let range = self
+            .range
+            .as_ref()
+            .map(|(start, end)| format!(" [{}, {})", bound(start), bound(end)));
+        format!(
+            "region {}{}",
+            shown::key(&self.id),
+            range.unwrap_or_default()
+        )
+    }
+}
+
+/// What is recorded of an operation besides its micro-operations.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Details {
+    /// The version number that each micro-operation read.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) versions: Vec<Option<u64>>,
+    /// The timestamp at which the client reads or writes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) timestamp: Option<u64>,
+    /// The region that served the key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) region: Option<Region>,
+    /// All regions, as they were listed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) regions: Option<Vec<Region>>,
+    /// The key at which the client then asked for a split.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    split: Option<String>,
+    /// Whether the client asked for garbage collection.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    gc: bool,
+}
+
+impl Details {
+    /// Collects the details from the operations that a client recorded, and their results.
+    pub(super) fn of(operations: &[Json], results: &[Json]) -> Option<Self> {
+        let (first, result) = (operations.first()?, results.first().unwrap_or(&Json::Null));
+        let mut details = Self {
+            versions: results
+                .iter()
+                .map(|result| result["version"].as_u64())
+                .collect(),
+            timestamp: first["timestamp"].as_u64(),
+            region: Region::deserialize(&result["region"]).ok(),
+            regions: Vec::deserialize(&result["regions"]).ok(),
+            split: first["key"]
+                .as_str()
+                .filter(|_| first["op"] == "split")
+                .map(str::to_owned),
+            gc: first["op"] == "gc",
+        };
+        if details.versions.iter().all(Option::is_none) {
+            details.versions.clear();
+        }
+        (details != Self::default()).then_some(details)
+    }
+
+    /// In words, safe to print.
+    pub(super) fn shown(&self) -> impl Iterator<Item = String> {
+        let versions: Vec<_> = self.versions.iter().flatten().map(u64::to_string).collect();
+        let list = |regions: &Vec<Region>| {
+            regions
+                .iter()
+                .map(Region::shown)
+                .collect::<Vec<_>>()
+                .join(", ")
+        };
+        let parts = [
+            (!versions.is_empty()).then(|| format!("versions read: {}", versions.join(" "))),
+            self.timestamp
+                .map(|timestamp| format!("at timestamp {timestamp}")),
+            self.region
+                .as_ref()
+                .map(|region| format!("in {}", region.shown())),
+            self.regions
+                .as_ref()
+                .map(|regions| format!("listed {}", list(regions))),
+            self.split
+                .as_ref()
+                .map(|key| format!("asked for a split at {}", shown::key(key))),
+            self.gc.then(|| "asked for garbage collection".to_owned()),
+        ];
+        parts.into_iter().flatten()
+    }
+}

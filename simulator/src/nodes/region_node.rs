@@ -1,0 +1,142 @@
+//! Lets the nodes of the store `raft` serve the clients of registers and of transactions in process.
+
+use serde_json::Value as Json;
+use sibcheck_checkers_core::calls::Model;
+use sibcheck_stores::{
+    Change, EffectsOf, Load, RegisterAct, RegisterRequest, RequestId, Setting, Store, StoreNode,
+    regions::{self, RegionNode, Response, key_of},
+};
+
+use super::{
+    Serves,
+    in_process::{numbered_request, register_reply, transaction_reply, transaction_request},
+    store_messages,
+};
+use crate::{
+    plans::Plan,
+    workloads::{Calls, Registers, Request, calls, registers},
+};
+
+/// A [`RegionNode`]. Rust cannot tell a type of another crate from those that serve registers by the blanket implementation.
+#[derive(Debug)]
+pub struct SimulatedRegionNode(RegionNode);
+
+impl StoreNode for SimulatedRegionNode {
+    type Request = regions::Request;
+    type Answer = Response;
+    type Message = regions::Envelope;
+    type Place = regions::GroupPlace;
+    type Record = regions::GroupRecord;
+
+    const BATCHES_TEAR: bool = RegionNode::BATCHES_TEAR;
+
+    fn build(store: Store, setting: Setting) -> Self {
+        Self(RegionNode::build(store, setting))
+    }
+
+    fn start(
+        &mut self,
+        found: &mut dyn Iterator<Item = (Self::Place, Self::Record)>,
+        effects: &mut EffectsOf<Self>,
+    ) {
+        self.0.start(found, effects);
+    }
+
+    fn request(
+        &mut self,
+        id: RequestId,
+        request: Self::Request,
+        wall_ns: &mut dyn FnMut() -> u64,
+        effects: &mut EffectsOf<Self>,
+    ) {
+        self.0.request(id, request, wall_ns, effects);
+    }
+
+    fn message(&mut self, from: u32, message: &Self::Message, effects: &mut EffectsOf<Self>) {
+        self.0.message(from, message, effects);
+    }
+
+    fn timer(&mut self, timer: u32, effects: &mut EffectsOf<Self>) {
+        self.0.timer(timer, effects);
+    }
+
+    fn change_members(&mut self, change: Change, effects: &mut EffectsOf<Self>) {
+        self.0.change_members(change, effects);
+    }
+
+    fn remove_member(&mut self, node: u32, effects: &mut EffectsOf<Self>) {
+        self.0.remove_member(node, effects);
+    }
+
+    fn situations(&self) -> Vec<(&'static str, u64)> {
+        self.0.situations()
+    }
+
+    fn load(&self) -> Load {
+        self.0.load()
+    }
+}
+
+impl Serves<Registers> for SimulatedRegionNode {
+    type Recorder = ();
+
+    fn recorder(_: &Plan) {}
+
+    fn behaviour(_: u32) -> registers::Behaviour {
+        registers::Behaviour::default()
+    }
+
+    fn asked(request: Request<Registers>) -> regions::Request {
+        regions::Request::Register(RegisterRequest::new(request.key, request.ask))
+    }
+
+    fn behaviour_if_asked_again(_: u32) -> registers::Behaviour {
+        registers::Behaviour {
+            repeats: true,
+            ..registers::Behaviour::default()
+        }
+    }
+
+    fn asked_again(request: Request<Registers>) -> regions::Request {
+        regions::Request::Register(numbered_request(request))
+    }
+
+    fn answered((): &mut (), response: Response) -> registers::Reply {
+        register_reply(response.into())
+    }
+}
+
+impl Serves<Calls> for SimulatedRegionNode {
+    type Recorder = ();
+
+    fn recorder(_: &Plan) {}
+
+    fn behaviour(_: u32) -> Model {
+        Model::Transactions
+    }
+
+    fn asked(request: Request<Calls>) -> regions::Request {
+        if let Json::Object(body) = &request.ask.asked {
+            let kind = request.ask.asked["type"].as_str().unwrap_or_default();
+            // Clients send nothing malformed.
+            return store_messages::decode(kind, body).unwrap_or(regions::Request::Regions);
+        }
+        let mut request = transaction_request(request);
+        if let RegisterAct::Transaction(parts) = &mut request.act {
+            for (key, _) in parts {
+                *key = key_of(&key.as_str().into());
+            }
+        }
+        regions::Request::Register(request)
+    }
+
+    fn answered((): &mut (), response: Response) -> calls::Reply {
+        match response {
+            Response::Register(answered) => transaction_reply(answered),
+            Response::Decided(regions::Decision::Aborted { .. }) => calls::Reply::Refused,
+            // Of a response's type, clients need only to know whether it is an error.
+            other => calls::decode_response("", store_messages::encode("", other, &[]).into())
+                .unwrap_or(calls::Reply::Uncertain),
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! Tests what regions and versions cost, and splits that runs with short values do not reach.
+
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
+
+use serde_json::{Value as Json, json};
+use sibcheck_built_in::RegionCluster;
+use sibcheck_simulator::{
+    simulation::Nanos,
+    stores::{
+        Key, RegisterAct, RegisterRequest,
+        regions::{Decision, Mode, RegionStatus, Request, Response, Value, key_of},
+    },
+};
+
+const SECOND: Nanos = Nanos::from_millis(1_000);
+
+fn cluster(nodes: u32) -> RegionCluster {
+    RegionCluster::new("raft".parse().unwrap(), nodes)
+}
+
+fn key(number: u32) -> Key {
+    key_of(&format!("{number:06}").into())
+}
+
+fn access(
+    cluster: &mut RegionCluster,
+    node: u32,
+    number: u32,
+    value: Option<Json>,
+) -> Option<Json> {
+    match cluster.call(
+        node,
+        Request::InRegion {
+            key: key(number),
+            value,
+        },
+    ) {
+        Some(Response::InRegion(_, value)) => value,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn regions(cluster: &mut RegionCluster, node: u32) -> Vec<RegionStatus> {
+    let Some(Response::Regions(regions)) = cluster.call(node, Request::Regions) else {
+        panic!()
+    };
+    regions
+}
+
+fn split(cluster: &mut RegionCluster, region: u32) {
+    let response = cluster.call(
+        0,
+        Request::Split {
+            region: region.into(),
+            key: key(region),
+        },
+    );
+    assert!(matches!(response, Some(Response::Split(_))), "{response:?}");
+}
+
+#[test]
+fn a_hundred_idle_regions_cost_at_most_three_times_the_messages_of_one() {
+    for nodes in [3, 5] {
+        let mut cluster = cluster(nodes);
+        let idle = |cluster: &mut RegionCluster| {
+            cluster.run_for(SECOND.times(2));
+            let before = cluster.messages();
+            cluster.run_for(SECOND);
+            cluster.messages() - before
+        };
+        let one = idle(&mut cluster);
+        (1..100).for_each(|region| split(&mut cluster, region));
+        let hundred = idle(&mut cluster);
+        println!("{nodes} nodes: {one} messages a second with one region, {hundred} with 100");
+        assert!(hundred <= 3 * one);
+        let regions = regions(&mut cluster, 0);
+        for node in 0..nodes {
+            let led = regions
+                .iter()
+                .filter(|region| region.leader == Some(node))
+                .count();
+            assert!(
+                led.abs_diff(100 / nodes as usize) <= 1,
+                "{node} leads {led}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_large_region_splits_by_itself_and_a_node_that_missed_it_takes_over() {
+    let mut cluster = cluster(3);
+    cluster.kill(2);
+    cluster.run_for(SECOND);
+    let value = |number: u32| json!(format!("{number:020000}"));
+    for number in 0..200 {
+        access(&mut cluster, 0, number, Some(value(number)));
+    }
+    cluster.run_for(SECOND);
+    let all = regions(&mut cluster, 0);
+    assert!(
+        all.len() >= 4 && all.iter().all(|region| region.bytes <= 1 << 20),
+        "{all:?}"
+    );
+    cluster.restart(2);
+    cluster.run_for(SECOND);
+    cluster.kill(0);
+    cluster.kill(2);
+    cluster.restart(2);
+    cluster.run_for(SECOND);
+    for number in 0..200 {
+        assert_eq!(access(&mut cluster, 2, number, None), Some(value(number)));
+    }
+    assert_eq!(cluster.up().last().unwrap().1.replicas().count(), all.len());
+}
+
+#[test]
+fn overwrites_and_deletes_leave_a_bounded_state() {
+    let overwrite = |cluster: &mut RegionCluster, number: u32| {
+        let Some(Response::Begun(transaction)) = cluster.call(0, Request::Begin(Mode::Optimistic))
+        else {
+            panic!()
+        };
+        let writes = vec![(key(0), Value::Present(number.into()))];
+        let response = cluster.call(
+            0,
+            Request::Commit {
+                transaction,
+                reads: Vec::new(),
+                writes,
+            },
+        );
+        assert!(matches!(
+            response,
+            Some(Response::Decided(Decision::Committed { .. }))
+        ));
+    };
+    let delete = |cluster: &mut RegionCluster, number: u32| {
+        access(cluster, 0, number, Some(1.into()));
+        cluster.call(
+            0,
+            Request::Register(RegisterRequest::new(key(number), RegisterAct::Delete)),
+        );
+    };
+    for work in [overwrite, delete] {
+        let mut cluster = cluster(1);
+        let mut peak = |numbers: std::ops::Range<u32>| {
+            let sizes = numbers.filter_map(|number| {
+                work(&mut cluster, number);
+                (number % 1_000 == 0).then(|| {
+                    cluster
+                        .records(0)
+                        .map(|(_, record)| serde_json::to_vec(record).unwrap().len())
+                        .sum::<usize>()
+                })
+            });
+            sizes.max().unwrap()
+        };
+        let (early, late) = (peak(0..20_000), peak(20_000..60_000));
+        assert!(late < early * 3 / 2, "{early}, then {late} bytes");
+    }
+}

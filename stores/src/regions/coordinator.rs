@@ -1,0 +1,266 @@
+//! The coordinator of a request: it routes operations to regions, and retries those that meet a split or a lock.
+
+use std::sync::Arc;
+
+use super::{
+    api::{Decision, Failure, RegionStatus, Response},
+    mechanisms::Mechanism,
+    operation::{Op, Operation, OracleOp, Outcome, TransactionId},
+    routing::{Descriptor, key_of, position},
+    tasks::Coordinator,
+};
+use crate::{
+    Key, RegisterAct, RegisterAnswer, RegisterRequest,
+    raft::{FIRST_GROUP, GroupId, freshness::Basis},
+    safeguards::Safeguard,
+};
+
+/// An operation is retried for this many ticks.
+const RETRY_TICKS: u64 = 25;
+
+/// After waiting this many ticks for one lock, a request takes its coordinator for dead. A live one only has to retry.
+const LOCK_TIMEOUT_TICKS: u64 = 4;
+
+/// The key and the options of a request to a region.
+pub(super) type Target = RegisterRequest<()>;
+
+pub(super) fn target(key: &Key) -> Target {
+    RegisterRequest::new(key.clone(), RegisterAct::Read).map(drop)
+}
+
+/// A region's response.
+pub(super) struct Served {
+    pub(super) outcome: Outcome,
+    pub(super) basis: Basis,
+    /// The route by which the operation was sent.
+    pub(super) region: Arc<Descriptor>,
+}
+
+impl From<Outcome> for Failure {
+    /// The failure for an outcome other than the expected one.
+    fn from(outcome: Outcome) -> Self {
+        match outcome {
+            Outcome::TooOld(safe_point) => Self::TooOld(safe_point),
+            Outcome::OtherCommit => Self::OtherCommit,
+            Outcome::Register(RegisterAnswer::Unavailable) => Self::Unavailable,
+            _ => Self::Unknown,
+        }
+    }
+}
+
+impl Coordinator {
+    fn ticks(&self) -> u64 {
+        self.shared().ticks
+    }
+
+    pub(super) fn route(&self, key: &Key) -> Option<Arc<Descriptor>> {
+        let routes = &self.shared().routes;
+        let takes_left_half =
+            !self.safeguards.has(Safeguard::ExclusiveEnd) && self.me.is_multiple_of(2);
+        takes_left_half
+            .then(|| routes.ending_at(key))
+            .flatten()
+            .or_else(|| routes.of_key(key))
+    }
+
+    /// Sends an operation to a group. It is applied at most once.
+    pub(super) async fn send(
+        &self,
+        (group, epoch): (GroupId, u64),
+        target: Target,
+        op: Op,
+    ) -> Result<(Outcome, Basis), Failure> {
+        let response = self
+            .submit(group, target.map(|()| Operation { epoch, op }))
+            .await;
+        if matches!(response.answer, Outcome::TooOld(_)) {
+            self.count(Mechanism::TooOld);
+        }
+        match response.basis {
+            Some(basis) => Ok((response.answer, basis)),
+            None => Err(response.answer.into()),
+        }
+    }
+
+    /// Sends the operation that `op` makes for the key's region. After a stale epoch it waits until this node's replicas
+    /// have caught up with the split.
+    pub(super) async fn send_routed(
+        &self,
+        target: &Target,
+        op: impl Fn(&Descriptor) -> Op,
+    ) -> Result<Served, Failure> {
+        let deadline = self.ticks() + RETRY_TICKS;
+        loop {
+            if let Some(region) = self.route(&target.key) {
+                let (outcome, basis) = self
+                    .send((region.id, region.epoch), target.clone(), op(&region))
+                    .await?;
+                if outcome != Outcome::StaleEpoch {
+                    return Ok(Served {
+                        outcome,
+                        basis,
+                        region,
+                    });
+                }
+                self.count(Mechanism::StaleEpoch);
+            }
+            if self.ticks() >= deadline {
+                return Err(Failure::Unavailable);
+            }
+            self.sleep().await;
+        }
+    }
+
+    /// Like [`Self::send_routed`], but waits for locks, and resolves those that stay.
+    pub(super) async fn execute(
+        &self,
+        target: &Target,
+        op: impl Fn(&Descriptor) -> Op,
+    ) -> Result<Served, Failure> {
+        let deadline = self.ticks() + RETRY_TICKS;
+        let mut blocked = None;
+        loop {
+            let served = self.send_routed(target, &op).await?;
+            let Outcome::Locked {
+                key,
+                transaction,
+                primary,
+            } = served.outcome
+            else {
+                return Ok(served);
+            };
+            if self.ticks() >= deadline {
+                return Err(Failure::Unavailable);
+            }
+            blocked = blocked.filter(|(by, _)| *by == transaction);
+            let (_, since) = *blocked.get_or_insert((transaction, self.ticks()));
+            if self.ticks() < since + LOCK_TIMEOUT_TICKS {
+                self.sleep().await;
+            } else {
+                self.resolve_lock(&key, transaction, &primary)
+                    .await
+                    .or(Err(Failure::Unavailable))?;
+            }
+        }
+    }
+
+    /// Finishes the work of a dead coordinator for one key: aborts the transaction unless its primary key has committed,
+    /// and carries out the decision.
+    async fn resolve_lock(
+        &self,
+        key: &Key,
+        transaction: TransactionId,
+        primary: &Key,
+    ) -> Result<(), Failure> {
+        let mut decision = Decision::Aborted { conflict: None };
+        if self.safeguards.has(Safeguard::AskPrimary) || key == primary {
+            let abort = |_: &_| Op::Abort {
+                transaction,
+                conflict: None,
+            };
+            if let Outcome::Decided(decided) =
+                self.send_routed(&target(primary), abort).await?.outcome
+            {
+                decision = decided;
+            }
+        }
+        self.count(match decision {
+            Decision::Committed { .. } => Mechanism::RolledForward,
+            Decision::Aborted { .. } => Mechanism::RolledBack,
+        });
+        self.send_routed(&target(key), |_| Op::Resolve(transaction, decision.clone()))
+            .await
+            .map(drop)
+    }
+
+    /// Asks the oracle for a number. That has no effect that a client could see, so any failure is definite.
+    pub(super) async fn oracle(&self, op: OracleOp) -> Result<u64, Failure> {
+        match self
+            .send((FIRST_GROUP, 0), target(&Key::default()), Op::Oracle(op))
+            .await
+        {
+            Ok((Outcome::Number(number), _)) => Ok(number),
+            _ => Err(Failure::Unavailable),
+        }
+    }
+
+    /// Executes an operation that returns a version.
+    pub(super) async fn version(&self, key: &Key, op: Op) -> Result<Response, Failure> {
+        match self.execute(&target(key), |_| op.clone()).await?.outcome {
+            Outcome::Version(version) => Ok(Response::Version(version)),
+            other => Err(other.into()),
+        }
+    }
+
+    /// Asks the leader of each region in turn. A region's start never moves, so the ranges have no gap and no overlap even
+    /// if regions split meanwhile.
+    pub(super) async fn regions(&self) -> Result<Vec<RegionStatus>, Failure> {
+        let (mut regions, mut next) = (Vec::new(), Some(String::new()));
+        let mut deadline = self.ticks() + RETRY_TICKS;
+        while let Some(start) = &next {
+            let served = self
+                .send_routed(&target(&key_of(&start.as_str().into())), |_| Op::Describe)
+                .await?;
+            match served.outcome {
+                Outcome::Region(status) if status.descriptor.start == *start => {
+                    (next, deadline) = (status.descriptor.end.clone(), self.ticks() + RETRY_TICKS);
+                    regions.push(RegionStatus {
+                        leader: Some(served.basis.node),
+                        ..status
+                    });
+                }
+                _ if self.ticks() < deadline => self.sleep().await,
+                _ => return Err(Failure::Unavailable),
+            }
+        }
+        Ok(regions)
+    }
+
+    /// Raises the safe point of every region.
+    pub(super) async fn collect(&self, safe_point: u64) -> Result<Response, Failure> {
+        let safe_point = safe_point.min(self.oracle(OracleOp::Timestamp).await?);
+        for RegionStatus { descriptor, .. } in self.regions().await? {
+            let first_key = key_of(&descriptor.start.into());
+            self.send_routed(&target(&first_key), |_| Op::Collect(safe_point))
+                .await?;
+        }
+        Ok(Response::Collected(safe_point))
+    }
+
+    /// Splits a region with one entry in its log.
+    pub(super) async fn split(&self, id: GroupId, key: &Key) -> Result<Response, Failure> {
+        let known = self
+            .shared()
+            .routes
+            .of_id(id)
+            .filter(|region| region.can_split_at(key));
+        let region = if let Some(region) = known {
+            Descriptor::clone(&region)
+        } else {
+            let mut regions = self
+                .regions()
+                .await?
+                .into_iter()
+                .map(|status| status.descriptor);
+            regions
+                .find(|region| region.id == id)
+                .ok_or(Failure::UnknownRegion(id))?
+        };
+        if !region.can_split_at(key) {
+            return Err(Failure::OutsideRegion(region));
+        }
+        let child = self.oracle(OracleOp::RegionId).await?;
+        let (Outcome::Region(before), _) = self
+            .send((id, region.epoch), target(key), Op::Split(child))
+            .await?
+        else {
+            return Err(Failure::Unknown);
+        };
+        let before = before.descriptor;
+        if !before.can_split_at(key) {
+            return Err(Failure::OutsideRegion(before));
+        }
+        self.count(Mechanism::Split);
+        Ok(Response::Split(before.halves(&position(key), child)))
+    }
+}

@@ -1,0 +1,260 @@
+//! Multi-version storage: each key has a chain of versions in the order of their timestamps. A write adds a version and
+//! a delete a tombstone, so a read in the past never conflicts with a write.
+//!
+//! Garbage collection discards what no read at the *safe point* or later can return. Reads below it are refused.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use super::{
+    api::{Value, Version},
+    operation::pairs,
+    routing::position,
+};
+use crate::{Key, RegisterAct, RegisterAnswer};
+
+/// The timestamp of a read of the latest version.
+pub(super) const LATEST: u64 = u64::MAX;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Chain {
+    /// The number of the version that was added last.
+    writes: u64,
+    /// Never empty.
+    versions: Vec<Version>,
+}
+
+impl Chain {
+    /// The number of versions up to a timestamp.
+    fn up_to(&self, timestamp: u64) -> usize {
+        self.versions
+            .partition_point(|version| version.timestamp <= timestamp)
+    }
+
+    fn bytes(&self, key: &Key) -> usize {
+        let latest = self.versions.last().and_then(|latest| latest.value.json());
+        latest.map_or(0, |value| key.as_str().len() + bytes(value))
+    }
+}
+
+/// About the length of a value's JSON text.
+fn bytes(value: &Json) -> usize {
+    match value {
+        Json::String(text) => text.len() + 2,
+        Json::Array(items) => 2 + items.iter().map(bytes).sum::<usize>(),
+        Json::Object(fields) => {
+            2 + fields
+                .iter()
+                .map(|(name, value)| name.len() + bytes(value))
+                .sum::<usize>()
+        }
+        _ => 8,
+    }
+}
+
+/// The versions of a region's keys.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Mvcc {
+    #[serde(with = "pairs")]
+    chains: BTreeMap<Key, Chain>,
+    /// The greatest timestamp of the oracle that the region has seen.
+    max_timestamp: u64,
+    safe_point: u64,
+    /// The version number of keys without a chain. It is that of any tombstone that was collected, or greater, so that
+    /// no key returns to an earlier number.
+    absent_number: u64,
+    /// The size of the keys and their latest values.
+    bytes: usize,
+    /// The number of versions in all chains.
+    versions: usize,
+}
+
+impl FromIterator<(Key, Json)> for Mvcc {
+    fn from_iter<I: IntoIterator<Item = (Key, Json)>>(registers: I) -> Self {
+        let mut mvcc = Self::default();
+        for (key, value) in registers {
+            mvcc.write(&key, Value::Present(value));
+        }
+        mvcc
+    }
+}
+
+impl Mvcc {
+    pub(super) fn keys(&self) -> usize {
+        self.chains.len()
+    }
+
+    pub(super) const fn versions(&self) -> usize {
+        self.versions
+    }
+
+    pub(super) const fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    pub(super) const fn safe_point(&self) -> u64 {
+        self.safe_point
+    }
+
+    pub(super) const fn max_timestamp(&self) -> u64 {
+        self.max_timestamp
+    }
+
+    /// Makes all later calls of [`Self::write`] invisible at this timestamp.
+    pub(super) fn observe(&mut self, timestamp: u64) {
+        self.max_timestamp = self.max_timestamp.max(timestamp);
+    }
+
+    fn find(&self, key: &Key, timestamp: u64) -> Option<&Version> {
+        let chain = self.chains.get(key)?;
+        chain.versions[..chain.up_to(timestamp)].last()
+    }
+
+    /// The latest version of a key up to a timestamp. O(log keys + log versions).
+    pub(super) fn get(&self, key: &Key, timestamp: u64) -> Version {
+        let absent = || Version {
+            number: self.absent_number,
+            ..Version::default()
+        };
+        self.find(key, timestamp).cloned().unwrap_or_else(absent)
+    }
+
+    /// The timestamp and the number of a key's latest version.
+    pub(super) fn latest(&self, key: &Key) -> (u64, u64) {
+        self.find(key, LATEST)
+            .map_or((0, self.absent_number), |latest| {
+                (latest.timestamp, latest.number)
+            })
+    }
+
+    pub(super) fn value(&self, key: &Key) -> Option<&Json> {
+        self.find(key, LATEST)?.value.json()
+    }
+
+    /// Adds a version, in place of one with the same timestamp. Returns its number.
+    pub(super) fn insert(&mut self, key: &Key, timestamp: u64, value: Value) -> u64 {
+        let empty = || Chain {
+            writes: self.absent_number,
+            versions: Vec::with_capacity(1),
+        };
+        let chain = self.chains.entry(key.clone()).or_insert_with(empty);
+        self.bytes -= chain.bytes(key);
+        chain.writes += 1;
+        let version = Version {
+            timestamp,
+            number: chain.writes,
+            value,
+        };
+        match chain
+            .versions
+            .binary_search_by_key(&timestamp, |version| version.timestamp)
+        {
+            Ok(at) => chain.versions[at] = version,
+            Err(at) => {
+                chain.versions.insert(at, version);
+                self.versions += 1;
+            }
+        }
+        self.bytes += chain.bytes(key);
+        chain.writes
+    }
+
+    /// The timestamp of a write that does not ask the oracle. It is above every snapshot that has read from this region,
+    /// and not above any that the oracle hands out later. Such writes share a timestamp while no reader comes between.
+    pub(super) const fn local_timestamp(&self) -> u64 {
+        self.max_timestamp + 1
+    }
+
+    /// Adds a version at the local timestamp.
+    pub(super) fn write(&mut self, key: &Key, value: Value) {
+        self.insert(key, self.local_timestamp(), value);
+    }
+
+    /// Executes an operation on the latest values, as the log entry at `index`.
+    pub(super) fn execute(&mut self, key: &Key, act: &RegisterAct, index: u64) -> RegisterAnswer {
+        let value = match act {
+            RegisterAct::Read => return RegisterAnswer::Value(self.value(key).cloned()),
+            RegisterAct::CompareAndSet { from, .. } if self.value(key) != Some(from) => {
+                return RegisterAnswer::Mismatch(self.value(key).cloned());
+            }
+            RegisterAct::Write(value) | RegisterAct::CompareAndSet { to: value, .. } => {
+                Value::Present(value.clone())
+            }
+            RegisterAct::Delete => Value::Absent,
+            RegisterAct::Transaction(parts) => {
+                let answers = parts
+                    .iter()
+                    .map(|(key, part)| self.execute(key, part, index))
+                    .collect();
+                return RegisterAnswer::Each { index, answers };
+            }
+        };
+        self.write(key, value);
+        RegisterAnswer::Done
+    }
+
+    /// Raises the safe point. Reads below it must be refused from now on.
+    pub(super) fn raise_safe_point(&mut self, safe_point: u64) {
+        self.safe_point = self.safe_point.max(safe_point);
+        self.observe(safe_point);
+    }
+
+    /// Discards the versions that were overwritten by `safe_point`, and keys with nothing but an old tombstone. O(versions).
+    pub(super) fn collect(&mut self, safe_point: u64) {
+        self.chains.retain(|_, chain| {
+            chain.versions.drain(..chain.up_to(safe_point).saturating_sub(1));
+            // A delete with a local timestamp is one above the safe point if the region has seen no later timestamp.
+            let is_garbage = matches!(chain.versions[..], [Version { value: Value::Absent, timestamp, .. }] if timestamp <= safe_point + 1);
+            if is_garbage {
+                self.absent_number = self.absent_number.max(chain.writes);
+            }
+            !is_garbage
+        });
+        self.recount();
+    }
+
+    fn recount(&mut self) {
+        self.bytes = self
+            .chains
+            .iter()
+            .map(|(key, chain)| chain.bytes(key))
+            .sum();
+        self.versions = self.chains.values().map(|chain| chain.versions.len()).sum();
+    }
+
+    /// Moves the keys from a position on into a store of their own. With `keeps_border`, a planted bug, a copy of the first stays.
+    pub(super) fn split_off(&mut self, start: &str, keeps_border: bool) -> Self {
+        let chains = self
+            .chains
+            .extract_if(.., |key, _| *position(key) >= *start)
+            .collect();
+        let mut right = Self { chains, ..*self };
+        let border = right
+            .chains
+            .iter()
+            .filter(|(key, _)| keeps_border && position(key) == start);
+        self.chains
+            .extend(border.map(|(key, chain)| (key.clone(), chain.clone())));
+        self.recount();
+        right.recount();
+        right
+    }
+
+    /// The key at which a split gives halves of about equal size, if there are two positions. O(keys log keys).
+    pub(super) fn median(&self) -> Option<Key> {
+        let mut sizes: Vec<_> = self
+            .chains
+            .iter()
+            .map(|(key, chain)| (position(key), key, chain.bytes(key)))
+            .collect();
+        sizes.sort_unstable();
+        let mut before = 0;
+        let candidates = sizes.windows(2).filter_map(|pair| {
+            before += pair[0].2;
+            (pair[0].0 != pair[1].0).then_some((before.abs_diff(self.bytes / 2), pair[1].1))
+        });
+        candidates.min().map(|(_, key)| key.clone())
+    }
+}

@@ -1,0 +1,204 @@
+//! What a coordinator asks of a region, and the outcomes. Each operation is about the key of its request.
+//!
+//! They appear in logs and snapshots, which must stay readable.
+
+use serde::{Deserialize, Serialize};
+
+use super::api::{Decision, Mode, RegionStatus, Value, Version};
+use crate::{Key, RegisterAct, RegisterAnswer, raft::GroupId};
+
+/// An operation with the epoch by which it was routed.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(from = "StoredOperation")]
+pub(crate) struct Operation {
+    pub(super) epoch: u64,
+    pub(super) op: Op,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum StoredOperation {
+    Routed {
+        epoch: u64,
+        op: Op,
+    },
+    /// From before there were regions.
+    Register(RegisterAct),
+}
+
+impl From<StoredOperation> for Operation {
+    fn from(stored: StoredOperation) -> Self {
+        match stored {
+            StoredOperation::Routed { epoch, op } => Self { epoch, op },
+            StoredOperation::Register(act) => act.into(),
+        }
+    }
+}
+
+impl From<RegisterAct> for Operation {
+    fn from(act: RegisterAct) -> Self {
+        Self {
+            epoch: 0,
+            op: Op::Register(act),
+        }
+    }
+}
+
+impl Operation {
+    /// The operation on registers; any other counts as a read.
+    pub(crate) fn into_register(self) -> RegisterAct {
+        match self.op {
+            Op::Register(act) => act,
+            _ => RegisterAct::Read,
+        }
+    }
+}
+
+/// Identifies the commit of a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct TransactionId {
+    pub(super) start: u64,
+    /// A hash of its reads and writes. It tells a commit that is sent twice from two commits of one transaction.
+    pub(super) digest: u64,
+}
+
+/// What a transaction does with one key.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Mutation {
+    pub(super) key: Key,
+    /// The version number that the key must still have.
+    pub(super) read: Option<u64>,
+    pub(super) write: Option<Value>,
+}
+
+/// The first phase of a commit in one region.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Prewrite {
+    pub(super) transaction: TransactionId,
+    /// The key whose region decides the transaction.
+    pub(super) primary: Key,
+    pub(super) mode: Mode,
+    pub(super) mutations: Vec<Mutation>,
+    /// Whether these are all its keys, so that it commits at once.
+    pub(super) is_one_phase: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Op {
+    Register(RegisterAct),
+    /// Reads the latest version up to a timestamp.
+    Get(u64),
+    /// Like `Get`, but in the log, so that all later writes of the region get later timestamps.
+    GetSnapshot(u64),
+    Put(u64, Value),
+    Increment,
+    Prewrite(Prewrite),
+    /// Commits a transaction at its primary key, unless it is decided. A client's retry gets the `results`.
+    Commit {
+        transaction: TransactionId,
+        timestamp: u64,
+        results: Vec<RegisterAnswer>,
+    },
+    /// Aborts a transaction at its primary key, unless it is decided.
+    Abort {
+        transaction: TransactionId,
+        conflict: Option<Key>,
+    },
+    /// Commits or rolls back a decided transaction's locks.
+    Resolve(TransactionId, Decision),
+    /// Tells the primary key that no lock of the transaction is left.
+    Complete(TransactionId),
+    /// Collects garbage up to a safe point.
+    Collect(u64),
+    Describe,
+    /// Splits the region at the key if that is inside, and gives the right half this id. Returns the region as it was.
+    Split(GroupId),
+    /// Drops the initial snapshot of a region that was split off.
+    ForgetChild(GroupId),
+    Oracle(OracleOp),
+}
+
+/// An operation of the first region's oracle.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum OracleOp {
+    /// Hands out a timestamp.
+    Timestamp,
+    /// Hands out a timestamp, and records that a transaction began at it.
+    Begin(Mode),
+    /// Makes all later timestamps exceed this one.
+    Advance(u64),
+    /// Asks how the transaction with this start timestamp began.
+    LookUp(u64),
+    /// Hands out the id of a new region.
+    RegionId,
+}
+
+/// The result of an [`Op`].
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Outcome {
+    Version(Version),
+    /// The keys are locked, and have these values.
+    Prewritten(Vec<Value>),
+    Decided(Decision),
+    Region(RegionStatus),
+    Number(u64),
+    Begun(Option<Mode>),
+    /// The region has been split since the operation was routed.
+    StaleEpoch,
+    /// Not all keys of the transaction are in the region.
+    CrossRegion,
+    /// Another transaction has locked the key.
+    Locked {
+        key: Key,
+        transaction: TransactionId,
+        primary: Key,
+    },
+    /// The key has changed.
+    Conflict(Key),
+    /// The transaction has ended with another digest.
+    OtherCommit,
+    /// The timestamp is below this safe point.
+    TooOld(u64),
+    /// It is also the form of all outcomes from before there were regions.
+    #[serde(untagged)]
+    Register(RegisterAnswer),
+}
+
+impl Outcome {
+    pub(super) const DONE: Self = Self::Register(RegisterAnswer::Done);
+
+    /// The outcome of an operation on registers.
+    pub(crate) fn into_register(self) -> RegisterAnswer {
+        match self {
+            Self::Register(answer) => answer,
+            _ => RegisterAnswer::Unknown,
+        }
+    }
+}
+
+/// Serializes maps as lists of pairs, since the keys of JSON objects must be strings.
+pub(super) mod pairs {
+    use std::collections::BTreeMap;
+
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    pub(crate) fn serialize<K: Serialize, V: Serialize, S: Serializer>(
+        map: &BTreeMap<K, V>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(map)
+    }
+
+    pub(crate) fn deserialize<'de, K, V, D>(deserializer: D) -> Result<BTreeMap<K, V>, D::Error>
+    where
+        K: Deserialize<'de> + Ord,
+        V: Deserialize<'de>,
+        D: Deserializer<'de>,
+    {
+        let pairs = Vec::<(K, V)>::deserialize(deserializer)?;
+        Ok(pairs.into_iter().collect())
+    }
+}

@@ -1,0 +1,299 @@
+//! A region's part in commits: validation, locks, and the records of decided transactions.
+//!
+//! A transaction within one region is validated and written by one log entry. Any other first *prewrites* each of its
+//! regions, which validates and locks its keys there. It is decided by one entry in the region of its *primary* key:
+//! the first commit or abort wins. Every lock names the primary, so anyone can ask for the decision and *resolve* it.
+//!
+//! A region records each decision that it learns. So a late or repeated prewrite gets the decision and locks nothing.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::{
+    api::{Decision, Mode, Value},
+    mvcc::{LATEST, Mvcc},
+    operation::{Mutation, Outcome, Prewrite, TransactionId, pairs},
+    routing::position,
+};
+use crate::{
+    Key,
+    safeguards::{Safeguard, Safeguards},
+};
+
+/// It excludes other writers and commits from a key until its transaction is resolved.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Lock {
+    transaction: TransactionId,
+    primary: Key,
+    /// `None` if the transaction only read the key.
+    write: Option<Value>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Record {
+    decision: Decision,
+    /// Whether other regions may still have locks that need this commit record. It then outlives the safe point.
+    is_needed: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Participant {
+    #[serde(with = "pairs")]
+    locks: BTreeMap<Key, Lock>,
+    #[serde(with = "pairs")]
+    records: BTreeMap<TransactionId, Record>,
+}
+
+impl Lock {
+    fn outcome(&self, key: &Key) -> Outcome {
+        Outcome::Locked {
+            key: key.clone(),
+            transaction: self.transaction,
+            primary: self.primary.clone(),
+        }
+    }
+}
+
+impl Participant {
+    pub(super) fn locks(&self) -> usize {
+        self.locks.len()
+    }
+
+    pub(super) fn size(&self) -> usize {
+        self.locks.len() + self.records.len()
+    }
+
+    /// Fails if a transaction may have committed a write of the key by `timestamp`. One that started later commits later.
+    pub(super) fn check_read(&self, key: &Key, timestamp: u64) -> Result<(), Outcome> {
+        let lock = self
+            .locks
+            .get(key)
+            .filter(|lock| lock.write.is_some() && lock.transaction.start <= timestamp);
+        lock.map_or(Ok(()), |lock| Err(lock.outcome(key)))
+    }
+
+    /// Fails if the key is locked.
+    pub(super) fn check_write(&self, key: &Key) -> Result<(), Outcome> {
+        self.locks
+            .get(key)
+            .map_or(Ok(()), |lock| Err(lock.outcome(key)))
+    }
+
+    /// Fails with the decision if the transaction has one.
+    fn check_undecided(&self, transaction: TransactionId) -> Result<(), Outcome> {
+        let record = self.records.get(&transaction);
+        record.map_or(Ok(()), |record| {
+            Err(Outcome::Decided(record.decision.clone()))
+        })
+    }
+
+    /// Validates a transaction's keys in this region, and commits or locks them.
+    pub(super) fn prewrite(
+        &mut self,
+        mvcc: &mut Mvcc,
+        prewrite: &Prewrite,
+        safeguards: Safeguards,
+    ) -> Result<Outcome, Outcome> {
+        let Prewrite {
+            transaction,
+            primary,
+            mutations,
+            ..
+        } = prewrite;
+        self.check_undecided(*transaction)?;
+        let with_digest = |digest| TransactionId {
+            digest,
+            ..*transaction
+        };
+        if self
+            .records
+            .range(with_digest(0)..=with_digest(u64::MAX))
+            .next()
+            .is_some()
+        {
+            return Err(Outcome::OtherCommit);
+        }
+        if transaction.start < mvcc.safe_point() {
+            return Err(Outcome::TooOld(mvcc.safe_point()));
+        }
+        for Mutation { key, .. } in mutations {
+            if self
+                .locks
+                .get(key)
+                .is_some_and(|lock| lock.transaction != *transaction)
+            {
+                self.check_write(key)?;
+            }
+        }
+        mvcc.observe(transaction.start);
+        let conflict = mutations
+            .iter()
+            .find(|mutation| conflicts(mvcc, prewrite, mutation, safeguards));
+        let conflict = conflict.map(|mutation| mutation.key.clone());
+        if prewrite.is_one_phase {
+            let decision = if conflict.is_some() {
+                Decision::Aborted { conflict }
+            } else {
+                for Mutation { key, write, .. } in mutations {
+                    if let Some(value) = write {
+                        mvcc.write(key, value.clone());
+                    }
+                }
+                Decision::Committed {
+                    timestamp: mvcc.local_timestamp(),
+                    version: mvcc.latest(primary).1,
+                }
+            };
+            return Ok(self.record(*transaction, decision, false));
+        }
+        if let Some(key) = conflict {
+            return Err(Outcome::Conflict(key));
+        }
+        for Mutation { key, write, .. } in mutations {
+            let lock = Lock {
+                transaction: *transaction,
+                primary: primary.clone(),
+                write: write.clone(),
+            };
+            self.locks.insert(key.clone(), lock);
+        }
+        let values = mutations
+            .iter()
+            .map(|mutation| mvcc.get(&mutation.key, LATEST).value);
+        Ok(Outcome::Prewritten(values.collect()))
+    }
+
+    /// Commits at the primary key. This is the moment at which the whole transaction commits.
+    pub(super) fn commit(
+        &mut self,
+        mvcc: &mut Mvcc,
+        (transaction, primary): (TransactionId, &Key),
+        timestamp: u64,
+    ) -> Result<Outcome, Outcome> {
+        self.check_undecided(transaction)?;
+        if self
+            .locks
+            .get(primary)
+            .is_none_or(|lock| lock.transaction != transaction)
+        {
+            // It was decided, and the record was collected.
+            return Err(Outcome::TooOld(mvcc.safe_point()));
+        }
+        self.release(mvcc, transaction, Some(timestamp));
+        let version = mvcc.latest(primary).1;
+        Ok(self.record(
+            transaction,
+            Decision::Committed { timestamp, version },
+            true,
+        ))
+    }
+
+    /// Aborts at the primary key, unless the transaction is decided.
+    pub(super) fn abort(
+        &mut self,
+        mvcc: &mut Mvcc,
+        transaction: TransactionId,
+        conflict: Option<Key>,
+    ) -> Result<Outcome, Outcome> {
+        self.check_undecided(transaction)?;
+        if !self.release(mvcc, transaction, None) && transaction.start < mvcc.safe_point() {
+            // It may have committed, but then none of its locks is left anywhere.
+            return Err(Outcome::TooOld(mvcc.safe_point()));
+        }
+        Ok(self.record(transaction, Decision::Aborted { conflict }, false))
+    }
+
+    /// Carries out a decision for the transaction's locks in this region.
+    pub(super) fn resolve(
+        &mut self,
+        mvcc: &mut Mvcc,
+        transaction: TransactionId,
+        decision: &Decision,
+    ) {
+        let timestamp = match decision {
+            Decision::Committed { timestamp, .. } => Some(*timestamp),
+            Decision::Aborted { .. } => None,
+        };
+        if self.release(mvcc, transaction, timestamp) {
+            self.record(transaction, decision.clone(), false);
+        }
+    }
+
+    /// Removes a transaction's locks, and writes their values if it has a commit timestamp. Returns whether it had any. O(locks).
+    fn release(
+        &mut self,
+        mvcc: &mut Mvcc,
+        transaction: TransactionId,
+        timestamp: Option<u64>,
+    ) -> bool {
+        let before = self.locks.len();
+        for (key, lock) in self
+            .locks
+            .extract_if(.., |_, lock| lock.transaction == transaction)
+        {
+            mvcc.observe(timestamp.unwrap_or(0));
+            if let Some((timestamp, value)) = timestamp.zip(lock.write) {
+                mvcc.insert(&key, timestamp, value);
+            }
+        }
+        self.locks.len() < before
+    }
+
+    fn record(
+        &mut self,
+        transaction: TransactionId,
+        decision: Decision,
+        is_needed: bool,
+    ) -> Outcome {
+        let record = self.records.entry(transaction).or_insert(Record {
+            decision,
+            is_needed,
+        });
+        Outcome::Decided(record.decision.clone())
+    }
+
+    pub(super) fn complete(&mut self, transaction: TransactionId) {
+        self.records
+            .entry(transaction)
+            .and_modify(|record| record.is_needed = false);
+    }
+
+    pub(super) fn collect(&mut self, safe_point: u64) {
+        self.records
+            .retain(|transaction, record| record.is_needed || transaction.start >= safe_point);
+    }
+
+    /// Moves the locks from a position on to a participant of their own. Both keep all records.
+    pub(super) fn split_off(&mut self, start: &str) -> Self {
+        Self {
+            locks: self
+                .locks
+                .extract_if(.., |key, _| *position(key) >= *start)
+                .collect(),
+            records: self.records.clone(),
+        }
+    }
+}
+
+/// Whether a key has changed in a way that forbids the commit.
+fn conflicts(
+    mvcc: &Mvcc,
+    prewrite: &Prewrite,
+    mutation: &Mutation,
+    safeguards: Safeguards,
+) -> bool {
+    let (timestamp, number) = mvcc.latest(&mutation.key);
+    let is_written = mutation.write.is_some();
+    match prewrite.mode {
+        Mode::Optimistic => {
+            mutation.read.is_some_and(|read| read != number)
+                && (is_written || safeguards.has(Safeguard::ValidateReads))
+        }
+        Mode::Snapshot => {
+            is_written
+                && timestamp > prewrite.transaction.start
+                && safeguards.has(Safeguard::FirstCommitterWins)
+        }
+    }
+}

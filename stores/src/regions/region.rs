@@ -1,0 +1,357 @@
+//! A region's state machine. Field names appear in snapshots, so they must not change.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value as Json;
+
+use super::{
+    api::{Decision, RegionStatus, Value, Version},
+    mvcc::{LATEST, Mvcc},
+    operation::{Op, Operation, OracleOp, Outcome},
+    oracle::Oracle,
+    participant::Participant,
+    routing::{Descriptor, position},
+    sessions::Sessions,
+};
+use crate::{
+    Key, NumberedWrite, RegisterAct, RegisterAnswer,
+    raft::{
+        GroupId, StateMachine,
+        identity::Position,
+        log::Snapshot,
+        state::{Applying, Command},
+    },
+    safeguards::{Safeguard, Safeguards},
+};
+
+/// A region collects garbage after this many operations, or as many as it has keys if that is more. Its safe point is
+/// then the latest timestamp of the collection before, so a transaction has that many operations to finish.
+const COLLECTION_INTERVAL: usize = 4_096;
+
+/// A region after some log entry. It depends only on the entries.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct State {
+    pub(super) descriptor: Descriptor,
+    #[serde(rename = "registers", deserialize_with = "versions_or_registers")]
+    pub(super) mvcc: Mvcc,
+    participant: Participant,
+    /// Used only in the first region.
+    oracle: Oracle,
+    /// The initial snapshots of the regions that were split off. Each stays until a majority of its group has it, since
+    /// a node that gets a snapshot of this region never applies the split.
+    pub(super) children: Vec<Snapshot<Self>>,
+    /// The operations since the last garbage collection, and the safe point of the next.
+    next_collection: (usize, u64),
+    #[serde(flatten)]
+    sessions: Sessions,
+}
+
+/// Also reads the plain values of snapshots from before there were versions.
+fn versions_or_registers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Mvcc, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum Stored {
+        Registers(Vec<(Key, Json)>),
+        Versions(Mvcc),
+    }
+    Ok(match Stored::deserialize(deserializer)? {
+        Stored::Registers(registers) => registers.into_iter().collect(),
+        Stored::Versions(mvcc) => mvcc,
+    })
+}
+
+impl StateMachine for State {
+    type Operation = Operation;
+    type Response = Outcome;
+
+    fn apply(&mut self, command: &Command<Operation>, entry: Applying<'_>) -> Option<Outcome> {
+        let Command::Act {
+            request,
+            oldest,
+            key,
+            act,
+            numbered,
+        } = command
+        else {
+            if *command == Command::Nothing && !entry.safeguards.has(Safeguard::ReplicatedOracle) {
+                self.oracle.fall_back();
+            }
+            return None;
+        };
+        if let Err(duplicate) = self.sessions.admit(request) {
+            return duplicate;
+        }
+        self.next_collection.0 += 1;
+        if self.next_collection.0 >= COLLECTION_INTERVAL.max(self.mvcc.keys()) {
+            self.collect(self.next_collection.1, entry.safeguards);
+            self.next_collection = (0, self.mvcc.max_timestamp());
+        }
+        let (Ok(outcome) | Err(outcome)) = self.execute(key, act, numbered.as_ref(), entry);
+        self.sessions.complete(request, *oldest, outcome.clone());
+        Some(outcome)
+    }
+
+    fn is_query(operation: &Operation) -> bool {
+        matches!(
+            operation.op,
+            Op::Register(RegisterAct::Read)
+                | Op::Get(_)
+                | Op::Describe
+                | Op::Oracle(OracleOp::LookUp(_))
+        )
+    }
+
+    fn query(&self, key: &Key, operation: &Operation, safeguards: Safeguards) -> Outcome {
+        let checked = self.check_epoch(operation, safeguards);
+        let (Ok(outcome) | Err(outcome)) = checked.and_then(|()| self.read(key, &operation.op));
+        outcome
+    }
+
+    fn timed_out(was_forwarded: bool) -> Outcome {
+        Outcome::Register(if was_forwarded {
+            RegisterAnswer::Unknown
+        } else {
+            RegisterAnswer::Unavailable
+        })
+    }
+
+    fn size(&self) -> usize {
+        let children = self.children.iter().map(|child| child.state.size());
+        self.mvcc.versions()
+            + self.participant.size()
+            + self.oracle.size()
+            + self.sessions.size()
+            + children.sum::<usize>()
+    }
+
+    fn blind_response(operation: &Operation) -> Option<Outcome> {
+        matches!(
+            operation.op,
+            Op::Register(RegisterAct::Write(_) | RegisterAct::Delete)
+        )
+        .then_some(Outcome::DONE)
+    }
+
+    fn clear_sessions(&mut self) {
+        self.sessions = Sessions::default();
+    }
+}
+
+/// Operations return `Err` if they are refused.
+impl State {
+    /// The first region with these registers, which no client has written.
+    pub(super) fn with_registers(registers: BTreeMap<Key, Json>) -> Self {
+        Self {
+            mvcc: registers.into_iter().collect(),
+            ..Self::default()
+        }
+    }
+
+    /// Whether it holds no value, and neither a timestamp nor a region was ever handed out.
+    pub(super) fn is_unused(&self) -> bool {
+        self.mvcc.bytes() == 0 && self.oracle == Oracle::default()
+    }
+
+    /// The latest value of a key.
+    pub(crate) fn value(&self, key: &Key) -> Option<&Json> {
+        self.mvcc.value(key)
+    }
+
+    pub(super) fn status(&self, leader: Option<u32>) -> RegionStatus {
+        RegionStatus {
+            descriptor: self.descriptor.clone(),
+            leader,
+            bytes: self.mvcc.bytes(),
+            locks: self.participant.locks(),
+        }
+    }
+
+    fn check_epoch(&self, operation: &Operation, safeguards: Safeguards) -> Result<(), Outcome> {
+        let is_checked = match operation.op {
+            Op::Oracle(_) | Op::Describe | Op::Split(_) | Op::ForgetChild(_) => false,
+            Op::Register(RegisterAct::Write(_)) => safeguards.has(Safeguard::EpochCheck),
+            _ => true,
+        };
+        if is_checked && operation.epoch != self.descriptor.epoch {
+            return Err(Outcome::StaleEpoch);
+        }
+        Ok(())
+    }
+
+    fn check_timestamp(&self, timestamp: u64) -> Result<(), Outcome> {
+        if timestamp < self.mvcc.safe_point() {
+            return Err(Outcome::TooOld(self.mvcc.safe_point()));
+        }
+        Ok(())
+    }
+
+    fn read(&self, key: &Key, op: &Op) -> Result<Outcome, Outcome> {
+        Ok(match *op {
+            Op::Get(timestamp) => {
+                self.check_timestamp(timestamp)?;
+                self.participant.check_read(key, timestamp)?;
+                Outcome::Version(self.mvcc.get(key, timestamp))
+            }
+            Op::Oracle(OracleOp::LookUp(start)) => {
+                self.check_timestamp(start)?;
+                self.oracle.look_up(start)
+            }
+            Op::Describe => Outcome::Region(self.status(None)),
+            _ => {
+                self.participant.check_read(key, LATEST)?;
+                Outcome::Register(RegisterAnswer::Value(self.value(key).cloned()))
+            }
+        })
+    }
+
+    fn execute(
+        &mut self,
+        key: &Key,
+        operation: &Operation,
+        numbered: Option<&NumberedWrite>,
+        entry: Applying<'_>,
+    ) -> Result<Outcome, Outcome> {
+        self.check_epoch(operation, entry.safeguards)?;
+        if Self::is_query(operation) {
+            return self.read(key, &operation.op);
+        }
+        let Self {
+            mvcc, participant, ..
+        } = self;
+        if let Some(earlier) = numbered.and_then(|write| self.sessions.earlier_response(write)) {
+            if let Op::Commit { transaction, .. } = operation.op {
+                participant.abort(mvcc, transaction, None)?;
+            }
+            return Err(Outcome::Register(earlier));
+        }
+        match &operation.op {
+            Op::Register(act) => {
+                self.check_register(key, act)?;
+                let answer = self.mvcc.execute(key, act, entry.index);
+                numbered.inspect(|write| self.sessions.remember(write, answer.clone()));
+                return Ok(Outcome::Register(answer));
+            }
+            Op::GetSnapshot(timestamp) => {
+                mvcc.observe(*timestamp);
+                let is_snapshot = entry.safeguards.has(Safeguard::SnapshotReads);
+                return self.read(key, &Op::Get(if is_snapshot { *timestamp } else { LATEST }));
+            }
+            Op::Put(timestamp, value) => return self.put(key, *timestamp, value),
+            Op::Increment => {
+                participant.check_write(key)?;
+                let count = mvcc.value(key).and_then(Json::as_i64).unwrap_or(0);
+                mvcc.write(key, Value::Present(count.wrapping_add(1).into()));
+            }
+            Op::Prewrite(prewrite) => {
+                return participant.prewrite(mvcc, prewrite, entry.safeguards);
+            }
+            Op::Commit {
+                transaction,
+                timestamp,
+                results,
+            } => {
+                let outcome = participant.commit(mvcc, (*transaction, key), *timestamp)?;
+                if let (Some(write), Outcome::Decided(Decision::Committed { .. })) =
+                    (numbered, &outcome)
+                {
+                    self.sessions.remember(
+                        write,
+                        RegisterAnswer::Each {
+                            index: entry.index,
+                            answers: results.clone(),
+                        },
+                    );
+                }
+                return Ok(outcome);
+            }
+            Op::Abort {
+                transaction,
+                conflict,
+            } => return participant.abort(mvcc, *transaction, conflict.clone()),
+            Op::Resolve(transaction, decision) => participant.resolve(mvcc, *transaction, decision),
+            Op::Complete(transaction) => participant.complete(*transaction),
+            Op::Collect(safe_point) => self.collect(*safe_point, entry.safeguards),
+            Op::Split(id) => {
+                let before = self.status(None);
+                if self.descriptor.can_split_at(key) {
+                    self.split(key, *id, entry);
+                }
+                return Ok(Outcome::Region(before));
+            }
+            Op::ForgetChild(id) => self
+                .children
+                .retain(|child| child.state.descriptor.id != *id),
+            Op::Oracle(op) => {
+                let outcome = self.oracle.apply(*op);
+                mvcc.observe(self.oracle.last());
+                return Ok(outcome);
+            }
+            Op::Get(_) | Op::Describe => {}
+        }
+        Ok(Outcome::DONE)
+    }
+
+    /// Fails unless all keys of an operation are in this region and free.
+    fn check_register(&self, key: &Key, act: &RegisterAct) -> Result<(), Outcome> {
+        match act {
+            RegisterAct::Read => self.participant.check_read(key, LATEST),
+            RegisterAct::Transaction(parts)
+                if !parts.iter().all(|(key, _)| self.descriptor.contains(key)) =>
+            {
+                Err(Outcome::CrossRegion)
+            }
+            RegisterAct::Transaction(parts) => parts
+                .iter()
+                .try_for_each(|(key, part)| self.check_register(key, part)),
+            _ => self.participant.check_write(key),
+        }
+    }
+
+    fn put(&mut self, key: &Key, timestamp: u64, value: &Value) -> Result<Outcome, Outcome> {
+        self.check_timestamp(timestamp)?;
+        self.participant.check_write(key)?;
+        self.mvcc.observe(timestamp);
+        let number = self.mvcc.insert(key, timestamp, value.clone());
+        Ok(Outcome::Version(Version {
+            timestamp,
+            number,
+            ..Version::default()
+        }))
+    }
+
+    fn collect(&mut self, safe_point: u64, safeguards: Safeguards) {
+        self.mvcc.collect(safe_point);
+        if safeguards.has(Safeguard::SafePoint) {
+            self.mvcc.raise_safe_point(safe_point);
+            self.participant.collect(safe_point);
+            self.oracle.collect(safe_point);
+        }
+    }
+
+    /// Moves the keys from `key` on into the initial snapshot of a new region. Its log continues from this entry's index,
+    /// so that the indices of a key's writes keep growing.
+    fn split(&mut self, key: &Key, id: GroupId, entry: Applying<'_>) {
+        let start = position(key);
+        let descriptor;
+        [self.descriptor, descriptor] = self.descriptor.clone().halves(&start, id);
+        let child = Self {
+            descriptor,
+            mvcc: self
+                .mvcc
+                .split_off(&start, !entry.safeguards.has(Safeguard::ExclusiveEnd)),
+            participant: self.participant.split_off(&start),
+            sessions: self.sessions.of_clients(),
+            ..Self::default()
+        };
+        self.children.push(Snapshot {
+            last: Position {
+                term: 0,
+                index: entry.index,
+            },
+            state: Arc::new(child),
+            members: entry.members.clone(),
+        });
+    }
+}

@@ -1,0 +1,153 @@
+//! Runs coordinators as futures, so that a protocol of several steps reads from top to bottom.
+//!
+//! There is no runtime and no I/O. A task suspends itself with a [`Call`], the node carries that out, and resumes the
+//! task with the response. One task runs at a time, in an order that depends only on the node's events.
+
+use std::{
+    collections::{BTreeSet, VecDeque},
+    fmt,
+    future::poll_fn,
+    pin::Pin,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    task::{self, Poll, Waker},
+};
+
+use super::{
+    api::Response,
+    mechanisms::{Counts, Mechanism},
+    operation::{Operation, Outcome},
+    routing::Routes,
+};
+use crate::{
+    RegisterAnswer, RegisterRequest, RequestId,
+    raft::{GroupId, freshness::Answered},
+    safeguards::Safeguards,
+};
+
+/// What a suspended task waits for.
+#[derive(Debug)]
+pub(super) enum Call {
+    /// The response of a group.
+    Submit(GroupId, RegisterRequest<Operation>),
+    /// The next tick.
+    Sleep,
+}
+
+/// A coordinator at work.
+pub(super) struct Task(Pin<Box<dyn Future<Output = ()> + Send + Sync>>);
+
+impl fmt::Debug for Task {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Task")
+    }
+}
+
+/// What a node shares with its tasks.
+#[derive(Debug, Default)]
+pub(super) struct Shared {
+    pub(super) routes: Routes,
+    pub(super) ticks: u64,
+    pub(super) counts: Counts,
+    /// The regions for which a background task is running.
+    pub(super) maintained: BTreeSet<GroupId>,
+    /// The responses to clients that are ready.
+    pub(super) replies: Vec<(RequestId, Response)>,
+    /// The tasks that have not started.
+    pub(super) spawned: VecDeque<Task>,
+    call: Option<Call>,
+    response: Option<Answered<Outcome>>,
+}
+
+/// A task's access to its node.
+#[derive(Clone, Debug)]
+pub(super) struct Coordinator {
+    shared: Arc<Mutex<Shared>>,
+    pub(super) me: u32,
+    pub(super) safeguards: Safeguards,
+}
+
+impl Coordinator {
+    pub(super) fn new(me: u32, safeguards: Safeguards) -> Self {
+        Self {
+            shared: Arc::default(),
+            me,
+            safeguards,
+        }
+    }
+
+    /// The lock is never contended. It only lets a node move between threads.
+    pub(super) fn shared(&self) -> MutexGuard<'_, Shared> {
+        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Counts a tick, and returns their number.
+    pub(super) fn tick(&self) -> u64 {
+        let mut shared = self.shared();
+        shared.ticks += 1;
+        shared.ticks
+    }
+
+    pub(super) fn count(&self, mechanism: Mechanism) {
+        self.shared().counts.add(mechanism);
+    }
+
+    /// Starts a task before the node's current event ends.
+    pub(super) fn spawn<F: Future<Output = ()> + Send + Sync + 'static>(
+        &self,
+        task: impl FnOnce(Self) -> F,
+    ) {
+        let task = Task(Box::pin(task(self.clone())));
+        self.shared().spawned.push_back(task);
+    }
+
+    pub(super) fn reply(&self, id: RequestId, response: Response) {
+        self.shared().replies.push((id, response));
+    }
+
+    /// Runs a task until it suspends itself or ends.
+    pub(super) fn resume(
+        &self,
+        mut task: Task,
+        response: Option<Answered<Outcome>>,
+    ) -> Option<(Task, Call)> {
+        self.shared().response = response;
+        let _ = task
+            .0
+            .as_mut()
+            .poll(&mut task::Context::from_waker(Waker::noop()));
+        let call = self.shared().call.take()?;
+        Some((task, call))
+    }
+
+    async fn suspend(&self, call: Call) -> Option<Answered<Outcome>> {
+        self.shared().call = Some(call);
+        let mut is_resumed = false;
+        poll_fn(|_| {
+            if std::mem::replace(&mut is_resumed, true) {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
+            }
+        })
+        .await;
+        self.shared().response.take()
+    }
+
+    /// Submits a request to this node's replica of a group, which forwards it to the leader.
+    pub(super) async fn submit(
+        &self,
+        group: GroupId,
+        request: RegisterRequest<Operation>,
+    ) -> Answered<Outcome> {
+        let response = self.suspend(Call::Submit(group, request)).await;
+        response.unwrap_or(Answered {
+            answer: Outcome::Register(RegisterAnswer::Unavailable),
+            basis: None,
+        })
+    }
+
+    /// Waits for the next tick.
+    pub(super) async fn sleep(&self) {
+        self.suspend(Call::Sleep).await;
+    }
+}

@@ -1,0 +1,64 @@
+//! The parts of Raft, and of the store on top of it, that planted bugs omit.
+
+/// A part of the algorithm that a planted bug may omit. A correct node has them all.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Safeguard {
+    /// The hard state and log entries are durable before any message that depends on them is sent.
+    SyncBeforeSend,
+    /// A node votes only for a candidate whose log is at least as up to date as its own (paper §5.4.1).
+    ElectionRestriction,
+    /// A write is acknowledged only once it is committed.
+    CommitBeforeResponse,
+    /// An entry of an earlier term is committed only together with one of the current term (paper §5.4.2).
+    CommitCurrentTermOnly,
+    /// A new leader commits a no-op entry, since it does not know the commit index before (paper §8).
+    NoOpAtTermStart,
+    /// A leader confirms its leadership with a round of heartbeats before it serves a read.
+    ReadIndex,
+    /// Only the leader serves linearizable reads.
+    LeaderOnlyReads,
+    /// A leader's lease ends before another leader can be elected.
+    ShortLease,
+    /// A forwarded request that is in the log twice is applied once.
+    DeduplicateRequests,
+    /// A write that its client retries is recognized by the client's sequence number.
+    DeduplicateRetries,
+    /// Snapshots include the client sessions that deduplicate requests.
+    SessionsInSnapshots,
+    /// A node that has lost its disk joins as a new member instead of voting as the old one.
+    NewDiskRejoins,
+    /// A transaction is one log entry.
+    AtomicTransactions,
+    /// A commit validates and writes in one step.
+    AtomicValidation,
+    /// A commit validates the keys that it only read, too.
+    ValidateReads,
+    /// A snapshot read returns no version that was committed after the snapshot.
+    SnapshotReads,
+    /// Of two concurrent transactions that write a key, only the first to commit succeeds.
+    FirstCommitterWins,
+    /// Garbage collection records its safe point, and refuses readers below it.
+    SafePoint,
+    /// The key at which a region is split belongs to the right half alone.
+    ExclusiveEnd,
+    /// A region refuses a write that was routed by an earlier epoch.
+    EpochCheck,
+    /// The primary key is committed before any secondary one.
+    PrimaryFirst,
+    /// A lock is rolled back only if its primary key says that the transaction aborted.
+    AskPrimary,
+    /// Every timestamp is replicated before it is handed out.
+    ReplicatedOracle,
+}
+
+/// The safeguards of a node: all, unless a planted bug omits one.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Safeguards {
+    pub(crate) omitted: Option<Safeguard>,
+}
+
+impl Safeguards {
+    pub(crate) fn has(self, safeguard: Safeguard) -> bool {
+        self.omitted != Some(safeguard)
+    }
+}

@@ -1,0 +1,73 @@
+//! Tests programs that do one of tasks 12 to 14 of The Store, and the served store.
+
+#![cfg(target_os = "linux")]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use crate::support::{Said, empty_folder, have, sibcheck};
+
+const NODE: &str = concat!(
+    "python3 ",
+    env!("CARGO_MANIFEST_DIR"),
+    "/examples/nodes/python/store_tasks.py"
+);
+
+fn run(command: &str, bin: &str) -> Said {
+    let name: String = command
+        .chars()
+        .chain(bin.chars().rev().take(20))
+        .filter(char::is_ascii_alphanumeric)
+        .collect();
+    let folder = empty_folder(&format!("store-tasks-{name}"));
+    let words: Vec<_> = command.split(' ').chain(["--bin", bin]).collect();
+    Said::by(&mut sibcheck(&folder, &words))
+}
+
+#[test]
+fn each_task_is_detected_and_its_mistakes_are_caught() {
+    if !have("python3") {
+        return;
+    }
+    for (arguments, code, words) in [
+        ("occ", 0, "VALID (claim serializable)"),
+        ("occ --bug no-validation", 1, "VIOLATED"),
+        ("occ --bug version-down", 1, "version-regression"),
+        ("mvcc", 0, "store-mvcc"),
+        ("mvcc --bug last-put", 1, "stale-version"),
+        ("mvcc --bug latest", 1, "future-version"),
+        ("regions", 0, "store-regions"),
+        ("regions --bug overlap", 1, "region-overlap"),
+        ("regions --bug border", 1, "wrong-region"),
+    ] {
+        run(
+            "check --seed 1 --runs 3 --faults none --shrink-for 0s",
+            &format!("{NODE} {arguments}"),
+        )
+        .expect(code, &[words]);
+    }
+    run("conform", &format!("{NODE} mvcc --bug last-put")).expect(1, &["up to its timestamp"]);
+}
+
+#[test]
+fn a_difference_from_a_sample_shows_both_values() {
+    if have("python3") {
+        let node = format!("{NODE} occ --bug no-validation");
+        run("conform", &node).expect(0, &["/body/committed: expected false, got true"]);
+    }
+}
+
+#[test]
+fn the_served_store_meets_the_samples_and_survives_kills_with_regions() {
+    let bin = format!("{} node --store raft", env!("CARGO_BIN_EXE_sibcheck"));
+    for dialect in [
+        "occ",
+        "mvcc",
+        "regions",
+        "2pc-occ",
+        "2pc-snapshots",
+        "2pc-transactions",
+    ] {
+        run(&format!("conform --strict --dialect store-{dialect}"), &bin).expect(0, &[]);
+    }
+    let check = "check --seed 1 --runs 2 --ops 60 --nodes 3 --no-ladder --faults crash --dialect store-2pc-occ";
+    run(check, &bin).expect(0, &["VALID (claim strict-serializable)"]);
+}
