@@ -120,8 +120,15 @@ fn versions_timestamps_and_regions_in_a_history_are_checked() {
         json!({"regions": regions.collect::<Json>()})
     };
     let halves = listed(json!([["a", "k"], ["k", "z"]]));
+    let mut unsplit = halves.clone();
+    unsplit["split"] = "m".into();
     let by = |id: &str| json!({"region": {"id": id}});
     for (operations, code, words) in [
+        (
+            vec![(&none, unsplit), (&none, halves.clone()), (&empty, by("2"))],
+            3,
+            "no region was split",
+        ),
         (
             vec![
                 (&empty, json!({"versions": [0]})),
@@ -262,12 +269,57 @@ fn requests_out_of_order_get_an_error_or_the_first_answer() {
             json!({"value": 7}),
         ),
         (
+            json!({"type": "mvcc_gc", "safepoint": 1}),
+            malformed.clone(),
+        ),
+        (
+            json!({"type": "mvcc_put", "key": "b", "value": 1, "timestamp": 50}),
+            json!({"timestamp": 50}),
+        ),
+        (
+            json!({"type": "mvcc_put", "key": "b", "value": 1, "timestamp": 50}),
+            json!({"timestamp": 50}),
+        ),
+        (
+            json!({"type": "mvcc_put", "key": "b", "value": 2, "timestamp": 50}),
+            json!({"code": 22}),
+        ),
+        (
             json!({"type": "occ_commit", "txn_id": "t1", "writes": [1]}),
             malformed.clone(),
         ),
         (
             json!({"type": "mvcc_put", "key": "a", "value": 1, "timestamp": -1}),
             malformed,
+        ),
+    ]);
+}
+
+#[test]
+fn the_first_committer_wins_in_every_region() {
+    let begin = (
+        json!({"type": "occ_begin", "isolation": "snapshot"}),
+        json!({}),
+    );
+    let commit = |id: &str, committed: bool| {
+        (
+            json!({"type": "occ_commit", "txn_id": id, "writes": [{"key": "x", "value": id}]}),
+            json!({"committed": committed}),
+        )
+    };
+    converse(&[
+        (
+            json!({"type": "region_split", "region_id": 1, "split_key": "m"}),
+            json!({}),
+        ),
+        begin.clone(),
+        begin.clone(),
+        begin,
+        commit("t1", true),
+        commit("t2", false),
+        (
+            json!({"type": "occ_read", "txn_id": "t3", "key": "x"}),
+            json!({"value": null}),
         ),
     ]);
 }

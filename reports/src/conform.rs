@@ -190,8 +190,10 @@ impl Report {
                 }
             }
         }
-        pointers.sort();
-        pointers.dedup();
+        // Each field is shown once, with its first difference.
+        let field = |line: &String| line.split(": expected").next().map(str::to_owned);
+        pointers.sort_by_key(field);
+        pointers.dedup_by_key(|line| field(line));
         self.notes
             .push(format!("{sample}: {}", pointers.join("; ")));
     }

@@ -61,7 +61,8 @@ fn assert_harmless(text: &str, colours: bool, whose: &str) {
 
 /// Adds control characters to the end of all names and texts in a line of a history or of events.
 fn hostile(json: &Json, names: bool) -> Json {
-    const KINDS: [&str; 12] = [
+    const KINDS: [&str; 13] = [
+        "isolation",
         "op",
         "status",
         "call",
@@ -77,6 +78,11 @@ fn hostile(json: &Json, names: bool) -> Json {
     ];
     match json {
         Json::String(text) => json!(format!("{text}{ACTS}")),
+        Json::Array(step)
+            if step.len() == 3 && (step[0] == "r" || step[0] == "w" || step[0] == "append") =>
+        {
+            json!([step[0], hostile(&step[1], false), hostile(&step[2], false)])
+        }
         Json::Array(items) => items.iter().map(|item| hostile(item, false)).collect(),
         Json::Object(fields) => {
             let fields = fields.iter().map(|(name, value)| {
@@ -170,6 +176,10 @@ fn no_name_or_value_of_a_history_acts() {
             }
             AnyHistory::Calls(history) => {
                 let verdict = calls::judge(&history, Claim::Eventual.into()).unwrap();
+                assert_reported(found(history, verdict), None, &whose);
+            }
+            AnyHistory::Transactions(history) => {
+                let verdict = sibcheck_checkers::transactions::check_all(&history, 1_000).unwrap();
                 assert_reported(found(history, verdict), None, &whose);
             }
             other => panic!("{whose}: {other:?}"),

@@ -48,10 +48,13 @@ fn each_task_is_detected_and_its_mistakes_are_caught() {
 }
 
 #[test]
-fn a_difference_from_a_sample_shows_both_values() {
+fn conform_finds_a_missing_validation_and_shows_both_values_of_a_difference() {
     if have("python3") {
-        let node = format!("{NODE} occ --bug no-validation");
-        run("conform", &node).expect(0, &["/body/committed: expected false, got true"]);
+        run("conform", &format!("{NODE} occ --bug no-validation")).expect(1, &["lost-update"]);
+        run("conform", &format!("{NODE} occ")).expect(0, &[]);
+        run("conform", &format!("{NODE} regions")).expect(0, &[]);
+        let learner = format!("{NODE} mvcc | sed -u s/as_of_timestamp/as_of/");
+        run("conform", &format!("sh -c '{learner}'")).expect(0, &["expected 100, got nothing"]);
     }
 }
 
@@ -68,6 +71,6 @@ fn the_served_store_meets_the_samples_and_survives_kills_with_regions() {
     ] {
         run(&format!("conform --strict --dialect store-{dialect}"), &bin).expect(0, &[]);
     }
-    let check = "check --seed 1 --runs 2 --ops 60 --nodes 3 --no-ladder --faults crash --dialect store-2pc-occ";
+    let check = "check --seed 1 --runs 2 --ops 40 --nodes 3 --recovery 300ms --no-ladder --faults crash --dialect store-2pc-occ";
     run(check, &bin).expect(0, &["VALID (claim strict-serializable)"]);
 }

@@ -37,6 +37,24 @@ impl<'j> Fields<'j> {
             .ok_or_else(|| format!("{name:?} has to be a whole number that is not negative"))
     }
 
+    /// Refuses a field that looks like a misspelling of an optional one, whose default would do harm.
+    fn refuse_misspelled(self, known: &[&str]) -> Result<(), String> {
+        let is_near = |name: &str, known: &str| {
+            name != known && name.get(..4).is_some_and(|start| known.starts_with(start))
+        };
+        let near = self.0.keys().find_map(|name| {
+            Some((
+                name,
+                known
+                    .iter()
+                    .find(|known| is_near(name, known) && !self.0.contains_key(**known))?,
+            ))
+        });
+        near.map_or(Ok(()), |(name, known)| {
+            Err(format!("there is no field {name:?}; write {known:?}"))
+        })
+    }
+
     /// What a write leaves.
     fn value(self) -> Result<Value, String> {
         if self.0.get("delete") == Some(&Json::Bool(true)) {
@@ -84,6 +102,11 @@ impl<'j> Fields<'j> {
 pub fn decode(kind: &str, body: &Map<String, Json>) -> Result<Request, String> {
     let fields = Fields(body);
     let key = || fields.key("key");
+    match kind {
+        "occ_commit" => fields.refuse_misspelled(&["txn_id", "writes", "read_versions"])?,
+        "mvcc_gc" => fields.refuse_misspelled(&["safe_point"])?,
+        _ => {}
+    }
     Ok(match kind {
         "occ_begin" => Request::Begin(match body.get("isolation").map(Json::as_str) {
             None | Some(Some("serializable")) => Mode::Optimistic,

@@ -180,7 +180,8 @@ pub fn demands(dialect: &Dialect, shape: &Shape) -> Vec<Demand> {
         let demand = |(what, script): (&'static str, Script<<W as Workload>::Act>)| Demand {
             what,
             plan: plan::<W>(words, dialect, what, &script, shape),
-            may_refuse: !dialect.is_built_in(),
+            // Concurrent optimistic transactions may abort.
+            may_refuse: !dialect.is_built_in() || dialect.transactions().is_some() && script.lines.iter().any(|line| line.at_once),
         };
         scripts.map(demand).collect()
     })

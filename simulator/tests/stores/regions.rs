@@ -136,10 +136,17 @@ fn overwrites_and_deletes_leave_a_bounded_state() {
         ));
     };
     let delete = |cluster: &mut RegionCluster, number: u32| {
-        access(cluster, 0, number, Some(1.into()));
+        // Every entry adds a key.
+        let parts = vec![
+            (key(number + 1), RegisterAct::Write(1.into())),
+            (key(number), RegisterAct::Delete),
+        ];
         cluster.call(
             0,
-            Request::Register(RegisterRequest::new(key(number), RegisterAct::Delete)),
+            Request::Register(RegisterRequest::new(
+                key(number),
+                RegisterAct::Transaction(parts),
+            )),
         );
     };
     for work in [overwrite, delete] {

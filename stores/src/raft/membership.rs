@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     Effects, Group, LEADER_STICKINESS_TICKS, Role, StateMachine,
-    configuration::{Member, Members},
+    configuration::{Member, Members, PendingChanges},
     message::{ChangeMembership, Place, Record, RemoveServer},
     state::Command,
 };
@@ -56,10 +56,19 @@ impl<M: StateMachine> Group<M> {
         self.send_pending_changes(effects);
     }
 
-    /// Takes over the pending changes of another group on this node.
-    pub(super) fn inherit_pending_changes(&mut self, other: &Self, effects: &mut Effects<M>) {
-        if self.pending_changes != other.pending_changes {
-            self.pending_changes = other.pending_changes.clone();
+    pub(crate) const fn pending_changes(&self) -> &PendingChanges {
+        &self.pending_changes
+    }
+
+    /// Adds the pending changes of another group on this node.
+    pub(crate) fn inherit_pending_changes(
+        &mut self,
+        mut changes: PendingChanges,
+        effects: &mut Effects<M>,
+    ) {
+        changes.removals.extend(&self.pending_changes.removals);
+        if self.pending_changes != changes {
+            self.pending_changes = changes;
             self.persist_pending_changes(effects);
         }
     }
@@ -73,7 +82,8 @@ impl<M: StateMachine> Group<M> {
     /// Sends the leader the pending changes that the committed configuration lacks. They are resent on every tick, so a
     /// lost message or leader does not matter, and a late message has no lasting effect.
     pub(super) fn send_pending_changes(&mut self, effects: &mut Effects<M>) {
-        if !self.pending_changes.removals.is_empty() {
+        // Without a log it does not know the members.
+        if !self.pending_changes.removals.is_empty() && self.has_log() {
             self.send_pending_removals(effects);
         }
         self.send_own_change(effects);

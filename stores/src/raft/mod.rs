@@ -226,7 +226,7 @@ impl<M: StateMachine> Group<M> {
     pub(crate) fn sibling(&self, id: GroupId, effects: &mut Effects<M>) -> Self {
         let mut group = Self::recovered(id, self.host, []);
         (group.disk, group.leader_stickiness_ticks) = (self.disk, 0);
-        group.inherit_pending_changes(self, effects);
+        group.inherit_pending_changes(self.pending_changes.clone(), effects);
         group
     }
 

@@ -176,6 +176,9 @@ pub enum Failure {
     /// The timestamp is below this safe point.
     #[error("the timestamp is below {0}, the safe point of garbage collection; use a later one")]
     TooOld(u64),
+    /// The key has another value at the timestamp of a put.
+    #[error("the key already has another value at this timestamp; use another timestamp")]
+    VersionExists,
     /// There is no region with this id.
     #[error("there is no region {0}; region_info lists them")]
     UnknownRegion(u64),
@@ -206,7 +209,7 @@ pub enum Response {
     /// To `Regions`, in the order of their keys.
     Regions(Vec<RegionStatus>),
     /// To `Split`: both halves.
-    Split([Descriptor; 2]),
+    Split(Box<[Descriptor; 2]>),
     /// To `Contend`.
     Contended(Contention),
     /// To any request.

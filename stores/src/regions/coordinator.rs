@@ -42,6 +42,7 @@ impl From<Outcome> for Failure {
         match outcome {
             Outcome::TooOld(safe_point) => Self::TooOld(safe_point),
             Outcome::OtherCommit => Self::OtherCommit,
+            Outcome::Conflict(_) => Self::VersionExists,
             Outcome::Register(RegisterAnswer::Unavailable) => Self::Unavailable,
             _ => Self::Unknown,
         }
@@ -137,7 +138,7 @@ impl Coordinator {
             if self.ticks() < since + LOCK_TIMEOUT_TICKS {
                 self.sleep().await;
             } else {
-                self.resolve_lock(&key, transaction, &primary)
+                Box::pin(self.resolve_lock(&key, transaction, &primary))
                     .await
                     .or(Err(Failure::Unavailable))?;
             }
@@ -222,7 +223,8 @@ impl Coordinator {
         for RegionStatus { descriptor, .. } in self.regions().await? {
             let first_key = key_of(&descriptor.start.into());
             self.send_routed(&target(&first_key), |_| Op::Collect(safe_point))
-                .await?;
+                .await
+                .or(Err(Failure::Unknown))?;
         }
         Ok(Response::Collected(safe_point))
     }
@@ -261,6 +263,8 @@ impl Coordinator {
             return Err(Failure::OutsideRegion(before));
         }
         self.count(Mechanism::Split);
-        Ok(Response::Split(before.halves(&position(key), child)))
+        Ok(Response::Split(Box::new(
+            before.halves(&position(key), child),
+        )))
     }
 }

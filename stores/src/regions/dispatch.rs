@@ -4,12 +4,31 @@ use super::{
     api::{Failure, Request, Response},
     coordinator::target,
     operation::{Op, OracleOp, Outcome},
-    tasks::Coordinator,
+    tasks::{Coordinator, Task},
 };
 use crate::{RegisterAct, RegisterAnswer, RequestId};
 
-/// Serves a client's request. Returns `None` if another task will respond.
-pub(super) async fn serve(
+/// Creates the task that serves a request.
+pub(super) fn dispatch(node: &Coordinator, id: RequestId, request: Request) -> Task {
+    match request {
+        // The most common request has a future of its own, which is much smaller.
+        Request::Register(request) => node.task(async move |node| {
+            let response = node.register(request).await;
+            node.reply(
+                id,
+                response.map_or_else(Response::Failed, Response::Register),
+            );
+        }),
+        request => node.task(async move |node| match serve(&node, id, request).await {
+            Ok(Some(response)) => node.reply(id, response),
+            Ok(None) => {}
+            Err(failure) => node.reply(id, Response::Failed(failure)),
+        }),
+    }
+}
+
+/// Returns `None` if another task will respond.
+async fn serve(
     node: &Coordinator,
     id: RequestId,
     request: Request,

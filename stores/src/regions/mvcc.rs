@@ -18,6 +18,9 @@ use crate::{Key, RegisterAct, RegisterAnswer};
 /// The timestamp of a read of the latest version.
 pub(super) const LATEST: u64 = u64::MAX;
 
+/// The least [`Mvcc::growth`] between two automatic collections.
+const COLLECTION_INTERVAL: usize = 8_192;
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Chain {
     /// The number of the version that was added last.
@@ -69,6 +72,10 @@ pub(super) struct Mvcc {
     bytes: usize,
     /// The number of versions in all chains.
     versions: usize,
+    /// The operations and versions since the last collection, where each KiB of a value counts as one more.
+    pub(super) growth: usize,
+    /// The number of keys that had a value at the last collection.
+    live_keys: usize,
 }
 
 impl FromIterator<(Key, Json)> for Mvcc {
@@ -77,13 +84,15 @@ impl FromIterator<(Key, Json)> for Mvcc {
         for (key, value) in registers {
             mvcc.write(&key, Value::Present(value));
         }
+        mvcc.growth = 0;
         mvcc
     }
 }
 
 impl Mvcc {
-    pub(super) fn keys(&self) -> usize {
-        self.chains.len()
+    /// Whether enough has been written for a collection, whose cost is then amortized.
+    pub(super) fn is_collection_due(&self) -> bool {
+        self.growth >= COLLECTION_INTERVAL.max(self.live_keys)
     }
 
     pub(super) const fn versions(&self) -> usize {
@@ -121,6 +130,11 @@ impl Mvcc {
         self.find(key, timestamp).cloned().unwrap_or_else(absent)
     }
 
+    pub(super) fn has_version(&self, key: &Key, timestamp: u64) -> bool {
+        self.find(key, timestamp)
+            .is_some_and(|version| version.timestamp == timestamp)
+    }
+
     /// The timestamp and the number of a key's latest version.
     pub(super) fn latest(&self, key: &Key) -> (u64, u64) {
         self.find(key, LATEST)
@@ -142,6 +156,7 @@ impl Mvcc {
         let chain = self.chains.entry(key.clone()).or_insert_with(empty);
         self.bytes -= chain.bytes(key);
         chain.writes += 1;
+        self.growth += 1 + value.json().map_or(0, bytes) / 1_024;
         let version = Version {
             timestamp,
             number: chain.writes,
@@ -195,6 +210,36 @@ impl Mvcc {
         RegisterAnswer::Done
     }
 
+    /// Like [`Self::execute`], but leaves no trace besides the latest values, each as version 1.
+    pub(super) fn execute_unversioned(
+        &mut self,
+        key: &Key,
+        act: &RegisterAct,
+        index: u64,
+    ) -> RegisterAnswer {
+        if let RegisterAct::Transaction(parts) = act {
+            let answers = parts
+                .iter()
+                .map(|(key, part)| self.execute_unversioned(key, part, index))
+                .collect();
+            return RegisterAnswer::Each { index, answers };
+        }
+        let answer = self.execute(key, act, index);
+        if let Some(mut chain) = self.chains.remove(key) {
+            self.bytes -= chain.bytes(key);
+            self.versions -= chain.versions.len();
+            if let Some(Version {
+                value: value @ Value::Present(_),
+                ..
+            }) = chain.versions.pop()
+            {
+                self.write(key, value);
+            }
+        }
+        self.growth = 0;
+        answer
+    }
+
     /// Raises the safe point. Reads below it must be refused from now on.
     pub(super) fn raise_safe_point(&mut self, safe_point: u64) {
         self.safe_point = self.safe_point.max(safe_point);
@@ -222,6 +267,11 @@ impl Mvcc {
             .map(|(key, chain)| chain.bytes(key))
             .sum();
         self.versions = self.chains.values().map(|chain| chain.versions.len()).sum();
+        self.live_keys = self
+            .chains
+            .iter()
+            .filter(|(key, chain)| chain.bytes(key) > 0)
+            .count();
     }
 
     /// Moves the keys from a position on into a store of their own. With `keeps_border`, a planted bug, a copy of the first stays.

@@ -30,7 +30,10 @@ impl From<StoredOperation> for Operation {
     fn from(stored: StoredOperation) -> Self {
         match stored {
             StoredOperation::Routed { epoch, op } => Self { epoch, op },
-            StoredOperation::Register(act) => act.into(),
+            StoredOperation::Register(act) => Self {
+                epoch: 0,
+                op: Op::Unversioned(act),
+            },
         }
     }
 }
@@ -48,7 +51,7 @@ impl Operation {
     /// The operation on registers; any other counts as a read.
     pub(crate) fn into_register(self) -> RegisterAct {
         match self.op {
-            Op::Register(act) => act,
+            Op::Register(act) | Op::Unversioned(act) => act,
             _ => RegisterAct::Read,
         }
     }
@@ -79,14 +82,17 @@ pub(super) struct Prewrite {
     pub(super) primary: Key,
     pub(super) mode: Mode,
     pub(super) mutations: Vec<Mutation>,
-    /// Whether these are all its keys, so that it commits at once.
-    pub(super) is_one_phase: bool,
+    /// If these are all its keys, it may commit at once, after this timestamp.
+    pub(super) one_phase_after: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Op {
     Register(RegisterAct),
+    /// An entry from before there were versions. Nodes may have it in a snapshot or in their log, so it must leave what a
+    /// snapshot of that time is read as.
+    Unversioned(RegisterAct),
     /// Reads the latest version up to a timestamp.
     Get(u64),
     /// Like `Get`, but in the log, so that all later writes of the region get later timestamps.

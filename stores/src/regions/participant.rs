@@ -33,8 +33,8 @@ struct Lock {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Record {
     decision: Decision,
-    /// Whether other regions may still have locks that need this commit record. It then outlives the safe point.
-    is_needed: bool,
+    /// The primary key, while other regions may have locks that need this commit record. It then outlives the safe point.
+    needed_at: Option<Key>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -106,11 +106,15 @@ impl Participant {
             digest,
             ..*transaction
         };
+        let is_other_commit = |lock: &Lock| {
+            lock.transaction.start == transaction.start && lock.transaction != *transaction
+        };
         if self
             .records
             .range(with_digest(0)..=with_digest(u64::MAX))
             .next()
             .is_some()
+            || self.locks.values().any(is_other_commit)
         {
             return Err(Outcome::OtherCommit);
         }
@@ -131,7 +135,8 @@ impl Participant {
             .iter()
             .find(|mutation| conflicts(mvcc, prewrite, mutation, safeguards));
         let conflict = conflict.map(|mutation| mutation.key.clone());
-        if prewrite.is_one_phase {
+        if let Some(timestamp) = prewrite.one_phase_after {
+            mvcc.observe(timestamp);
             let decision = if conflict.is_some() {
                 Decision::Aborted { conflict }
             } else {
@@ -145,7 +150,7 @@ impl Participant {
                     version: mvcc.latest(primary).1,
                 }
             };
-            return Ok(self.record(*transaction, decision, false));
+            return Ok(self.record(*transaction, decision, None));
         }
         if let Some(key) = conflict {
             return Err(Outcome::Conflict(key));
@@ -185,7 +190,7 @@ impl Participant {
         Ok(self.record(
             transaction,
             Decision::Committed { timestamp, version },
-            true,
+            Some(primary.clone()),
         ))
     }
 
@@ -197,11 +202,12 @@ impl Participant {
         conflict: Option<Key>,
     ) -> Result<Outcome, Outcome> {
         self.check_undecided(transaction)?;
+        mvcc.observe(transaction.start);
         if !self.release(mvcc, transaction, None) && transaction.start < mvcc.safe_point() {
             // It may have committed, but then none of its locks is left anywhere.
             return Err(Outcome::TooOld(mvcc.safe_point()));
         }
-        Ok(self.record(transaction, Decision::Aborted { conflict }, false))
+        Ok(self.record(transaction, Decision::Aborted { conflict }, None))
     }
 
     /// Carries out a decision for the transaction's locks in this region.
@@ -216,7 +222,7 @@ impl Participant {
             Decision::Aborted { .. } => None,
         };
         if self.release(mvcc, transaction, timestamp) {
-            self.record(transaction, decision.clone(), false);
+            self.record(transaction, decision.clone(), None);
         }
     }
 
@@ -244,11 +250,11 @@ impl Participant {
         &mut self,
         transaction: TransactionId,
         decision: Decision,
-        is_needed: bool,
+        needed_at: Option<Key>,
     ) -> Outcome {
         let record = self.records.entry(transaction).or_insert(Record {
             decision,
-            is_needed,
+            needed_at,
         });
         Outcome::Decided(record.decision.clone())
     }
@@ -256,22 +262,25 @@ impl Participant {
     pub(super) fn complete(&mut self, transaction: TransactionId) {
         self.records
             .entry(transaction)
-            .and_modify(|record| record.is_needed = false);
+            .and_modify(|record| record.needed_at = None);
     }
 
     pub(super) fn collect(&mut self, safe_point: u64) {
-        self.records
-            .retain(|transaction, record| record.is_needed || transaction.start >= safe_point);
+        self.records.retain(|transaction, record| {
+            record.needed_at.is_some() || transaction.start >= safe_point
+        });
     }
 
     /// Moves the locks from a position on to a participant of their own. Both keep all records.
     pub(super) fn split_off(&mut self, start: &str) -> Self {
+        let is_right = |key: &Key| *position(key) >= *start;
+        let mut records = self.records.clone();
+        for (left, right) in self.records.values_mut().zip(records.values_mut()) {
+            right.needed_at = left.needed_at.take_if(|primary| is_right(primary));
+        }
         Self {
-            locks: self
-                .locks
-                .extract_if(.., |key, _| *position(key) >= *start)
-                .collect(),
-            records: self.records.clone(),
+            locks: self.locks.extract_if(.., |key, _| is_right(key)).collect(),
+            records,
         }
     }
 }

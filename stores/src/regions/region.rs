@@ -25,10 +25,6 @@ use crate::{
     safeguards::{Safeguard, Safeguards},
 };
 
-/// A region collects garbage after this many operations, or as many as it has keys if that is more. Its safe point is
-/// then the latest timestamp of the collection before, so a transaction has that many operations to finish.
-const COLLECTION_INTERVAL: usize = 4_096;
-
 /// A region after some log entry. It depends only on the entries.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -42,8 +38,8 @@ pub struct State {
     /// The initial snapshots of the regions that were split off. Each stays until a majority of its group has it, since
     /// a node that gets a snapshot of this region never applies the split.
     pub(super) children: Vec<Snapshot<Self>>,
-    /// The operations since the last garbage collection, and the safe point of the next.
-    next_collection: (usize, u64),
+    /// The latest timestamp at the last automatic garbage collection. So a transaction has a whole interval to finish.
+    next_safe_point: u64,
     #[serde(flatten)]
     sessions: Sessions,
 }
@@ -83,10 +79,10 @@ impl StateMachine for State {
         if let Err(duplicate) = self.sessions.admit(request) {
             return duplicate;
         }
-        self.next_collection.0 += 1;
-        if self.next_collection.0 >= COLLECTION_INTERVAL.max(self.mvcc.keys()) {
-            self.collect(self.next_collection.1, entry.safeguards);
-            self.next_collection = (0, self.mvcc.max_timestamp());
+        self.mvcc.growth += usize::from(!matches!(act.op, Op::Unversioned(_)));
+        if self.mvcc.is_collection_due() {
+            self.collect(self.next_safe_point, entry.safeguards);
+            (self.mvcc.growth, self.next_safe_point) = (0, self.mvcc.max_timestamp());
         }
         let (Ok(outcome) | Err(outcome)) = self.execute(key, act, numbered.as_ref(), entry);
         self.sessions.complete(request, *oldest, outcome.clone());
@@ -227,9 +223,12 @@ impl State {
             return Err(Outcome::Register(earlier));
         }
         match &operation.op {
-            Op::Register(act) => {
+            Op::Register(act) | Op::Unversioned(act) => {
                 self.check_register(key, act)?;
-                let answer = self.mvcc.execute(key, act, entry.index);
+                let answer = match operation.op {
+                    Op::Unversioned(_) => self.mvcc.execute_unversioned(key, act, entry.index),
+                    _ => self.mvcc.execute(key, act, entry.index),
+                };
                 numbered.inspect(|write| self.sessions.remember(write, answer.clone()));
                 return Ok(Outcome::Register(answer));
             }
@@ -312,8 +311,15 @@ impl State {
     fn put(&mut self, key: &Key, timestamp: u64, value: &Value) -> Result<Outcome, Outcome> {
         self.check_timestamp(timestamp)?;
         self.participant.check_write(key)?;
-        self.mvcc.observe(timestamp);
-        let number = self.mvcc.insert(key, timestamp, value.clone());
+        let found = self.mvcc.get(key, timestamp);
+        let number = if !self.mvcc.has_version(key, timestamp) {
+            self.mvcc.observe(timestamp);
+            self.mvcc.insert(key, timestamp, value.clone())
+        } else if found.value == *value {
+            found.number
+        } else {
+            return Err(Outcome::Conflict(key.clone()));
+        };
         Ok(Outcome::Version(Version {
             timestamp,
             number,
@@ -353,5 +359,61 @@ impl State {
             state: Arc::new(child),
             members: entry.members.clone(),
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::raft::configuration::Members;
+
+    /// Nodes compact their logs at different entries.
+    #[test]
+    fn entries_and_snapshots_from_before_there_were_versions_give_the_same_state() {
+        let acts = [
+            ("x", json!({"write": 1})),
+            ("y", json!({"write": 2})),
+            (
+                "x",
+                json!({"transaction": [["x", {"write": 3}], ["y", "delete"]]}),
+            ),
+            ("x", json!("read")),
+        ];
+        let snapshots = [
+            json!([]),
+            json!([["x", 1]]),
+            json!([["x", 1], ["y", 2]]),
+            json!([["x", 3]]),
+            json!([["x", 3]]),
+        ];
+        let states = snapshots.iter().enumerate().map(|(applied, registers)| {
+            let mut state: State =
+                serde_json::from_value(json!({"registers": registers, "sessions": {}})).unwrap();
+            for (id, (key, act)) in (1..).zip(&acts).skip(applied) {
+                let request = json!({"node": 0, "life": {"disk": 0, "starts": 1}, "id": id});
+                let old: Command<Operation> = serde_json::from_value(
+                    json!({"act": {"request": request, "oldest": id, "key": key, "act": act}}),
+                )
+                .unwrap();
+                let replicated = serde_json::from_value(json!(old)).unwrap();
+                let safeguards = Safeguards { omitted: None };
+                state.apply(
+                    &replicated,
+                    Applying {
+                        index: id,
+                        members: &Members::default(),
+                        safeguards,
+                    },
+                );
+            }
+            state.mvcc
+        });
+        let states: Vec<_> = states.collect();
+        assert!(
+            states.iter().all(|state| *state == states[0]),
+            "{states:#?}"
+        );
     }
 }

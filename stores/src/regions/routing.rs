@@ -59,7 +59,8 @@ impl Default for Descriptor {
 impl Descriptor {
     pub(super) fn contains(&self, key: &Key) -> bool {
         let position = position(key);
-        *self.start <= *position && self.end.as_deref().is_none_or(|end| *position < *end)
+        (self.start.is_empty() || *self.start <= *position)
+            && self.end.as_deref().is_none_or(|end| *position < *end)
     }
 
     /// Whether a split at this key leaves two ranges that are not empty.
@@ -100,43 +101,48 @@ impl fmt::Display for Descriptor {
 
 /// The descriptors of a node's own replicas, by their start. A replica that lags behind gives a stale route.
 #[derive(Debug, Default)]
-pub(super) struct Routes(BTreeMap<String, Arc<Descriptor>>);
+pub(super) struct Routes {
+    /// It begins at the empty string, with which comparisons are slow in some C libraries.
+    first: Arc<Descriptor>,
+    others: BTreeMap<String, Arc<Descriptor>>,
+}
 
 impl Routes {
     pub(super) fn update(&mut self, region: &Descriptor) {
-        if self
-            .0
-            .get(&region.start)
-            .is_none_or(|known| known.epoch != region.epoch)
-        {
-            self.0
-                .insert(region.start.clone(), Arc::new(region.clone()));
+        let region = Arc::new(region.clone());
+        if region.id == FIRST_GROUP {
+            self.first = region;
+        } else {
+            self.others.insert(region.start.clone(), region);
         }
     }
 
     /// The region of a key; `None` if this node has no replica of it yet. O(log regions).
     pub(super) fn of_key(&self, key: &Key) -> Option<Arc<Descriptor>> {
-        self.last_up_to(Bound::Included(&position(key)))
-            .filter(|region| region.contains(key))
+        Some(self.last_up_to(Bound::Included(&position(key)))).filter(|region| region.contains(key))
     }
 
     /// For a planted bug: the region that ends at a key.
     pub(super) fn ending_at(&self, key: &Key) -> Option<Arc<Descriptor>> {
         let position = position(key);
-        self.last_up_to(Bound::Excluded(&position))
+        Some(self.last_up_to(Bound::Excluded(&position)))
             .filter(|region| region.end.as_deref() == Some(&position))
     }
 
-    fn last_up_to(&self, bound: Bound<&str>) -> Option<Arc<Descriptor>> {
-        let (_, region) = self
-            .0
+    fn last_up_to(&self, bound: Bound<&str>) -> Arc<Descriptor> {
+        let last = self
+            .others
             .range::<str, _>((Bound::Unbounded, bound))
-            .next_back()?;
-        Some(Arc::clone(region))
+            .next_back();
+        Arc::clone(last.map_or(&self.first, |(_, region)| region))
     }
 
     /// The region with this id. O(regions).
     pub(super) fn of_id(&self, id: GroupId) -> Option<Arc<Descriptor>> {
-        self.0.values().find(|region| region.id == id).cloned()
+        self.others
+            .values()
+            .chain([&self.first])
+            .find(|region| region.id == id)
+            .cloned()
     }
 }

@@ -91,12 +91,20 @@ impl Coordinator {
         self.shared().counts.add(mechanism);
     }
 
-    /// Starts a task before the node's current event ends.
+    /// Creates a task, which the node has to resume.
+    pub(super) fn task<F: Future<Output = ()> + Send + Sync + 'static>(
+        &self,
+        task: impl FnOnce(Self) -> F,
+    ) -> Task {
+        Task(Box::pin(task(self.clone())))
+    }
+
+    /// Within a task: starts another one before the node's current event ends.
     pub(super) fn spawn<F: Future<Output = ()> + Send + Sync + 'static>(
         &self,
         task: impl FnOnce(Self) -> F,
     ) {
-        let task = Task(Box::pin(task(self.clone())));
+        let task = self.task(task);
         self.shared().spawned.push_back(task);
     }
 

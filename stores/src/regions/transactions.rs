@@ -218,7 +218,7 @@ impl Coordinator {
         if let Some((first, _)) = parts.first() {
             request.key = first.clone();
             if !self.safeguards.has(Safeguard::AtomicTransactions) {
-                return self.execute_one_by_one(parts).await;
+                return Box::pin(self.execute_one_by_one(parts)).await;
             }
         }
         let is_local = |region: Arc<Descriptor>| parts.iter().all(|(key, _)| region.contains(key));
@@ -233,7 +233,7 @@ impl Coordinator {
                 });
             }
         }
-        self.execute_across_regions(request, parts).await
+        Box::pin(self.execute_across_regions(request, parts)).await
     }
 
     async fn execute_across_regions(
@@ -359,13 +359,30 @@ impl Coordinator {
                     .await;
             }
         });
-        let other_commit = refusal.filter(|refusal| *refusal == Outcome::OtherCommit);
+        let is_committed = matches!(outcome, Outcome::Decided(Decision::Committed { .. }));
+        let other_commit =
+            refusal.filter(|refusal| *refusal == Outcome::OtherCommit && !is_committed);
         Ok((other_commit.unwrap_or(outcome), basis, results))
     }
 
     /// The first phase: validates and locks the keys, region by region.
     async fn prewrite(&self, commit: &Commit) -> Prewritten {
         let (all, mut values) = (&commit.mutations, Vec::new());
+        let has_all = |region: &Descriptor| {
+            commit.parts.is_empty() && all.iter().all(|mutation| region.contains(&mutation.key))
+        };
+        // A commit in one phase must come after every snapshot that has begun. The first region has the oracle and knows them.
+        let fresh = match self.route(&commit.primary.key) {
+            Some(region) if region.id != FIRST_GROUP && has_all(&region) => {
+                self.oracle(OracleOp::Timestamp).await.ok()
+            }
+            _ => None,
+        };
+        let one_phase_after = |region: &Descriptor| {
+            fresh
+                .or((region.id == FIRST_GROUP).then_some(0))
+                .filter(|_| has_all(region))
+        };
         while let rest @ [first, ..] = &all[values.len()..] {
             let prewrite = |region: &Descriptor| {
                 let mutations = rest[..in_region(rest, region)].to_vec();
@@ -373,7 +390,7 @@ impl Coordinator {
                     transaction: commit.id,
                     primary: commit.primary.key.clone(),
                     mode: commit.mode,
-                    is_one_phase: mutations.len() == all.len() && commit.parts.is_empty(),
+                    one_phase_after: one_phase_after(region),
                     mutations,
                 })
             };
@@ -387,7 +404,7 @@ impl Coordinator {
             };
             match outcome {
                 Outcome::Prewritten(found) => values.extend(found),
-                _ if in_region(rest, &region) == all.len() => {
+                _ if one_phase_after(&region).is_some() => {
                     return Prewritten::InOneRegion(outcome, basis);
                 }
                 _ => return Prewritten::Refused(Some(outcome)),

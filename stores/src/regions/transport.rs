@@ -17,7 +17,7 @@ use crate::raft::{
 /// A message from node to node.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Envelope(pub(super) Content);
+pub struct Envelope(pub(super) Box<Content>);
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) enum Content {
@@ -33,12 +33,19 @@ pub(super) enum Content {
 }
 
 impl Envelope {
-    pub(crate) const fn single(message: MessageOf<State>) -> Self {
-        Self(Content::Single(message))
+    pub(crate) fn single(message: MessageOf<State>) -> Self {
+        Self(Box::new(Content::Single(message)))
+    }
+
+    fn batch(is_periodic: bool, messages: Vec<(GroupId, MessageOf<State>)>) -> Self {
+        Self(Box::new(Content::Batch {
+            is_periodic,
+            messages,
+        }))
     }
 
     pub(crate) fn into_single(self) -> Option<MessageOf<State>> {
-        match self.0 {
+        match *self.0 {
             Content::Single(message) => Some(message),
             Content::Batch { .. } => None,
         }
@@ -47,7 +54,7 @@ impl Envelope {
 
 impl fmt::Debug for Envelope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.0 {
+        match &*self.0 {
             Content::Single(message) => message.fmt(f),
             batch @ Content::Batch { .. } => batch.fmt(f),
         }
@@ -89,10 +96,7 @@ impl Outbox {
                 ..
             }
         ) {
-            return Some(Envelope(Content::Batch {
-                is_periodic: false,
-                messages: vec![(group, message)],
-            }));
+            return Some(Envelope::batch(false, vec![(group, message)]));
         }
         self.0.get_mut(to as usize)?.push((group, message));
         None
@@ -116,10 +120,7 @@ impl Outbox {
         due.map(move |(to, messages)| {
             (
                 to,
-                Envelope(Content::Batch {
-                    is_periodic: cause == Cause::Tick,
-                    messages: std::mem::take(messages),
-                }),
+                Envelope::batch(cause == Cause::Tick, std::mem::take(messages)),
             )
         })
     }

@@ -56,7 +56,7 @@ pub(crate) struct Details {
     pub(super) regions: Option<Vec<Region>>,
     /// The key at which the client then asked for a split.
     #[serde(skip_serializing_if = "Option::is_none")]
-    split: Option<String>,
+    pub(super) split: Option<String>,
     /// Whether the client asked for garbage collection.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     gc: bool,

@@ -189,7 +189,7 @@ pub(super) fn sentence(history: &History, violation: &Violation<Transaction>) ->
             "{read} with a version number no greater than the one that its writer {that} had read"
         ),
         Local::StaleVersion => format!(
-            "{read}, although {that} had shown the later version {value} up to that timestamp"
+            "{read}, although {that} had shown the value {value}, whose timestamp is later and not above the read's"
         ),
         Local::FutureVersion => format!("{read}, which {that} wrote at a later timestamp or time"),
         Local::RegionGap => format!("the regions that {this} listed leave keys out"),

@@ -8,6 +8,7 @@ use super::{
     Dependency, Edge, Figures, History, Level, RepeatedWrite, Transaction, Verdict, check,
     check_all, explanation,
     history::{Effect, Scalar},
+    store_tasks,
 };
 use crate::{
     anomaly::Anomaly,
@@ -110,6 +111,8 @@ impl Object for Transaction {
         let tables = &history.tables;
         if tables.is_bank {
             "balances can be checked only if some were read, and only from snapshot isolation up"
+        } else if store_tasks::has_only_failed_splits(history) {
+            "no region was split, although clients asked for that"
         } else if tables.values.contains(&Scalar::Deleted) {
             "after a delete, a read of nil does not tell its writer: the levels between read committed and strict \
              serializability are then decided only by other reads"

@@ -70,6 +70,7 @@ impl<'h> Checker<'h> {
                     })
                 }
                 _ if reads == 0
+                    || store_tasks::has_only_failed_splits(index.history)
                     || level.order == Order::RealTime && !index.history.tables.has_real_time =>
                 {
                     Err(Reason::NothingTested)

@@ -27,6 +27,20 @@ pub(super) fn has_timestamps(history: &History) -> bool {
         .any(|details| details.timestamp.is_some())
 }
 
+/// Whether a client asked for a split, and later lists show that none ever happened.
+pub(super) fn has_only_failed_splits(history: &History) -> bool {
+    let mut lists = successful(history)
+        .filter_map(|(_, details)| Some((details.regions.as_ref()?, details.split.as_ref())));
+    let Some((first, Some(key))) = lists.next() else {
+        return false;
+    };
+    let is_inside = first.iter().any(|region| {
+        !region.excludes(key) && region.range.as_ref().is_some_and(|(start, _)| start != key)
+    });
+    let mut later = lists.peekable();
+    is_inside && later.peek().is_some() && later.all(|(regions, _)| regions.len() == first.len())
+}
+
 /// Records the anomalies of a history's details. O(n log n), and O(keys + regions) for each list of regions.
 pub(super) fn check(index: &mut Index<'_>) {
     check_versions(index);

@@ -207,6 +207,12 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
 
     fn came(reply: Reply) -> Option<Vec<Json>> {
         match reply {
+            // In the tasks of The Store, the reply is the whole body.
+            Reply::Answered(mut body)
+                if body["type"] == "mvcc_get_ok" || body["type"] == "region_get_ok" =>
+            {
+                Some(vec![body["value"].take()])
+            }
             Reply::Answered(result) => Some(vec![result]),
             Reply::Refused | Reply::Uncertain => None,
         }

@@ -7,7 +7,7 @@ use sibcheck_stores::Key;
 use super::{
     Act, Messages, RequestSchema, RequestState, Spec, TransactionOptions, micro_ops::Verb,
 };
-use crate::workloads::Script;
+use crate::{simulation::Nanos, workloads::Script};
 
 const REQUEST_FIELDS: &[super::FieldSpec] = &[(
     "operations",
@@ -91,6 +91,21 @@ pub(super) fn demands(options: TransactionOptions, nodes: u32) -> Vec<(&'static 
         scripts.push((
             "a split loses nothing, and both halves are listed",
             script(split, 1),
+        ));
+    }
+    if options.is_interactive() {
+        // Both read before either commits.
+        let update = |pause| Act {
+            pause_ns: Some(Nanos::from_micros(pause)),
+            ..Act::transaction([(read, 0), (write, 0)].into_iter().collect())
+        };
+        let script = script(&plain[..1], 1)
+            .act(0, 0, update(1_000))
+            .at_once()
+            .act(nodes, 0, update(1_300));
+        scripts.push((
+            "of two concurrent updates of a key at most one commits",
+            script,
         ));
     }
     if options.messages == Messages::Mvcc {

@@ -81,7 +81,7 @@ impl Console {
                     .map_err(|error| format!("{error}"))?;
                 let judged = self.history.judge(level)?;
                 return Ok(Answer {
-                    text: sibcheck_reports::verdict(&judged, width),
+                    text: self.history.left_out(width) + &sibcheck_reports::verdict(&judged, width),
                     outcome: Some(judged.verdict.outcome),
                     ends: false,
                 });
@@ -308,6 +308,11 @@ impl Console {
     }
 
     fn begin(&mut self, name: &str, mode: Mode) -> Result<String, String> {
+        if self.open.contains_key(name) {
+            return Err(format!(
+                "the transaction {name} is open; commit it, or use another name"
+            ));
+        }
         let recorded = self.record(name, Vec::new());
         Ok(match self.call(Request::Begin(mode))? {
             Some(Response::Begun(start)) => {
@@ -482,7 +487,7 @@ impl Console {
                 region,
                 key: key(word),
             })? {
-                Some(Response::Split([left, right])) => format!("{left} and {right}"),
+                Some(Response::Split(halves)) => format!("{} and {}", halves[0], halves[1]),
                 other => refusal(other),
             },
         )

@@ -3,12 +3,14 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use serde_json::Value as Json;
+use sibcheck_base::outside::Outside;
 use sibcheck_checkers_core::{
     Judged,
     history::{Name, Operation, Status},
     registers::Budget,
     transactions::{self, Builder, Level, Transaction},
 };
+use sibcheck_reports::words::wrapped;
 
 /// A read with its result, or a write.
 #[derive(Clone, Debug)]
@@ -36,6 +38,24 @@ pub(super) struct History {
 }
 
 impl History {
+    /// A line on the keys that are not checked, if there are any.
+    pub(super) fn left_out(&self, width: usize) -> String {
+        if self.unchecked.is_empty() {
+            return String::new();
+        }
+        let keys = self
+            .unchecked
+            .iter()
+            .map(String::as_str)
+            .collect::<Vec<_>>()
+            .join(", ");
+        let text = format!(
+            "not checked, since they were written at timestamps or by contend: {}",
+            Outside(keys)
+        );
+        wrapped(&text, "  ", "      ", width) + "\n"
+    }
+
     /// Checks the history for one level, or for all.
     pub(super) fn judge(&self, level: Option<Level>) -> Result<Judged<Transaction>, String> {
         let (mut builder, mut operations) = (Builder::default(), Vec::new());
@@ -50,6 +70,8 @@ impl History {
                 .steps
                 .iter()
                 .filter(|step| !self.unchecked.contains(&step.key))
+                // A retry may write the same values. If anybody read an aborted write, it is then found as one that nobody wrote.
+                .filter(|step| !step.is_write || transaction.status != Status::Fail)
             {
                 let value = value.as_ref().map(Json::to_string);
                 let added = if *is_write {

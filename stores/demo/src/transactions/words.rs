@@ -106,6 +106,7 @@ pub(super) const fn status(response: Option<&Response>) -> Status {
 /// A response other than the expected one, in words.
 pub(super) fn refusal(response: Option<Response>) -> String {
     match response {
+        Some(Response::Failed(Failure::Unknown)) => Failure::Unknown.to_string(),
         Some(Response::Failed(failure)) => format!("refused: {failure}"),
         _ => "no response".to_owned(),
     }

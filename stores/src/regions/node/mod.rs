@@ -5,10 +5,11 @@ mod placement;
 use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::Value as Json;
+use sibcheck_base::time::Nanos;
 
 use super::{
     api::{RegionStatus, Request, Response},
-    dispatch::serve,
+    dispatch::dispatch,
     operation::Outcome,
     region::State,
     tasks::{Call, Coordinator, Task},
@@ -33,8 +34,12 @@ const SPLIT_SIZE: usize = 1 << 20;
 /// How often a node asks for the leadership of the regions that it should lead.
 const REBALANCE_TICKS: u64 = 50;
 
-/// The only timer.
 const TICK_TIMER: u32 = 0;
+
+/// The timer that continues an event which has had this many effects. A node without peers never has to wait, so its
+/// tasks could otherwise run without end while nothing is written or answered.
+const CONTINUE_TIMER: u32 = 1;
+const MAX_EFFECTS: usize = 10_000;
 
 type Effects = EffectsOf<RegionNode>;
 
@@ -50,11 +55,15 @@ pub struct RegionNode {
     counts_transactions: bool,
     outbox: Outbox,
     coordinator: Coordinator,
+    /// The tasks that have not started.
+    spawned: VecDeque<Task>,
     /// The calls of tasks that have not been carried out yet.
     calls: VecDeque<(Task, Call)>,
     /// The tasks that wait for a group, by the id of their request.
     waiting: BTreeMap<RequestId, Task>,
     sleeping: Vec<Task>,
+    /// Whether [`CONTINUE_TIMER`] is set.
+    is_continued: bool,
     last_request: RequestId,
     /// The effects of a group, kept for their memory.
     buffer: raft::Effects<State>,
@@ -100,9 +109,11 @@ impl StoreNode for RegionNode {
             counts_transactions: store.dialect().is_some(),
             outbox: Outbox::new(host.nodes),
             coordinator: Coordinator::new(host.me, host.safeguards),
+            spawned: VecDeque::new(),
             calls: VecDeque::new(),
             waiting: BTreeMap::new(),
             sleeping: Vec::new(),
+            is_continued: false,
             last_request: 0,
             buffer: Vec::new(),
         }
@@ -126,6 +137,9 @@ impl StoreNode for RegionNode {
         self.identity = DiskIdentity::recovered(host, disks);
         let recover = |(id, records)| (id, Group::recovered(id, host, records));
         self.groups = by_group.into_iter().map(recover).collect();
+        for region in self.replicas() {
+            self.coordinator.shared().routes.update(&region.descriptor);
+        }
         self.step_identity(effects, |identity, effects| {
             if starts == 1 {
                 identity.init_empty_disk::<State>(effects);
@@ -153,20 +167,13 @@ impl StoreNode for RegionNode {
         wall_ns: Clock<'_>,
         effects: &mut Effects,
     ) {
-        self.coordinator.spawn(async move |node| {
-            if let Some(response) = serve(&node, id, request)
-                .await
-                .unwrap_or_else(|failure| Some(Response::Failed(failure)))
-            {
-                node.reply(id, response);
-            }
-        });
+        self.resume(dispatch(&self.coordinator, id, request), None, effects);
         self.finish(Cause::Other, Some(wall_ns), effects);
     }
 
     fn message(&mut self, from: u32, Envelope(content): &Envelope, effects: &mut Effects) {
         let mut cause = Cause::Other;
-        match content {
+        match &**content {
             Content::Single(message) => self.deliver(from, FIRST_GROUP, message, effects),
             Content::Batch {
                 is_periodic,
@@ -184,7 +191,11 @@ impl StoreNode for RegionNode {
     }
 
     /// Handles a tick. A node without peers has ticks only while a task sleeps.
-    fn timer(&mut self, _: u32, effects: &mut Effects) {
+    fn timer(&mut self, timer: u32, effects: &mut Effects) {
+        if timer == CONTINUE_TIMER {
+            self.is_continued = false;
+            return self.finish(Cause::Other, None, effects);
+        }
         let ticks = self.coordinator.tick();
         let host = self.host;
         if host.nodes > 1 {
@@ -348,7 +359,7 @@ impl RegionNode {
                     );
                 });
             }
-            _ if group < FIRST_GROUP => {}
+            _ if !(FIRST_GROUP..GroupId::MAX).contains(&group) => {}
             _ => self.step(group, effects, |group, effects| {
                 group.handle_message(from, message, effects);
             }),
@@ -376,7 +387,7 @@ impl RegionNode {
         let mut next = Some(FIRST_GROUP);
         while let Some(id) = next {
             self.step(id, effects, &step);
-            next = self.groups.range(id..).nth(1).map(|(id, _)| *id);
+            next = self.groups.range(id + 1..).next().map(|(id, _)| *id);
         }
     }
 
@@ -388,17 +399,17 @@ impl RegionNode {
         step: impl FnOnce(&mut Group<State>, &mut raft::Effects<State>),
     ) {
         let mut buffer = std::mem::take(&mut self.buffer);
-        if !self.groups.contains_key(&id) {
-            self.groups
-                .insert(id, self.first_group().sibling(id, &mut buffer));
-        }
-        let Some(group) = self.groups.get_mut(&id) else {
-            return;
+        let group = if let Some(group) = self.groups.get_mut(&id) {
+            group
+        } else {
+            let empty = self.first_group().sibling(id, &mut buffer);
+            self.groups.entry(id).or_insert(empty)
         };
+        let epoch = group.state().descriptor.epoch;
         step(group, &mut buffer);
         let state = group.state();
         let needs_care = !state.children.is_empty() || state.mvcc.bytes() > self.split_size;
-        if state.descriptor.id == id {
+        if state.descriptor.epoch != epoch {
             self.coordinator.shared().routes.update(&state.descriptor);
         }
         self.translate(id, &mut buffer, effects);
@@ -440,9 +451,10 @@ impl RegionNode {
 
     fn resume(&mut self, task: Task, response: Option<Answered<Outcome>>, effects: &mut Effects) {
         self.calls.extend(self.coordinator.resume(task, response));
+        let mut shared = self.coordinator.shared();
+        self.spawned.append(&mut shared.spawned);
         effects.extend(
-            self.coordinator
-                .shared()
+            shared
                 .replies
                 .drain(..)
                 .map(|(id, response)| Effect::Reply(id, response)),
@@ -452,10 +464,15 @@ impl RegionNode {
     /// Ends an event: runs tasks until all of them wait, then sends what the groups have for each peer.
     fn finish(&mut self, cause: Cause, mut wall_ns: Option<Clock<'_>>, effects: &mut Effects) {
         loop {
-            let spawned = self.coordinator.shared().spawned.pop_front();
-            if let Some(task) = spawned {
+            if let Some(task) = self.spawned.pop_front() {
                 self.resume(task, None, effects);
                 continue;
+            }
+            if effects.len() > MAX_EFFECTS && !self.calls.is_empty() {
+                if !std::mem::replace(&mut self.is_continued, true) {
+                    effects.push(Effect::SetTimer(Nanos::ZERO, CONTINUE_TIMER));
+                }
+                break;
             }
             match self.calls.pop_front() {
                 Some((task, Call::Submit(group, request))) => {
@@ -476,10 +493,8 @@ impl RegionNode {
                 None => break,
             }
         }
-        effects.extend(
-            self.outbox
-                .flush(cause)
-                .map(|(to, envelope)| Effect::Send(to, envelope)),
-        );
+        for (to, envelope) in self.outbox.flush(cause) {
+            effects.push(Effect::Send(to, envelope));
+        }
     }
 }

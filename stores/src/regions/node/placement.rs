@@ -22,9 +22,10 @@ impl RegionNode {
                 .get(&id)
                 .is_none_or(|child| child.commit_index() < snapshot.last.index)
             {
-                let host = self.host;
+                let (host, changes) = (self.host, self.groups[&parent].pending_changes().clone());
                 self.step(id, effects, |child, effects| {
                     child.restore(snapshot, effects);
+                    child.inherit_pending_changes(changes, effects);
                     if should_lead(host, id) && child.leader().is_none() {
                         child.stand_in_term(0, effects);
                     }
@@ -35,7 +36,7 @@ impl RegionNode {
 
     /// At a region's leader: drops the initial snapshot of a child that has committed an entry, which a majority then
     /// has, or else splits the region if it is too large.
-    pub(super) fn maintain(&self, id: GroupId) {
+    pub(super) fn maintain(&mut self, id: GroupId) {
         let (group, state) = (&self.groups[&id], self.groups[&id].state());
         if !group.is_leader() || self.coordinator.shared().maintained.contains(&id) {
             return;
@@ -55,7 +56,7 @@ impl RegionNode {
             return;
         }
         self.coordinator.shared().maintained.insert(id);
-        self.coordinator.spawn(async move |node| {
+        let task = self.coordinator.task(async move |node| {
             let is_done = match (established, median) {
                 (Some(child), _) => node
                     .send((id, 0), target(&Key::default()), Op::ForgetChild(child))
@@ -69,5 +70,6 @@ impl RegionNode {
             }
             node.shared().maintained.remove(&id);
         });
+        self.spawned.push_back(task);
     }
 }
