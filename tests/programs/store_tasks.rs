@@ -71,6 +71,6 @@ fn the_served_store_meets_the_samples_and_survives_kills_with_regions() {
     ] {
         run(&format!("conform --strict --dialect store-{dialect}"), &bin).expect(0, &[]);
     }
-    let check = "check --seed 1 --runs 2 --ops 40 --nodes 3 --recovery 300ms --no-ladder --faults crash --dialect store-2pc-occ";
-    run(check, &bin).expect(0, &["VALID (claim strict-serializable)"]);
+    let check = "check --seed 1 --runs 4 --ops 60 --nodes 3 --recovery 300ms --no-ladder --faults crash --dialect store-2pc-occ";
+    run(check, &bin).expect(0, &["VALID (claim strict-serializable"]);
 }
