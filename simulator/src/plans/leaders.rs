@@ -123,7 +123,9 @@ pub(super) fn replace_leaders(
     let drawn = if choices.percent(Purpose::Faults, 70) {
         // A node that restarts at once may have forgotten a promise that others still rely on.
         if kinds.contains(&LeaderFault::Crash) && choices.percent(Purpose::Faults, 50) {
-            faults::brief_crashes(faults, &(start..end), (nodes, length), shape, choices);
+            // The clients of a short plan may finish before the first fault.
+            let span = start..end.max(start);
+            faults::brief_crashes(faults, &span, (nodes, length), shape, choices);
         }
         let pool: &[Moment] = if shape.has_splits() {
             &MOMENTS_WITH_REGIONS
