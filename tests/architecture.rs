@@ -453,7 +453,7 @@ fn circles_are_found_however_they_are_written() {
 }
 
 /// The files that may be longer than [`LONGEST`], with the reason.
-const LONG: [(&str, &str); 7] = [
+const LONG: [(&str, &str); 6] = [
     (
         "programs/process/src/running.rs",
         "one state: a running process, its pipes and its end",
@@ -473,10 +473,6 @@ const LONG: [(&str, &str); 7] = [
     (
         "programs/process/src/idle.rs",
         "the proof that a program is idle, with its tests",
-    ),
-    (
-        "checkers/core/src/explanation.rs",
-        "the sentence of each finding",
     ),
     (
         "oracles/src/siblings/generate.rs",
@@ -507,8 +503,8 @@ fn a_long_file_has_a_reason() {
 #[test]
 fn what_has_a_name_is_documented() {
     let read = |file: &str| fs::read_to_string(root().join(file)).unwrap();
-    let (readme, guide) = (read("README.md"), read("docs/check-your-node.md"));
-    let dialects = read("docs/custom-dialects.md");
+    let (readme, guide) = (read("README.md"), read("docs/guide/faults.md"));
+    let dialects = read("docs/reference/messages.md");
     let named = |text: &str, name: &str| text.contains(&format!("`{name}`"));
     for dialect in Dialect::all() {
         let (name, object) = (dialect.name(), dialect.workload().object());
@@ -528,7 +524,9 @@ fn what_has_a_name_is_documented() {
             "the guide does not name the fault {name}"
         );
     }
-    let store_page = read("docs/reference-store.md");
+    let store_page = ["overview", "demo", "planted-bugs"]
+        .map(|page| read(&format!("docs/stores/{page}.md")))
+        .concat();
     for command in COMMANDS {
         let begin = format!("`{}", command.name);
         assert!(

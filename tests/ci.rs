@@ -1,4 +1,4 @@
-//! Tests what docs/ci.md promises: its shell steps work as they stand there, and CI gets reports that it can show.
+//! Tests what docs/guide/ci.md promises: its shell steps work as they stand there, and CI gets reports that it can show.
 
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
@@ -15,7 +15,7 @@ fn root() -> &'static Path {
 
 /// The shell steps of the page.
 fn recipe() -> String {
-    let page = fs::read_to_string(root().join("docs/ci.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/guide/ci.md")).unwrap();
     let (_, from) = page.split_once("<!-- recipe -->\n```sh\n").unwrap();
     from.split_once("```").unwrap().0.to_owned()
 }
@@ -43,7 +43,7 @@ fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
     Said::by(&mut sibcheck(&folder, &words)).expect(0, &[]);
     let saved = folder.join("sibcheck-results/program-seed-1/plan.json");
     fs::rename(saved, plans.join("fixed.json")).unwrap();
-    let page = fs::read_to_string(root().join("docs/ci.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/guide/ci.md")).unwrap();
     assert!(page.contains("\npython = \"python3 node.py\"\n"));
     let programs = folder.join("plans/programs.toml");
     fs::write(&programs, "python = \"python3 node.py\"\n").unwrap();

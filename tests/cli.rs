@@ -28,8 +28,8 @@ fn a_clean_check_reports_what_was_exercised_and_exits_with_0() {
     let output = sibcheck(&folder, &["check", "--seed", "5", "--runs", "40"]);
     assert_eq!(code(&output), 0, "{}", stderr(&output));
     let report = stdout(&output);
-    let command = "repeat with: sibcheck check --seed 5 --runs 40";
-    assert!(report.starts_with("seed 5\n"), "{report}");
+    let command = "for details: sibcheck check --seed 5 --runs 40 --verbose";
+    assert!(report.lines().count() <= 6, "{report}");
     assert_eq!(report.matches("sibcheck check").count(), 1, "{report}");
     assert!(
         report.lines().last().unwrap().starts_with(command),
@@ -38,9 +38,8 @@ fn a_clean_check_reports_what_was_exercised_and_exits_with_0() {
     for word in [
         "versioned: VALID (claim eventual)",
         "dotted: VALID (claim eventual)",
-        "40 of 40: 40 valid",
-        " partition",
-        "each count: --verbose",
+        "dynamo: VALID (claim quorum), 40 runs on 5 nodes",
+        "raft: VALID (claim linearizable)",
     ] {
         assert!(report.contains(word), "{word:?} is missing:\n{report}");
     }
@@ -48,7 +47,8 @@ fn a_clean_check_reports_what_was_exercised_and_exits_with_0() {
     let counts = stdout(&sibcheck(&folder, &verbose));
     for word in [
         "concurrent writes through one coordinator",
-        "tests made",
+        "40 of 40: 40 valid",
+        "checks by invariant",
         "not seen: dot discipline; context covers",
         " operations a second on ",
     ] {
@@ -62,13 +62,40 @@ fn a_clean_check_reports_what_was_exercised_and_exits_with_0() {
 }
 
 #[test]
+fn short_help_fits_a_screen_and_long_help_has_headings() {
+    let folder = folder("help-screen");
+    let help = |flag| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_sibcheck"));
+        stdout(
+            &command
+                .args(["check", flag])
+                .env("COLUMNS", "80")
+                .output()
+                .unwrap(),
+        )
+    };
+    let (short, long) = (help("-h"), help("--help"));
+    assert!(short.lines().count() <= 24, "{short}");
+    assert_eq!(short.matches("\n      --").count(), 10, "{short}");
+    let (common, others) = long.split_once("\nRuns:\n").unwrap();
+    assert!(
+        common.contains("--nodes <") && others.contains("\nWorkload:\n"),
+        "{long}"
+    );
+    let listed = stdout(&sibcheck(&folder, &["stores"]));
+    for store in sibcheck::stores::Store::all() {
+        assert!(listed.contains(&format!("  {store} ")), "{store}");
+    }
+}
+
+#[test]
 fn a_violation_is_explained_saved_and_replayed() {
     let folder = folder("violation");
     let check = ["check", "--seed", "1", "--store", "faulty:last-writer-wins"];
     let output = sibcheck(&folder, &check);
     assert_eq!(code(&output), 1);
     let report = stdout(&output);
-    let (_, proof) = report.split_once("\n\nVIOLATED").unwrap();
+    let (_, proof) = report.rsplit_once("\n\n").unwrap();
     let first_five: Vec<_> = proof
         .lines()
         .take(5)
@@ -76,9 +103,7 @@ fn a_violation_is_explained_saved_and_replayed() {
         .collect();
     let first_five = first_five.join(" ");
     for word in [
-        "sibling preservation, key k",
-        "should have returned",
-        "are concurrent",
+        "Dropped sibling: \"a\" and \"b\" were written concurrently",
         "1. at",
     ] {
         assert!(
@@ -105,13 +130,13 @@ fn a_violation_is_explained_saved_and_replayed() {
         stdout(&replay)
     );
     assert!(
-        stdout(&replay).contains("should have returned"),
+        stdout(&replay).contains("Dropped sibling: "),
         "{}",
         stdout(&replay)
     );
     let folder_replay = sibcheck(&folder, &["replay", saved]);
     assert_eq!(code(&folder_replay), 1);
-    assert!(stdout(&folder_replay).ends_with("3 cases judged, 0 as expected\n"));
+    assert!(stdout(&folder_replay).ends_with("3 cases checked, 0 as expected\n"));
     let verify = sibcheck(&folder, &["verify", &format!("{saved}/history.jsonl")]);
     assert_eq!(code(&verify), 1);
     let told = stdout(&verify);
@@ -210,8 +235,8 @@ fn the_printed_command_gives_the_same_run() {
     let words: Vec<_> = command.split_whitespace().collect();
     let again = stdout(&sibcheck(&folder, &words));
     let proof = |report: &str| {
-        let (_, proof) = report.split_once("VIOLATED:").unwrap();
-        proof.split_once("saved in").unwrap().0.to_owned()
+        let (_, proof) = report.rsplit_once("\n\n").unwrap();
+        proof.split_once("  report  ").unwrap().0.to_owned()
     };
     assert_eq!(proof(&report), proof(&again));
 }
@@ -248,8 +273,8 @@ fn histories_are_judged_by_any_claim_and_by_all() {
     assert_eq!(code(&named), 1);
     let told = stdout(&named);
     assert!(told.starts_with("VIOLATED (claim causal)\n"), "{told}");
-    assert!(told.contains("\n  causality, key acl"), "{told}");
-    assert!(told.contains("is before"), "{told}");
+    assert!(told.contains("causality (key acl)"), "{told}");
+    assert!(told.contains("precedes step"), "{told}");
     let monotonic = verify(causal, &["--claim", "eventual", "--replica-monotonic"]);
     assert!(stdout(&monotonic).contains("(claim eventual, replica-monotonic)"));
     assert_eq!(code(&monotonic), 0, "{}", stdout(&monotonic));
@@ -325,7 +350,7 @@ fn json_reports_have_a_schema_version() {
         violation["sentence"]
             .as_str()
             .unwrap()
-            .contains("should have returned")
+            .starts_with("Superseded sibling: ")
     );
 }
 

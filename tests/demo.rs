@@ -138,7 +138,7 @@ fn a_planted_bug_can_be_found_by_hand() {
     let bug = ["--store", "faulty:hint-written-anew"];
     let (text, code) = session("bug", &bug, commands);
     assert_eq!(code, 1, "{text}");
-    assert!(text.contains("no duplicate sibling, key cart"), "{text}");
+    assert!(text.contains("no duplicate sibling (key cart)"), "{text}");
     let (text, code) = session("no-bug", &["--store", "dynamo:1-1-1-sloppy"], commands);
     assert_eq!(code, 0, "{text}");
 }
@@ -233,7 +233,7 @@ fn nothing_from_outside_acts_in_the_demo_of_raft() {
 
 #[test]
 fn the_page_of_the_raft_store_describes_each_command() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/raft-store.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/stores/demo.md");
     let page = fs::read_to_string(page).unwrap();
     for command in raft::COMMANDS {
         let begin = format!("`{}", command.name);

@@ -24,16 +24,6 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// The paths of README and the guides.
-fn documents() -> Vec<PathBuf> {
-    let mut all = vec![root().join("README.md")];
-    let docs = fs::read_dir(root().join("docs")).unwrap();
-    all.extend(docs.map(|entry| entry.unwrap().path()));
-    all.retain(|path| path.extension() == Some("md".as_ref()));
-    all.sort();
-    all
-}
-
 /// The text between a mark and the end of its block.
 fn block<'t>(text: &'t str, mark: &str) -> &'t str {
     let begin = format!("<!-- {mark} -->\n");
@@ -42,7 +32,7 @@ fn block<'t>(text: &'t str, mark: &str) -> &'t str {
 }
 
 /// Compares a block with the expected text, using the function `read`, or updates the block.
-fn compare(path: &Path, mark: &str, should: &str, read: impl Fn(&str, &str) -> bool) {
+pub(crate) fn compare(path: &Path, mark: &str, should: &str, read: impl Fn(&str, &str) -> bool) {
     let text = fs::read_to_string(path).unwrap();
     let is = block(&text, mark);
     if read(is, should) {
@@ -76,7 +66,7 @@ fn folder(number: usize) -> PathBuf {
 
 /// The number of operations that a violation was shrunk to.
 fn shrunk_to(text: &str) -> Option<&str> {
-    let (_, rest) = text.split_once("shrunk from ")?;
+    let (_, rest) = text.split_once("shrunk      from ")?;
     rest.split_once(" to ")?.1.split(' ').next()
 }
 
@@ -85,13 +75,13 @@ fn shrunk_to(text: &str) -> Option<&str> {
 fn alike(shown: &str, printed: &str) -> bool {
     let without_tries = |text: &str| {
         let lines = text.lines().map(|line| match line.split_once(" in ") {
-            Some((shrunk, _)) if line.contains("shrunk from") => shrunk.to_owned(),
+            Some((shrunk, _)) if line.contains("shrunk      from") => shrunk.to_owned(),
             _ => line.to_owned(),
         });
         lines.collect::<Vec<_>>()
     };
     let cut_short = shrunk_to(shown) != shrunk_to(printed) && !shown.is_empty();
-    let found = |text: &str| text.split("\nVIOLATED: ").next().map(str::to_owned);
+    let found = |text: &str| text.split("\n\n").take(2).collect::<String>();
     if cut_short {
         return found(shown) == found(printed);
     }
@@ -117,7 +107,7 @@ fn printed(mark: &str, number: usize) -> Option<String> {
 #[test]
 fn outputs_are_what_is_printed() {
     let mut marks: Vec<(usize, PathBuf, String, OnceLock<Option<String>>)> = Vec::new();
-    for path in documents() {
+    for path in support::manual() {
         let text = fs::read_to_string(&path).unwrap();
         let found = text.split("<!-- ").skip(1);
         for mark in found.filter_map(|rest| Some(rest.split_once(" -->")?.0)) {
@@ -142,7 +132,7 @@ fn outputs_are_what_is_printed() {
 
 #[test]
 fn the_tables_of_dialects_are_the_programs_own_words() {
-    let path = root().join("docs/custom-dialects.md");
+    let path = root().join("docs/reference/messages.md");
     let should = glossary();
     for word in [
         "`kv_resolve_ok`",
@@ -157,7 +147,9 @@ fn the_tables_of_dialects_are_the_programs_own_words() {
 /// Each invariant has a row that names its claims, and a section with its statement.
 #[test]
 fn every_invariant_is_defined() {
-    let text = fs::read_to_string(root().join("docs/semantics.md")).unwrap();
+    let text = ["siblings", "registers", "collections", "transactions"]
+        .map(|page| fs::read_to_string(root().join(format!("docs/models/{page}.md"))).unwrap())
+        .concat();
     let rows = text.lines().filter(|line| line.starts_with("| ["));
     let rows: Vec<&str> = rows.collect();
     assert_eq!(rows.len(), Invariant::ALL.len());
@@ -194,7 +186,12 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
         let (summary, implied) = (claim.summary(), implied.join(", "));
         writeln!(claims, "| `{claim}` | {summary} | {implied} |").unwrap();
     }
-    compare(&root().join("docs/semantics.md"), "claims", &claims, same);
+    compare(
+        &root().join("docs/models/siblings.md"),
+        "claims",
+        &claims,
+        same,
+    );
 
     let mut claims = "| claim | promises | invariants |\n| --- | --- | --- |\n".to_owned();
     for claim in registers::CLAIMS {
@@ -206,7 +203,7 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
         );
         writeln!(claims, "| `{claim}` | {summary} | {invariants} |").unwrap();
     }
-    let path = root().join("docs/semantics.md");
+    let path = root().join("docs/models/registers.md");
     compare(&path, "register claims", &claims, same);
 
     let mut flaws =
@@ -216,13 +213,13 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
         let (summary, breaks) = (bug.summary, bug.breaks);
         writeln!(flaws, "| `{store}` | `{basis}` | {summary} | {breaks} |").unwrap();
     }
-    let path = root().join("docs/reference-store.md");
+    let path = root().join("docs/stores/planted-bugs.md");
     compare(&path, "flaws", &flaws, same);
 }
 
 #[test]
 fn every_fuzz_target_is_described() {
-    let text = fs::read_to_string(root().join("docs/fuzzing.md")).unwrap();
+    let text = fs::read_to_string(root().join("docs/development/fuzzing.md")).unwrap();
     for (target, _) in TARGETS {
         assert!(text.contains(&format!("| `{target}` |")), "{target}");
     }
@@ -303,7 +300,7 @@ fn the_shim_before_a_redis_shows_what_it_keeps() {
     let brief =
         "--seed 1 --runs 8 --ops 40 --leave-out all --shrink-for 1s --faults crash --results";
     let brief: Vec<&str> = brief.split(' ').collect();
-    let told = ["ms n1 was ", "; it was back at "];
+    let told = ["ms n1 was ", "; it restarted at "];
     of_each(&[(shim, 1), (&durable, 0)], |(bin, code)| {
         let results = support::empty_folder(&format!("documents-redis-{code}"));
         let check = [&["check", "--bin", bin], &dialect[..], &brief].concat();

@@ -7,7 +7,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic fails the test")]
 
 use std::{
-    env, fs,
+    fs,
     path::{Path, PathBuf},
     process::{Command, Output},
 };
@@ -18,8 +18,8 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-fn guide() -> PathBuf {
-    root().join("docs/check-your-node.md")
+fn guide(page: &str) -> PathBuf {
+    root().join(format!("docs/guide/{page}.md"))
 }
 
 fn sibcheck(folder: &Path, arguments: &[String]) -> Output {
@@ -30,26 +30,9 @@ fn sibcheck(folder: &Path, arguments: &[String]) -> Output {
         .unwrap()
 }
 
-/// Compares the block below a mark with the expected text.
-fn block(mark: &str, should: &str) -> Result<(), String> {
-    let text = fs::read_to_string(guide()).unwrap();
-    let begin = format!("<!-- {mark} -->\n");
-    let from = text.find(&begin).unwrap() + begin.len();
-    let to = from + text[from..].find("<!-- end -->").unwrap();
-    if text[from..to] == *should {
-        return Ok(());
-    }
-    if env::var_os("SIBCHECK_REGENERATE").is_some() {
-        let text = format!("{}{should}{}", &text[..from], &text[to..]);
-        fs::write(guide(), text).unwrap();
-        return Ok(());
-    }
-    Err(format!("the block {mark:?} should be:\n{should}"))
-}
-
 #[test]
 fn every_fault_stands_in_the_guide_and_in_the_help() {
-    let guide = fs::read_to_string(guide()).unwrap();
+    let guide = fs::read_to_string(guide("faults")).unwrap();
     let help = sibcheck(root(), &["check".to_owned(), "--help".to_owned()]);
     let help = String::from_utf8(help.stdout).unwrap();
     for fault in FaultName::ALL {
@@ -58,7 +41,7 @@ fn every_fault_stands_in_the_guide_and_in_the_help() {
             guide.contains(&format!("| `{name}` |")),
             "the guide lacks {name}"
         );
-        let words = help.split([' ', ',', '\n']);
+        let words = help.split([' ', ',', ';', '\n']);
         assert!(
             words.into_iter().any(|word| word == name),
             "the help lacks {name}"
@@ -87,7 +70,12 @@ fn the_table_of_what_is_tolerated_is_the_codes() {
         ]
         .concat();
     }
-    block("deviations", &table).unwrap();
+    crate::documents::compare(
+        &guide("troubleshooting"),
+        "deviations",
+        &table,
+        |is, should| is == should,
+    );
 }
 
 /// A folder with the files that the guide's commands name.
@@ -104,7 +92,7 @@ fn folder(name: &str) -> PathBuf {
 /// Every command can be parsed: if an unknown flag is added, the error is about that flag.
 #[test]
 fn the_commands_in_the_guide_are_understood() {
-    let text = fs::read_to_string(guide()).unwrap();
+    let text = fs::read_to_string(guide("first-check")).unwrap();
     let folder = folder("commands");
     let commands: Vec<&str> = text
         .split("```sh\n")

@@ -13,6 +13,7 @@ mod determinism;
 mod documents;
 mod durable;
 mod dynamo;
+mod findings;
 mod guide;
 mod node;
 mod page;

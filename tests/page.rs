@@ -14,6 +14,7 @@ use sibcheck::{
     campaign::run_and_judge_traced,
     picture::{Fate, Picture, Reason, Replaced, Scope, SpanKind, Trace, Versions, Way},
     plans::read_plan,
+    stores::Store,
 };
 use sibcheck_checkers::{
     Claim, Judged, calls,
@@ -69,7 +70,14 @@ const SHOWN: [Shown; 5] = [
         name: "stale-read",
         command: "check --store faulty:stale-leader --seed 13 --faults partition",
         cause: "n3 was cut off from the others, did not hear of the write of 1, and still answered with the old value",
-        shows: &["partition", "→ ok null", "✗ should find 1", "program order"],
+        shows: &[
+            "partition",
+            "→ ok null",
+            "✗ should find &quot;a&quot;",
+            "LEADER, term 2",
+            "request-vote",
+            "program order",
+        ],
     },
     Shown {
         name: "convergence-failure",
@@ -101,8 +109,7 @@ fn page(folder: &Path, name: &str, command: &str) -> String {
         let _ = std::os::unix::fs::symlink(root().join(linked), folder.join(linked));
     }
     // On a busy machine shrinking would end before the proof is as small as it is here.
-    let patient = command
-        .starts_with("check ")
+    let patient = (command.starts_with("check ") && !command.contains("--shrink-for"))
         .then_some(["--shrink-for", "5m"]);
     let output = Command::new(env!("CARGO_BIN_EXE_sibcheck"))
         .args(command.split(' '))
@@ -139,12 +146,12 @@ fn hostile(folder: &Path) -> String {
     page(folder, "hostile", "verify hostile.jsonl")
 }
 
-/// The page with a script that uses it as people do, which the page's own policy would not allow.
-fn used(page: &str) -> String {
+/// The page with a script from `tests/pages`, which the page's own policy would not allow.
+fn with_script(page: &str, script: &str) -> String {
     let (before, policy) = page.split_once("script-src ").unwrap();
     let (_, after) = policy.split_once(';').unwrap();
     let (body, end) = after.split_once("</body>").unwrap();
-    let script = fs::read_to_string(root().join("tests/pages/use.js")).unwrap();
+    let script = fs::read_to_string(root().join("tests/pages").join(script)).unwrap();
     format!("{before}script-src 'unsafe-inline';{body}<script>{script}</script></body>{end}")
 }
 
@@ -166,7 +173,11 @@ fn console(folder: &Path, files: &[String]) -> Option<String> {
             "--disable-gpu",
             "--enable-logging=stderr",
         ])
-        .args(["--virtual-time-budget=5000", "--dump-dom"])
+        .args([
+            "--virtual-time-budget=5000",
+            "--dump-dom",
+            "--disable-background-networking",
+        ])
         .arg(format!(
             "--user-data-dir={}",
             folder.join("browser").display()
@@ -215,7 +226,11 @@ fn a_page_shows_its_cause_is_small_and_lets_nothing_act() {
     assert_eq!(text.matches("<script").count(), 1, "only its own");
     assert_eq!(text.matches("<img").count(), 0);
     assert!(text.contains("ACTS"), "the names are shown");
-    fs::write(folder.join("used.html"), used(&first.unwrap())).unwrap();
+    fs::write(
+        folder.join("used.html"),
+        with_script(&first.unwrap(), "use.js"),
+    )
+    .unwrap();
     files.extend(["hostile.html".to_owned(), "used.html".to_owned()]);
     let Some(console) = console(&folder, &files) else {
         return;
@@ -226,6 +241,54 @@ fn a_page_shows_its_cause_is_small_and_lets_nothing_act() {
         .collect();
     assert!(told.is_empty(), "{told:#?}");
     assert!(console.contains("USED all"), "{console}");
+}
+
+#[test]
+fn no_label_covers_another_for_any_planted_bug() {
+    let folder = folder("page-geometry");
+    let bugs = Store::all().filter(|store| store.bug().is_some());
+    let mut commands: Vec<String> = bugs
+        .map(|store| format!("check --store {store} --seed 1 --shrink-for 200ms"))
+        .collect();
+    commands.extend(SHOWN.map(|shown| shown.command.to_owned()));
+    commands.push("verify corpora/histories/register-read-goes-back.jsonl".to_owned());
+    let mut files = Vec::new();
+    for (at, command) in commands.iter().enumerate() {
+        let name = format!(
+            "{at}-{}",
+            command
+                .split(' ')
+                .nth(2)
+                .unwrap_or_default()
+                .replace(':', "-")
+        );
+        let text = with_script(&page(&folder, &name, command), "geometry.js");
+        files.push(format!("{name}.html"));
+        fs::write(folder.join(&files[at]), text).unwrap();
+    }
+    let Some(console) = console(&folder, &files) else {
+        return;
+    };
+    let (measured, problems): (Vec<&str>, Vec<&str>) = console
+        .lines()
+        .partition(|line| line.contains("MEASURED some"));
+    assert!(problems.is_empty(), "{problems:#?}");
+    assert_eq!(measured.len(), files.len());
+}
+
+#[test]
+fn a_recorded_register_shows_its_longest_valid_order() {
+    let text = page(
+        &folder("page-timeline"),
+        "timeline",
+        "verify corpora/histories/register-read-goes-back.jsonl",
+    );
+    for shown in [
+        "The longest valid order has 3 operations.",
+        "✗ cannot come next",
+    ] {
+        assert!(text.contains(shown), "{shown}");
+    }
 }
 
 #[test]
@@ -250,7 +313,7 @@ fn a_picture_has_lanes_messages_faults_and_reasons() {
         .iter()
         .filter_map(|bar| Some((bar.number?, bar.expected.as_deref()?)))
         .collect();
-    assert_eq!(wrong, [(3, "have 4970 beside 1")]);
+    assert_eq!(wrong, [(3, "have both 4970 and 1")]);
     let kinds: Vec<&str> = picture.spans.iter().map(|span| span.kind.name()).collect();
     assert_eq!(kinds, ["partition", "crash"]);
     assert_eq!(picture.spans[0].kind, SpanKind::Partition(vec![(2, 3)]));
@@ -300,7 +363,10 @@ fn a_cycle_of_steps_is_marked_as_one() {
         .iter()
         .map(|relation| (relation.told(), relation.in_cycle))
         .collect();
-    let told = ["1 read what 2 wrote", "1 is before 2 in real time"];
+    let told = [
+        "step 1 read what step 2 wrote",
+        "step 1 precedes step 2 in real time",
+    ];
     assert_eq!(relations, told.map(|told| (told.to_owned(), true)));
 }
 

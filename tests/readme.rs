@@ -10,13 +10,15 @@ use std::{
 /// The pages of the repository.
 fn pages() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let folders = ["", "docs", "corpora", "examples/nodes"];
+    let folders = ["", "corpora", "examples/nodes"];
     let files = folders.map(|folder| fs::read_dir(root.join(folder)).unwrap());
     let files = files.into_iter().flatten().map(|file| file.unwrap().path());
     let mut pages: Vec<_> = files
         .filter(|file| file.extension() == Some("md".as_ref()))
         .collect();
+    pages.extend(crate::support::manual());
     pages.sort();
+    pages.dedup();
     pages
 }
 
@@ -77,5 +79,22 @@ fn the_readme_leads_to_every_page() {
         let name = page.strip_prefix(root).unwrap().to_str().unwrap();
         let own = name == "README.md" || name.starts_with("examples/");
         assert!(own || readme.contains(&format!("]({name})")), "{name}");
+    }
+}
+
+#[test]
+fn hand_written_pages_are_short() {
+    let exempt = [
+        "models/siblings.md",
+        "reference/messages.md",
+        "reference/findings.md",
+    ];
+    for page in crate::support::manual() {
+        let lines = fs::read_to_string(&page).unwrap().lines().count();
+        assert!(
+            lines <= 250 || exempt.iter().any(|name| page.ends_with(name)),
+            "{} has {lines} lines",
+            page.display()
+        );
     }
 }

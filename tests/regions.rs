@@ -41,11 +41,11 @@ fn correct_stores_keep_their_levels_and_use_every_mechanism() {
         let faults = if nodes > 1 { ALL_FAULTS } else { "crash" };
         let said = run(
             &folder,
-            &format!("check --store {store} --seed 1 --runs 60 --nodes {nodes} --faults {faults}"),
+            &format!("check --store {store} --seed 1 --runs 60 --nodes {nodes} --faults {faults} --verbose"),
         )
         .expect(0, &["60 valid"]);
         assert!(
-            (store, nodes) != ("raft:occ", 3) || !said.stdout.contains("not seen"),
+            (store, nodes) != ("raft:occ", 3) || !said.stdout.contains("warning"),
             "{said:?}"
         );
     }
@@ -374,7 +374,7 @@ fn each_scene_shows_what_it_tells() {
             ("past", &["price = 25", "below 200"]),
             (
                 "write-skew",
-                &["VALID (claim snapshot-isolation)", "(write skew)"],
+                &["VALID (claim snapshot-isolation)", "Write skew: "],
             ),
             (
                 "split",

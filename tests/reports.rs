@@ -98,7 +98,7 @@ fn a_proof_of_few_operations_fits_the_screen_with_its_outcome_and_its_place() {
         let store = format!("faulty:{}", flaw.name());
         let command = format!("sibcheck check --store {store} --seed 4 --shrink-for 300ms");
         let report = printed(flaw.name(), &command, "");
-        let (_, proof) = report.split_once("\n\nVIOLATED: ").unwrap();
+        let (_, proof) = report.rsplit_once("\n\n").unwrap();
         let (proof, _) = proof.split_once("exit code 1").unwrap();
         // On a busy machine, shrinking may end before the run is small.
         let shrunk = proof.split_once(" operations to ");
@@ -108,11 +108,11 @@ fn a_proof_of_few_operations_fits_the_screen_with_its_outcome_and_its_place() {
             small += 1;
         }
         assert!(
-            proof.contains(" saved in sibcheck-results/faulty-"),
+            proof.contains("  report      sibcheck-results/faulty-"),
             "{proof}"
         );
         // Text that users copy is not wrapped.
-        let whole = |line: &&str| line.contains(": sibcheck ") || line.contains(" saved in ");
+        let whole = |line: &&str| line.contains(" sibcheck ") || line.contains("report.html");
         for line in report.lines().filter(|line| !whole(line)) {
             assert!(line.chars().count() <= COLUMNS, "{line}");
         }
@@ -121,12 +121,12 @@ fn a_proof_of_few_operations_fits_the_screen_with_its_outcome_and_its_place() {
 }
 
 #[test]
-fn a_clean_check_is_told_in_ten_lines() {
+fn a_clean_check_is_told_in_six_lines() {
     for store in ["versioned", "dotted"] {
         let command = format!("sibcheck check --store {store} --seed 5 --runs 40");
         let report = printed(store, &command, "");
         let told = report.strip_suffix("exit code 0\n").unwrap();
-        assert!(height(told) <= 11, "{told}");
+        assert!(height(told) <= 6, "{told}");
         assert!(told.contains("--verbose"), "{told}");
     }
 }

@@ -60,7 +60,7 @@ fn a_write_skew_is_shrunk_saved_drawn_and_replayed() {
         1,
         &[
             "G2-item",
-            "(write skew)",
+            "Write skew: ",
             "from 100 operations to 2",
             "--max-txn-length 6",
         ],

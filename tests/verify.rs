@@ -37,7 +37,7 @@ fn every_format_is_found_out_and_judged() {
             1,
             &[
                 "VIOLATED (claim linearizable)",
-                "which had been replaced",
+                "Stale read: ",
                 "Jepsen EDN",
                 "not checked: failed compare-and-sets",
             ][..],

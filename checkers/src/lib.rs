@@ -19,9 +19,8 @@
 //! let verdict = judge(&history, Claim::Eventual)?;
 //! assert_eq!(verdict.outcome, Outcome::Violated);
 //! assert_eq!(
-//!     verdict.violations[0].sentence(&history),
-//!     "the final read by c3 at n2 should have returned \"a\" beside \"b\": \"a\", written by c1 at n1 and \
-//!      acknowledged at 5 ns, and \"b\", written by c2 at n2, are concurrent, so neither may replace the other"
+//!     verdict.violations[0].explanation(&history).to_string(),
+//!     "Dropped sibling: \"a\" and \"b\" were written concurrently to key x, but the final read at n2 returns only \"b\"."
 //! );
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```

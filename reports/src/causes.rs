@@ -8,11 +8,11 @@ use sibcheck_simulator::runner::{RETRIED_WRITES, Run};
 pub fn causes(run: &Run) -> impl Iterator<Item = String> {
     run.situations.iter().filter_map(|&(situation, times)| match situation {
         STALE_SEQ_KV => Some(format!(
-            "seq-kv returned an old value to {} in this run. It may, until the same node changes some key.",
+            "seq-kv returned an old value to {} in this run. That is allowed until the same node writes to some key.",
             count(times, "request")
         )),
         STALE_LWW_KV => Some(format!(
-            "lww-kv returned an old value to {} in this run. It may at any time, even to a cas.",
+            "lww-kv returned an old value to {} in this run. That is always allowed, even for a cas.",
             count(times, "request")
         )),
         RETRIED_WRITES => Some(format!(

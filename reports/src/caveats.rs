@@ -89,7 +89,7 @@ fn few_runs(checked: &Checked) -> Vec<String> {
             .filter(|rung| few(rung.held))
             .map(|rung| {
                 format!(
-                    "only {} on the rung of {}",
+                    "only {} at the fault level {}",
                     count(rung.held, "run"),
                     rung.name
                 )

@@ -12,7 +12,6 @@ use sibcheck_checkers::{
     import::Remark,
     judged::Violated,
     outside::{Outside, OutsideLines, path},
-    shown,
 };
 use sibcheck_simulator::protocol::{Compared, Difference};
 use std::sync::Arc;
@@ -123,15 +122,13 @@ fn levels(levels: Option<Levels>) -> impl Iterator<Item = Property> {
 
 /// A violation as text: a sentence, the operations that prove it, and their relations.
 fn describe(violation: &Violated<'_>) -> String {
-    let key = shown::key(violation.key.as_str());
-    let timeline = violation.timeline();
-    let about = match violation.anomaly {
-        anomaly if anomaly == violation.invariant.into() => format!("key {key}"),
-        anomaly => anomaly.to_string(),
-    };
-    let mut lines = vec![format!("{about}: {}", violation.sentence())];
+    let (explanation, timeline) = (violation.explanation(), violation.timeline());
+    let mut lines = vec![explanation.to_string()];
+    lines.extend(explanation.details);
     lines.extend(timeline.moments.iter().map(Moment::line));
     lines.extend(Some(timeline.links).filter(|links| !links.is_empty()));
+    let cause = explanation.kind.usual_cause;
+    lines.extend((!cause.is_empty()).then(|| format!("Usual cause: {cause}")));
     lines.join("\n")
 }
 

@@ -25,7 +25,7 @@ pub fn kept_by_both(first: &dyn AnyJudged, shrunk: &dyn AnyJudged) -> Option<Str
             claims.push(*kept);
         }
     }
-    sentence(&claims, "the run that showed this first")
+    sentence(&claims, "the first failing run")
 }
 
 fn sentence(claims: &[(Claim, &str)], which: &str) -> Option<String> {
@@ -35,7 +35,7 @@ fn sentence(claims: &[(Claim, &str)], which: &str) -> Option<String> {
         .map(|(claim, summary)| format!("{claim} ({summary})"))
         .collect();
     Some(format!(
-        "{which} keeps a weaker claim: {}; to check for it: --claim {first}",
+        "{which} satisfies a weaker claim: {}; check that with --claim {first}",
         told.join(" and ")
     ))
 }

@@ -5,7 +5,6 @@ use sibcheck_checkers::{
     AnyJudged, Object, Outcome,
     by_claim::ByClaim,
     outside::{Outside, OutsideLines, path},
-    shown,
 };
 
 use crate::exit::Exit;
@@ -114,14 +113,8 @@ fn claim(name: &str, levels: Option<Levels>) -> String {
 /// The first violation in a sentence.
 fn headline(judged: &dyn AnyJudged) -> Option<String> {
     let violations = judged.violations();
-    let first = violations.first()?;
-    let key = shown::key(first.key.as_str());
-    let of_key = if first.is_of_a_key() {
-        format!(", key {key}")
-    } else {
-        String::new()
-    };
-    Some(format!("{}{of_key}: {}", first.anomaly, first.sentence()))
+    let lead = violations.get(judged.lead())?;
+    Some(format!("{} ({})", lead.explanation(), lead.anomaly))
 }
 
 fn check(checked: &Checked, report: &Report) -> Item {

@@ -10,13 +10,16 @@
 #[cfg(feature = "stores")]
 pub use crate::compat::runner::*;
 
-use std::{collections::BTreeMap, fmt::Write as _};
+mod trace;
+
+pub use trace::Trace;
+
+use std::collections::BTreeMap;
 
 use compact_str::format_compact;
-use serde_json::Value as Json;
 use sibcheck_checkers_core::{
     Claim, Object,
-    history::{self, Action, Header, History, Name, OpId, Operation, Party, Status},
+    history::{self, Action, Header, History, OpId, Operation, Party, Status},
 };
 use sibcheck_stores::{Change, Load, Store};
 
@@ -24,8 +27,8 @@ use crate::{
     nodes::{Grace, InProcess, Next, Nodes, Output, Progress, Serves},
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
-        self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Happening, Nanos,
-        Purpose, Random, Simulation, Traced, Traffic,
+        self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Nanos, Purpose,
+        Random, Simulation, Traffic,
     },
     workloads::{
         Act, Call, Clients, Heard, Invocation, Request, RetryTarget, RunSetup, Workload, calls,
@@ -87,6 +90,9 @@ pub fn drive<W: Workload, N: Nodes<W>>(plan: &Plan, nodes: &mut N) -> Recorded<W
     runner.finish()
 }
 
+/// Traces of longer plans have no states of nodes, since each event costs the size of a node's state.
+const MAX_OPERATIONS_WITH_STATES: usize = 300;
+
 /// Runs a plan on nodes of type `N`, configured for a built-in store. The trace is empty unless `traced`.
 pub fn drive_store<W: Workload, N: Serves<W>>(
     store: Store,
@@ -95,6 +101,9 @@ pub fn drive_store<W: Workload, N: Serves<W>>(
 ) -> (Recorded<W::Object>, String) {
     let nodes = &mut InProcess::<W, N>::of_store(store, plan);
     if traced {
+        if plan.operations() <= MAX_OPERATIONS_WITH_STATES {
+            nodes.record_states();
+        }
         drive_traced(plan, nodes)
     } else {
         (drive(plan, nodes), String::new())
@@ -136,66 +145,6 @@ pub fn drive_recorded<W: Workload, N: Nodes<W>>(
     runner.run();
     let trace = Trace(runner.simulation.take_trace());
     (runner.finish(), trace)
-}
-
-/// A trace of all messages, and of all starts and stops of nodes.
-#[derive(Clone, Debug)]
-pub struct Trace<M>(Vec<Traced<M>>);
-
-impl<M: Clone> Trace<M> {
-    /// Formats the trace as one JSON object per line. The names and the nodes must be those of the run.
-    pub fn text<W: Workload>(
-        &self,
-        (clients, names): (&[Name], &[Name]),
-        nodes: &impl Nodes<W, Message = M>,
-    ) -> String {
-        let name = |address: Address| {
-            let name = match address {
-                Address::Client(identity) => &clients[identity as usize],
-                Address::Node(node) => &names[node as usize],
-            };
-            Json::from(name.as_str())
-        };
-        let mut text = String::new();
-        for Traced { at, what } in &self.0 {
-            let (event, node) = match what {
-                Happening::Message {
-                    fate,
-                    number,
-                    from,
-                    to,
-                    message,
-                } => {
-                    let how = fate.how();
-                    let how = how.map_or(String::new(), |how| format!(r#","how":"{how}""#));
-                    let number =
-                        number.map_or(String::new(), |number| format!(r#","number":{number}"#));
-                    // Writing to a string cannot fail.
-                    let _ = writeln!(
-                        text,
-                        r#"{{"ns":{},"event":"{}"{how},"from":{},"to":{}{number},"message":{}}}"#,
-                        at.0,
-                        fate.name(),
-                        name(*from),
-                        name(*to),
-                        nodes.shown(message)
-                    );
-                    continue;
-                }
-                Happening::Death(node, death) => (death.name().name(), node),
-                Happening::Stop(node) => ("stop", node),
-                Happening::Restart(node) => ("restart", node),
-                Happening::Pause(node) => ("pause", node),
-                Happening::Resume(node) => ("resume", node),
-                Happening::Clock(node) => ("clock", node),
-                Happening::Leave(node) => ("leave", node),
-                Happening::Join(node) => ("join", node),
-            };
-            let node = name(Address::Node(*node));
-            let _ = writeln!(text, r#"{{"ns":{},"event":"{event}","node":{node}}}"#, at.0);
-        }
-        text
-    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -21,6 +21,9 @@ use super::{
 /// The number of runs for each store, unless the command line gives one.
 const RUNS: u64 = 2_000;
 
+/// The stores that are checked if the command line names none.
+const DEFAULT_STORES: [&str; 4] = ["versioned", "dotted", "dynamo", "raft"];
+
 pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
     let Some(command_line) = &arguments.bin else {
         return check_stores(arguments);
@@ -29,9 +32,23 @@ pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
     tell(&report, &arguments.format, arguments.verbose)
 }
 
+/// The stores of [`DEFAULT_STORES`] that the options apply to. The fully replicated ones are always checked; the others
+/// make other promises, and cannot take every cluster size or fault.
+fn default_stores(arguments: &Arguments) -> Vec<Store> {
+    let has_claim = arguments.claim.is_some() || arguments.replica_monotonic;
+    let all = DEFAULT_STORES
+        .into_iter()
+        .filter_map(|name| name.parse::<Store>().ok());
+    all.filter(|store| {
+        StoreName::CORRECT.contains(&store.base())
+            || !has_claim && shape_of_store(arguments, *store).is_ok()
+    })
+    .collect()
+}
+
 fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
     let stores = match arguments.store.as_slice() {
-        [] => &StoreName::CORRECT.map(Store::from),
+        [] => &default_stores(arguments),
         named => named,
     };
     let shapes = stores.iter().map(|&store| shape_of_store(arguments, store));
@@ -41,7 +58,8 @@ fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
     let seed = arguments.seed.unwrap_or_else(fresh_seed);
     let listening = listen()?;
     let mut named = String::new();
-    for store in &arguments.store {
+    let is_implied = arguments.store.is_empty() && stores.len() == DEFAULT_STORES.len();
+    for store in stores.iter().filter(|_| !is_implied) {
         // Writing to a string cannot fail.
         let _ = write!(named, " --store {store}");
     }

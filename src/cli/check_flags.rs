@@ -31,68 +31,70 @@ use super::{
 /// The most operations in a run.
 pub(super) const MOST_OPERATIONS: u32 = 100_000;
 
-/// Run concurrent clients against a store under faults and judge what they saw
+/// Run clients against a store under faults, and check what they observe
 #[derive(Debug, Args)]
 // What only says something about a program.
 #[command(group = ArgGroup::new("program").multiple(true).requires("bin").conflicts_with("store"))]
 #[command(after_help = "\
+Example: sibcheck check --bin 'python3 node.py' --nodes 3 --faults partition")]
+#[command(after_long_help = "\
 Examples:
-  sibcheck check                                     both reference stores, a fresh seed
+  sibcheck check                                     the reference stores
   sibcheck check --seed 7 --runs 10000               more runs, repeatable
   sibcheck check --store dotted --nodes 5 --faults partition,crash
   sibcheck check --store versioned --nodes 1         one node: claim linearizable
   sibcheck check --bin 'python3 node.py' --nodes 3
-  sibcheck check --store faulty:last-writer-wins     a planted bug (more: docs/reference-store.md)")]
+  sibcheck check --store faulty:last-writer-wins     a planted bug")]
 #[expect(
     clippy::struct_excessive_bools,
     reason = "each is a flag of the command line"
 )]
 pub(super) struct Arguments {
     #[arg(long, value_name = "NAME", value_hint = ValueHint::Other, help = format!(
-        "The store, may be given several times: {} [default: versioned and dotted]", lists::stores()
+        "A built-in store; may be repeated: {} [default: versioned, dotted, dynamo and raft; the last two only if the other options suit them]", lists::stores()
     ))]
     pub(super) store: Vec<Store>,
 
-    /// Check this program instead of a store inside: its command line, as a shell would split it
+    /// The node program to check: its command line, as a shell would split it
     #[arg(long, value_name = "COMMAND", conflicts_with = "store")]
     pub(super) bin: Option<String>,
 
     #[arg(long, group = "program", value_name = "NAME|FILE", help = lists::dialects())]
     pub(super) dialect: Option<GivenDialect>,
 
-    /// Whose time passes for the program. lockstep: ours; it runs until it rests, and its own clock
-    /// is left alone. virtual: ours, for its clocks and timers, too (Linux on x86-64). real: the
-    /// machine's. auto: virtual for a program that does something by itself, else lockstep
+    /// How time passes for the program. lockstep: it runs until it is idle, and its clock is left alone. virtual: its
+    /// clocks and timers follow the simulation (Linux on x86-64). real: the machine's time. auto: virtual if the
+    /// program has timers, else lockstep
     #[arg(long, group = "program", default_value_t)]
     pub(super) time: GivenTime,
 
-    /// How often the program does something by itself, as in 200ms: runs are made long enough for
-    /// it [default: found out where time is virtual]
+    /// The period of the program's timers, as in 200ms; runs are made long enough for it [default: measured in
+    /// virtual time]
     #[arg(long, group = "program", value_name = "TIME")]
     pub(super) period: Option<GivenPeriod>,
 
-    /// How long the program's nodes need to go on without their leader, as in 300ms: faults hit the leader
-    /// and last longer than that [default: found out where time is virtual]
+    /// How long the program takes to replace a leader, as in 300ms; faults then hit the leader and last longer
+    /// [default: measured in virtual time]
     #[arg(long, group = "program", value_name = "TIME")]
     pub(super) recovery: Option<GivenPeriod>,
 
-    /// Who is beside whom, for a program whose nodes are told: grid, line, total, tree2, tree3 or tree4
+    /// The neighbours in the topology message: grid, line, total, tree2, tree3 or tree4
     #[arg(long, group = "program", default_value_t)]
     pub(super) topology: Topology,
 
-    /// How long messages between nodes take, as in 100ms [default: drawn for each run]
+    /// The latency between nodes, as in 100ms [default: random for each run]
     #[arg(long, value_name = "TIME")]
     pub(super) latency: Option<GivenPeriod>,
 
-    /// How their latencies lie around --latency: constant, uniform from nothing to twice as much, or exponential
+    /// The distribution around --latency: constant, uniform (from 0 to twice as much) or exponential
     #[arg(long, value_name = "NAME", requires = "latency", default_value_t)]
     pub(super) latency_dist: Distribution,
 
-    /// How many requests all clients together make in a second [default: drawn for each run]
+    /// Requests per second of all clients together [default: random for each run]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pub(super) rate: Option<u32>,
 
-    /// How long clients go on in each run, in its own time, as in 20s: --rate gives the number of operations
+    /// The simulated length of each run, as in 20s; with --rate it gives the number of operations
     #[arg(long, value_name = "TIME", requires = "rate", conflicts_with = "ops")]
     pub(super) for_time: Option<humantime::Duration>,
 
@@ -113,36 +115,36 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "N", requires = "steady_for", value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) writes_per_key: Option<u32>,
 
-    /// Make every fourth value a text of this many bytes [default: values are short, some have 5000]
+    /// Make every fourth value a string of this many bytes [default: values are short, a few have 5000]
     #[arg(long, value_name = "BYTES", group = "program", value_parser = clap::value_parser!(u32).range(1..=900_000))]
     pub(super) big_values: Option<u32>,
 
-    /// Let clients now and then pass the context of another key, as one with a bug does: the program has to refuse
-    /// such a write, or replace nothing by it
+    /// Send some writes with the context of another key, as a buggy client does. The program must reject such a
+    /// write, or let it supersede nothing
     #[arg(long, group = "program")]
     pub(super) mix_contexts: bool,
 
-    /// What the program may cost at most, as in messages=20,median=400ms,longest=600ms: messages between nodes
-    /// for each request, and how long after its acknowledgement a value may be missing somewhere. With
-    /// availability=0.99, the fraction of requests that has to succeed
+    /// Fail above these costs, as in messages=20,median=400ms,longest=600ms: messages between nodes per request, and
+    /// the time until an acknowledged value is everywhere. availability=0.99 is the fraction of requests that must
+    /// succeed
     #[arg(long, value_name = "LIMITS", group = "program")]
     pub(super) limits: Option<Limits>,
 
-    /// The program's nodes hear from each other before they answer, as for a quorum: latencies are kept
-    /// well below the period [default: found out where time is virtual]
+    /// The program's nodes wait for peers before they respond, so latencies are kept well below --period [default:
+    /// detected in virtual time]
     #[arg(long, group = "program")]
     pub(super) agrees_first: bool,
 
-    /// How long the program may be silent, in real time, while a client waits for it
+    /// How long to wait for a silent program, in real milliseconds
     #[arg(long, value_name = "MS", group = "program", default_value_t = 500, value_parser = clap::value_parser!(u64).range(1..=600_000))]
     pub(super) patience_ms: u64,
 
-    /// How long a node of the program may take to answer its init, as in 30s
+    /// How long a node may take to respond to init, as in 30s
     #[arg(long, value_name = "TIME", group = "program", default_value = "10s")]
     pub(super) start_patience: humantime::Duration,
 
-    /// What the program's nodes are called: the first name, as in n0 or n1, a prefix, or a list [default: from n0
-    /// for Maelstrom's workloads and from n1 for stores, unless the program needs the other]
+    /// The node ids: the first one (n0 or n1), a prefix, or a list [default: from n0 for Maelstrom's workloads and
+    /// from n1 for stores, unless the program needs the other]
     #[arg(long, value_name = "NAMES", group = "program")]
     pub(super) node_names: Option<NodeNames>,
 
@@ -150,23 +152,21 @@ pub(super) struct Arguments {
     #[arg(long, group = "program")]
     pub(super) strict: bool,
 
-    /// The seed of the first run; run k has the seed SEED + k [default: a fresh one]
+    /// The seed of the first run; run k has the seed SEED + k [default: random]
     #[arg(long)]
     pub(super) seed: Option<u64>,
 
-    /// How many runs, one number for all or one for each: of each store [default: 2000], or of a
-    /// program on each rung of the ladder of faults [default: what takes ten seconds in
-    /// all, or 20 to 40 if nodes follow a leader]
+    /// The number of runs for each store [default: 2000], or for each fault level of a program [default: as many as
+    /// fit in 10 s, or in 20 to 40 s if nodes elect a leader]. One number for all, or a list
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) runs: Vec<u64>,
 
-    /// How long runs are made, as in 30s, 10m or 2h: what a run gives does not depend on it, only how
-    /// many there are. Stores, or rungs of the ladder, share the time
+    /// How long to check, as in 30s, 10m or 2h. It changes only the number of runs; stores or fault levels share the
+    /// time
     #[arg(long = "for", value_name = "DURATION", conflicts_with = "runs")]
     pub(super) duration: Option<humantime::Duration>,
 
-    /// Make only a part of the runs, as in 2/3 for the second third, while other machines make the others: `sibcheck
-    /// merge` puts their reports together
+    /// Do only a part of the runs, as in 2/3 for the second third; `sibcheck merge` combines the reports
     #[arg(
         long,
         value_name = "K/N",
@@ -177,13 +177,13 @@ pub(super) struct Arguments {
     )]
     pub(super) shard: Shard,
 
-    /// Client operations in each run [default: 100, or 200 for dynamo; for a program of which no size is
-    /// given, as many as its start is worth, and clients, keys and groups in proportion]
+    /// Client operations in each run [default: 100, or 200 for dynamo; for a program without any size option, more if
+    /// it starts slowly, with clients, keys and groups in proportion]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=i64::from(MOST_OPERATIONS)))]
     pub(super) ops: Option<u32>,
 
-    /// Nodes of the cluster [default: 3, or 5 for dynamo; 1 for linearizable, and, unless a claim or a fault between
-    /// nodes is named, for programs with echoes, with siblings, or with registers that they do not share]
+    /// The number of nodes [default: 3, or 5 for dynamo; 1 for --claim linearizable, and for programs with echoes,
+    /// siblings or unreplicated registers unless a claim or a network fault is given]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100))]
     pub(super) nodes: Option<u32>,
 
@@ -191,67 +191,62 @@ pub(super) struct Arguments {
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub(super) clients: Option<u32>,
 
-    /// Keys that they share [default: 3, or 6 for dynamo]
+    /// The number of keys [default: 3, or 6 for dynamo]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub(super) keys: Option<u32>,
 
-    /// Groups that clients and keys are dealt into: a client uses the keys of its own group only, so a run
-    /// of many groups is like as many small runs at once [default: 1]
+    /// Divide clients and keys into independent groups, so that one run acts as many small ones [default: 1]
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub(super) groups: Option<u32>,
 
     #[arg(long, value_name = "KINDS", value_delimiter = ',', help = lists::faults())]
     pub(super) faults: Vec<String>,
 
-    /// Hand a program all messages that come within two milliseconds at once, before it rests, so that
-    /// its handlers overlap: on a rung above all faults, or always with --no-ladder
+    /// Deliver all messages of two milliseconds at once, so that a program's handlers overlap: as a last fault level,
+    /// or always with --no-ladder
     #[arg(long, group = "program")]
     pub(super) bursts: bool,
 
-    /// Let a program meet all these faults in every run, without the ladder that leads to them
+    /// Inject all faults in every run of a program, instead of adding them level by level
     #[arg(long, group = "program")]
     pub(super) no_ladder: bool,
 
-    /// Kinds of keys and values that are not drawn, separated by commas; all leaves plain ones, none
-    /// nothing out, and cas leaves out compare-and-sets [default: none; for a program what a throw-away
-    /// cluster does not take]
+    /// Kinds of keys and values to omit, separated by commas; all leaves only plain ones, and cas omits
+    /// compare-and-set [default: none; for a program those that it rejects in a probe]
     #[arg(long, value_name = "KINDS")]
     pub(super) leave_out: Option<Kinds>,
 
-    #[arg(long, value_hint = ValueHint::Other, help = lists::claims_and_levels("What the store promises", "eventual, or linearizable for one node"))]
+    #[arg(long, value_hint = ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "eventual, or linearizable for one node"))]
     pub(super) claim: Option<Claimed>,
 
     /// The most micro-operations in a transaction [default: 4]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=i64::from(MAX_TXN_LENGTH)))]
     pub(super) max_txn_length: Option<u8>,
 
-    /// Also hold nodes to answer reads from their own state, and never to go backwards; the reference
-    /// stores do so unless they crash, for only what they acknowledge is durable
+    /// Also require that no node's reads go backwards. The reference stores keep this unless they crash
     #[arg(long)]
     pub(super) replica_monotonic: bool,
 
-    /// How long a finding is shrunk at most, such as 30s or 5m; 0s keeps it as it was found [default:
-    /// 10s, or up to 25s for a program that is slow]
+    /// The time limit for shrinking, as in 30s; 0s turns it off [default: 10s, or up to 25s for a slow program]
     #[arg(long, value_name = "TIME")]
     pub(super) shrink_for: Option<humantime::Duration>,
 
-    /// Every count, every violation with its sentence, and proofs in full length
+    /// Show all statistics, every violation, and proofs in full
     #[arg(long)]
     pub(super) verbose: bool,
 
     #[command(flatten)]
     pub(super) format: GivenFormat,
 
-    /// Where plan, history and verdict of a violation are saved
+    /// The folder in which violations are saved
     #[arg(long, value_name = "DIR", default_value = "sibcheck-results")]
     pub(super) results: PathBuf,
 
-    /// Save plan, history and verdict of each store's first run even when it violates nothing
+    /// Save plan, history and verdict of the first run even if it passes
     #[arg(long)]
     pub(super) save_first: bool,
 
-    /// Runs that go on at once; the result does not depend on it. In real time it is always one [default:
-    /// one for each processor]
+    /// Parallel runs; results do not depend on it. Always 1 in real time [default: the number of processors]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1_024))]
     pub(super) jobs: Option<u16>,
 }

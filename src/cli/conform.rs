@@ -30,7 +30,7 @@ use super::{
     Exit, Failure, bin, dialect::GivenDialect, format::GivenFormat, lists, signals::listen,
 };
 
-/// See whether a program does what every store of its dialect has to do
+/// Run a few fixed cases against a program, as a smoke test
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Without files a few operations are asked that every store of the dialect has to answer right, one
@@ -53,7 +53,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "NAME|FILE", conflicts_with = "files", help = lists::dialects())]
     dialect: Option<GivenDialect>,
 
-    /// How many nodes there are; clients have nodes of their own as far as there are enough
+    /// The number of nodes; clients are spread over them
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100), conflicts_with = "files")]
     nodes: u32,
 

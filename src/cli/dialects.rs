@@ -7,7 +7,7 @@ use crate::workloads::messages;
 
 use super::{Exit, Failure, output};
 
-/// Show the requests of each built-in dialect, and how a node has to answer them
+/// Show the requests and responses of the built-in dialects
 #[derive(Debug, Args)]
 #[command(after_help = "\
 A node reads one JSON object a line on stdin and writes one a line on stdout. The first is init.

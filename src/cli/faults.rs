@@ -112,7 +112,7 @@ pub(super) fn refuse_leaving(asked: &[String], dialect: &Dialect) -> Result<(), 
     if asked_by_name(asked).contains(&FaultName::Leave) && !says_how {
         return Err(Failure::usage(format!(
             "--faults leave: the dialect {} does not say how a node is told to leave; describe it under \
-             [members] in a file (docs/custom-dialects.md), or drop it",
+             [members] in a file (docs/reference/dialect-files.md), or drop it",
             Outside(dialect.name())
         )));
     }

@@ -15,7 +15,7 @@ use super::{Failure, output};
 /// The format on the command line.
 #[derive(Clone, Debug, Args)]
 pub(super) struct GivenFormat {
-    /// How the report is written
+    /// The report format
     #[arg(long, value_name = "FORMAT", default_value = FORMATS[0].name, value_parser = parser())]
     format: &'static Format,
 

@@ -33,7 +33,7 @@ pub(super) fn stores() -> String {
     let correct = Store::all().filter(|store| store.bug().is_none());
     let correct: Vec<_> = correct.map(|store| store.to_string()).collect();
     format!(
-        "{}, dynamo:N-R-W[-sloppy][-blocking][-background][-swim], raft:log, raft:lease, or faulty:NAME",
+        "{}, or another name that `sibcheck stores` lists",
         correct.join(", ")
     )
 }
@@ -42,8 +42,8 @@ pub(super) fn stores() -> String {
 pub(super) fn dialects() -> String {
     let dialects = list(Dialect::all().iter().map(Dialect::name));
     format!(
-        "How the program words reads and writes: {dialects}, or a file that describes it \
-         (docs/custom-dialects.md) [default: found out by asking]"
+        "The program's message schema: {dialects}, or a file that describes it \
+         (docs/reference/dialect-files.md) [default: detected]"
     )
 }
 
@@ -55,9 +55,9 @@ pub(super) fn faults() -> String {
         list(kinds.map(FaultName::name))
     };
     format!(
-        "Kinds of fault that may occur, separated by commas: {}, all (these; for dynamo also leave, for a \
-         program not client-loss), {}, or none [default: all; for a program reorder and partition]. A \
-         program meets them one after the other: none, then each in addition",
+        "Faults to inject, separated by commas: {}; all (those; for dynamo also leave, for a program not \
+         client-loss); {}; or none [default: all; for a program reorder and partition]. A program starts \
+         without faults, and each fault level adds one",
         names(false),
         names(true)
     )

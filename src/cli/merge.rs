@@ -10,7 +10,7 @@ use sibcheck_reports as reports;
 
 use super::{Exit, Failure, output};
 
-/// Put the JSON reports on all parts of a check or a replay together
+/// Combine the JSON reports of a sharded check or replay
 #[derive(Debug, Args)]
 #[command(after_help = "\
 The result is the report that one machine would have written, and so is the exit code.

@@ -3,6 +3,7 @@
 mod bin;
 mod check;
 mod check_flags;
+mod check_help;
 mod check_program;
 mod claimed;
 mod completions;
@@ -34,6 +35,7 @@ mod runs;
 mod shrinking;
 mod sighting;
 mod signals;
+mod stores;
 mod tasks;
 mod time;
 mod verify;
@@ -50,35 +52,34 @@ use format::{GivenFormat, tell_failure};
 
 pub use sibcheck_reports::exit::{Exit, Failure};
 
-/// Tells whether a replicated store that keeps siblings really keeps what was written to it.
+/// Checks replicated stores: siblings, clocks, sessions, linearizability, transactions, sets, counters, queues and logs.
 #[derive(Debug, Parser)]
 #[command(version, propagate_version = true, max_term_width = 100)]
+#[command(mut_subcommand("check", check_help::arrange))]
 #[command(after_help = "\
 Examples:
-  sibcheck check                                   check the reference stores
-  sibcheck check --store faulty:last-writer-wins   see a planted bug being caught
-  sibcheck check --bin ./my-node --dialect vc      check a program
-  sibcheck test -w broadcast --bin ./my-node       the same with Maelstrom's options
-  sibcheck conform --bin ./my-node --dialect vc    run the sample cases against it
-  sibcheck dialects                                show what a program has to answer
-  sibcheck node --store dotted                     serve a store on stdin/stdout
-  sibcheck verify history.jsonl                    judge a recorded history
-  sibcheck replay corpora/                         judge all saved cases
-  sibcheck generate register --broken              write a big history to judge
-  sibcheck generate siblings > history.jsonl       write a history for measuring
-  sibcheck ring --key k1                           show who owns a key of the store dynamo
-  sibcheck demo                                    watch that store lose nodes and no write
-  sibcheck demo --interactive                      play with it
+  sibcheck check                               check the reference stores
+  sibcheck check --store faulty:stale-leader   watch a planted bug being caught
+  sibcheck check --bin ./my-node --nodes 3     check your own program
+  sibcheck test -w broadcast --bin ./my-node   the same with Maelstrom's options
+  sibcheck verify history.edn                  check a recorded history
+  sibcheck replay corpora/                     rerun saved cases
 
-Exit codes: 0 all hold, 1 a violation, 2 wrong usage or a malformed file, 3 inconclusive,
-4 the node under test failed, 5 this program or the machine failed, 130 Ctrl-C, 143 SIGTERM.
-Of several the first counts of 1, 130 or 143, 4, 5, 2, 3, 0.")]
+Exit codes: 0 valid, 1 violation, 2 usage error or bad file, 3 inconclusive,
+4 a node failed, 5 sibcheck or the machine failed, 130 Ctrl-C, 143 SIGTERM.
+If several apply, the order of precedence is 1, 130 or 143, 4, 5, 2, 3, 0.")]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
 
     #[arg(help = "When to use colours; NO_COLOR is respected")]
-    #[arg(long, global = true, value_name = "WHEN", default_value = "auto")]
+    #[arg(
+        long,
+        global = true,
+        value_name = "WHEN",
+        default_value = "auto",
+        hide_short_help = true
+    )]
     color: Color,
 }
 
@@ -88,6 +89,7 @@ enum Command {
     Test(Box<maelstrom::Arguments>),
     Conform(conform::Arguments),
     Dialects(dialects::Arguments),
+    Stores(stores::Arguments),
     Node(node::Arguments),
     Verify(verify::Arguments),
     Generate(generate::Arguments),
@@ -109,6 +111,7 @@ impl Command {
             Self::Verify(arguments) => Some(arguments.format.clone()),
             Self::Replay(arguments) => Some(arguments.format.clone()),
             Self::Dialects(_)
+            | Self::Stores(_)
             | Self::Node(_)
             | Self::Generate(_)
             | Self::Merge(_)
@@ -185,6 +188,7 @@ pub fn main() -> Exit {
         Command::Test(arguments) => maelstrom::test(&arguments),
         Command::Conform(arguments) => conform::conform(&arguments),
         Command::Dialects(arguments) => dialects::dialects(&arguments),
+        Command::Stores(arguments) => stores::stores(&arguments),
         Command::Node(arguments) => node::node(&arguments),
         Command::Verify(arguments) => verify::verify(&arguments),
         Command::Generate(arguments) => generate::generate(&arguments),

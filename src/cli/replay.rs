@@ -27,7 +27,7 @@ use super::{
     signals::{Listening, listen},
 };
 
-/// Judge saved plans, histories, conformance cases and fuzz inputs
+/// Rerun saved plans, histories, cases and fuzz inputs
 #[derive(Debug, Args)]
 #[command(after_help = "\
 A case that names the verdict it expects must get it; any other must be valid.
@@ -56,8 +56,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "NAMES", requires = "bin", default_value_t)]
     node_names: NodeNames,
 
-    /// First shrink plans that fail: go on where an earlier check stopped. What comes of them is saved and judged
-    /// in their place
+    /// Shrink failing plans further, then save and check the results
     #[arg(long, requires = "bin")]
     shrink: bool,
 
@@ -79,8 +78,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "TIME", requires = "bin", default_value = "10s")]
     start_patience: humantime::Duration,
 
-    /// Judge only a part of the cases, as in 2/3 for the second third, while other machines judge the others: `sibcheck
-    /// merge` puts their reports together
+    /// Check only a part of the cases, as in 2/3 for the second third; `sibcheck merge` combines the reports
     #[arg(
         long,
         value_name = "K/N",

@@ -53,10 +53,8 @@ impl<'a> Sightings<'a> {
 
 /// The line that is printed as soon as something is found. `how` tells how to see it again.
 pub(super) fn found_line(subject: &str, judged: &CheckedRun, how: &str) -> String {
-    let (violations, gravest) = (judged.told.violations(), judged.gravest());
-    let found = violations
-        .iter()
-        .find(|violation| Some(violation.invariant) == gravest);
+    let violations = judged.told.violations();
+    let found = violations.get(judged.told.lead());
     let what = found.map_or("a node failed", |violation| violation.anomaly.name);
     let word = output::bold_red("VIOLATED");
     if judged.told.outcome() == Outcome::Violated {
@@ -143,7 +141,11 @@ fn write(
             let path = folder.join(file);
             path.exists() && !is_page(file) && !files::holds(&path, content).unwrap_or(false)
         };
-        if files.iter().any(differs) {
+        // A complete folder of another run gets no first sighting.
+        let is_foreign = found.first.is_some()
+            && folder.join("plan.json").exists()
+            && !folder.join(FIRST_SEEN).exists();
+        if is_foreign || files.iter().any(differs) {
             continue;
         }
         for (file, content) in &files {

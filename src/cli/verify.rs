@@ -32,7 +32,7 @@ use super::{
     run_folder::{RunFolder, text_beside},
 };
 
-/// Judge recorded histories
+/// Check recorded histories
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
 Examples:
@@ -48,30 +48,28 @@ Examples:
   sibcheck verify --object g-set history.edn              where nothing tells what it is about
   sibcheck verify --keyed yes history.txt                 values are pairs of a key and a value")]
 pub(super) struct Arguments {
-    /// The histories, - for standard input: of this project, of Jepsen in EDN or as a log, plain
-    /// JSON lines, or a table or JSON with a record for each operation; or result folders of Jepsen. The format is found out;
-    /// docs/history-format.md has them all
+    /// History files or Jepsen result folders; - is standard input. The format is detected: see
+    /// docs/reference/foreign-formats.md
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
 
-    #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims_and_levels("The claim to judge it by", "the one that the history names, or eventual"))]
+    #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "the one that the history names, or eventual"))]
     claim: Option<Claimed>,
 
-    /// Also hold nodes to answer reads from their own state, and never to go backwards
+    /// Also require that no node's reads go backwards
     #[arg(long)]
     pub(super) replica_monotonic: bool,
 
-    /// Judge by every claim: the strongest that hold, and the weakest that fail
+    /// Check every claim, and report the strongest that hold, and the weakest that fail
     #[arg(long, conflicts_with_all = ["claim", "replica_monotonic"])]
     pub(super) strongest: bool,
 
-    /// Whether values are pairs of a key and a value, as jepsen.independent has them [default: found
-    /// out from all events, or asked for]
+    /// Whether values are pairs of a key and a value, as jepsen.independent has them [default: detected]
     #[arg(long, value_enum)]
     keyed: Option<YesOrNo>,
 
-    /// What files of other tools are about, where nothing in them tells: register, unique-ids, broadcast, g-set,
-    /// g-counter, pn-counter, kafka or queue [default: found out]
+    /// The data type of a foreign file that does not show it: register, unique-ids, broadcast, g-set,
+    /// g-counter, pn-counter, kafka or queue [default: detected]
     #[arg(long, value_name = "NAME")]
     object: Option<import::Described>,
 
@@ -80,20 +78,20 @@ pub(super) struct Arguments {
     #[arg(long, value_enum)]
     tombstones: Option<Deleted>,
 
-    /// What registers of other tools' files hold at first, as JSON or as a word [default: what was
+    /// The initial value of registers in foreign files, as JSON or as a word [default: what was
     /// read before any write, or nothing]
     #[arg(long, value_name = "VALUE")]
     initial: Option<String>,
 
-    /// What a read found that returned null, or nil, in other tools' files
+    /// What a read of null or nil means in foreign files
     #[arg(long, value_enum, default_value = "absent")]
     null: Null,
 
-    /// How many steps a search on one register, or for an order of transactions, may take, some nanoseconds each
+    /// The step limit of a search on one register or over transactions; a step takes a few nanoseconds
     #[arg(long, value_name = "STEPS", default_value_t = Budget::default().steps)]
     budget_steps: u64,
 
-    /// How many bytes a search on one register may hold
+    /// The memory limit of a search on one register, in bytes
     #[arg(long, value_name = "BYTES", default_value_t = Budget::default().bytes)]
     budget_bytes: u64,
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use sibcheck_base::time::Nanos;
 use sibcheck_clocks::Actor;
 
-use super::{Load, Store, StoreName};
+use super::{Key, Load, Store, StoreName};
 
 /// Identifies a request. Whoever drives the node chooses it.
 pub type RequestId = u64;
@@ -134,6 +134,21 @@ pub trait StoreNode: Sized {
     /// How much work the node had since it started, by name, in the same order for every node.
     fn load(&self) -> Load {
         Load::default()
+    }
+
+    /// The type of a message, with which diagrams label its arrow.
+    fn message_type(_message: &Self::Message) -> Option<&'static str> {
+        None
+    }
+
+    /// What diagrams show of the node's state: the name of each part, and its state in a few words.
+    fn describe_state(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    /// For diagrams of sibling stores: each key with the response to a read of this replica alone.
+    fn local_reads(&self) -> Vec<(Key, Self::Answer)> {
+        Vec::new()
     }
 
     /// The size of a message on the wire in bytes, if the load is to include it. A simulation does not

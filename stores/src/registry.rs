@@ -20,6 +20,8 @@ use crate::{
 #[derive(Debug)]
 pub(crate) struct Row {
     pub(crate) name: &'static str,
+    /// What it is, in one line.
+    pub(crate) summary: &'static str,
     pub(crate) base: StoreName,
     pub(crate) bug: Option<PlantedBug>,
     /// Set for a control of the checker of transactions, which takes only sizes and faults from its base.
@@ -52,9 +54,10 @@ pub struct PlantedBug {
 }
 
 impl Row {
-    const fn correct(name: &'static str, base: StoreName) -> Self {
+    const fn correct(name: &'static str, base: StoreName, summary: &'static str) -> Self {
         Self {
             name,
+            summary,
             base,
             bug: None,
             isolation: None,
@@ -62,19 +65,23 @@ impl Row {
         }
     }
 
-    const fn transactional(name: &'static str, isolation: Isolation) -> Self {
+    const fn transactional(
+        name: &'static str,
+        isolation: Isolation,
+        summary: &'static str,
+    ) -> Self {
         Self {
             isolation: Some(isolation),
             dialect: Some("txn-list-append"),
-            ..Self::correct(name, Versioned)
+            ..Self::correct(name, Versioned, summary)
         }
     }
 
     /// The store `raft` with the clients of a dialect.
-    const fn speaking(name: &'static str, dialect: &'static str) -> Self {
+    const fn speaking(name: &'static str, dialect: &'static str, summary: &'static str) -> Self {
         Self {
             dialect: Some(dialect),
-            ..Self::correct(name, RaftTransactions)
+            ..Self::correct(name, RaftTransactions, summary)
         }
     }
 
@@ -106,6 +113,7 @@ impl Row {
     ) -> Self {
         Self {
             name,
+            summary,
             base,
             bug: Some(PlantedBug {
                 summary,
@@ -143,26 +151,62 @@ const TWO_SPARE_DISKS: Quorums = Quorums {
     ..quorums(5, 3, 3)
 };
 
-pub(crate) const OCC: Row = Row::speaking("raft:occ", "store-2pc-occ");
-const SNAPSHOTS: Row = Row::speaking("raft:snapshots", "store-2pc-snapshots");
-const REGIONS: Row = Row::speaking("raft:regions", "store-regions");
-const TWO_PHASES: Row = Row::speaking("raft:2pc", "store-2pc-transactions");
+pub(crate) const OCC: Row = Row::speaking(
+    "raft:occ",
+    "store-2pc-occ",
+    "raft with optimistic transactions",
+);
+const SNAPSHOTS: Row = Row::speaking(
+    "raft:snapshots",
+    "store-2pc-snapshots",
+    "raft with snapshot isolation",
+);
+const REGIONS: Row = Row::speaking(
+    "raft:regions",
+    "store-regions",
+    "raft with regions that split",
+);
+const TWO_PHASES: Row = Row::speaking(
+    "raft:2pc",
+    "store-2pc-transactions",
+    "raft with two-phase commit across regions",
+);
 
 /// The correct stores. Other quorums and ways to read are parsed from the name.
 pub(crate) static CORRECT: &[Row] = &[
-    Row::correct("versioned", Versioned),
-    Row::correct("dotted", Dotted),
-    Row::correct("dynamo", Dynamo(quorums(3, 2, 2))),
-    Row::correct("raft", Raft(Reads::Index)),
-    Row::correct("raft:transactions", RaftTransactions),
+    Row::correct("versioned", Versioned, "siblings with vector clocks"),
+    Row::correct("dotted", Dotted, "siblings with dotted version vectors"),
+    Row::correct(
+        "dynamo",
+        Dynamo(quorums(3, 2, 2)),
+        "ring, quorums, hinted handoff, read repair",
+    ),
+    Row::correct("raft", Raft(Reads::Index), "linearizable registers on Raft"),
+    Row::correct(
+        "raft:transactions",
+        RaftTransactions,
+        "raft with transactions of one request",
+    ),
     OCC,
     SNAPSHOTS,
-    Row::speaking("raft:mvcc", "store-mvcc"),
+    Row::speaking("raft:mvcc", "store-mvcc", "raft with reads at a timestamp"),
     REGIONS,
     TWO_PHASES,
-    Row::transactional("txn:read-committed", Isolation::ReadCommitted),
-    Row::transactional("txn:snapshot-isolation", Isolation::Snapshot),
-    Row::transactional("txn:serializable", Isolation::Serializable),
+    Row::transactional(
+        "txn:read-committed",
+        Isolation::ReadCommitted,
+        "one node, exactly read committed",
+    ),
+    Row::transactional(
+        "txn:snapshot-isolation",
+        Isolation::Snapshot,
+        "one node, exactly snapshot isolation",
+    ),
+    Row::transactional(
+        "txn:serializable",
+        Isolation::Serializable,
+        "one node, serializable",
+    ),
 ];
 
 /// The planted bugs. Add new ones at the end: the first rows correspond to the variants of the released `Flaw`.
@@ -205,7 +249,7 @@ pub(crate) static BUGS: &[Row] = &[
         Versioned,
         Replace(Step::ReconcileOneParent),
         Invariant::Dominance,
-        "joining siblings keeps one parent's clock only",
+        "resolving siblings keeps only one parent's clock",
     ),
     Row::bug(
         "faulty:ack-before-durable",
@@ -219,14 +263,14 @@ pub(crate) static BUGS: &[Row] = &[
         Dotted,
         Replace(Step::OverwriteOnMerge),
         Invariant::NoLostUpdate,
-        "a replica's message overwrites instead of merging",
+        "replication overwrites the local siblings instead of merging",
     ),
     Row::bug(
         "faulty:merge-equal-values",
         Dotted,
         Replace(Step::MergeEqualValues),
         Invariant::SiblingPreservation,
-        "siblings with equal values are taken for one",
+        "siblings with equal values are merged into one",
     ),
     Row::bug(
         "faulty:wall-clock-dots",
@@ -240,7 +284,7 @@ pub(crate) static BUGS: &[Row] = &[
         Dynamo(quorums(3, 2, 2)),
         Reconfigure(|rules| rules.enough = |wanted| wanted.saturating_sub(1)),
         Invariant::RegularReads,
-        "writes are acknowledged when one node less than asked for has them",
+        "writes are acknowledged after W - 1 replicas",
     ),
     // Quorums are sloppy (nodes other than a key's owners count), but the store promises that every read
     // sees every acknowledged write.
@@ -252,7 +296,7 @@ pub(crate) static BUGS: &[Row] = &[
         }),
         Nothing,
         Invariant::RegularReads,
-        "others than the owners count, although owners are promised",
+        "quorums count fallback nodes, although the store claims strict quorums",
     ),
     // Reads ask one node only, so the other owners do not hide what it lost.
     Row::bug(
@@ -260,21 +304,21 @@ pub(crate) static BUGS: &[Row] = &[
         Dynamo(quorums(3, 1, 1)),
         Replace(Step::OverwriteOnMerge),
         Invariant::NoLostUpdate,
-        "what a node sends replaces what another one has",
+        "read repair and replication overwrite instead of merging",
     ),
     Row::bug(
         "faulty:hint-in-memory",
         Dynamo(STAND_IN),
         Reconfigure(|rules| rules.hints = Hints::InMemory),
         Invariant::NoLostUpdate,
-        "what is kept for an owner is lost in a crash",
+        "hints are not durable, so a crash loses them",
     ),
     Row::bug(
         "faulty:hint-written-anew",
         Dynamo(STAND_IN),
         Reconfigure(|rules| rules.hints = Hints::WrittenAnew),
         Invariant::NoDuplicateSibling,
-        "what is kept for an owner gets another dot when it is handed off",
+        "hinted handoff gives a write a second dot",
     ),
     Row::bug(
         "faulty:actor-reused",
@@ -284,7 +328,7 @@ pub(crate) static BUGS: &[Row] = &[
             rules.names = Names::Kept;
         }),
         Invariant::ClockIdentity,
-        "a node that gets a key back begins again with the same dots",
+        "a node that gets a key back reuses its actor id and its dots",
     ),
     Row::bug(
         "faulty:counter-lost",
@@ -294,7 +338,7 @@ pub(crate) static BUGS: &[Row] = &[
             rules.names = Names::Kept;
         }),
         Invariant::ClockIdentity,
-        "others hear of a dot before the node that made it has it on storage",
+        "a dot is replicated before its counter is durable",
     ),
     // With a single owner, nodes with different members read and write different copies.
     Row::bug(
@@ -302,14 +346,14 @@ pub(crate) static BUGS: &[Row] = &[
         Dynamo(quorums(1, 1, 1)),
         Reconfigure(|rules| rules.views = Views::Disagreeing),
         Invariant::RegularReads,
-        "while nodes join or leave, each goes by the members of whom it has heard last",
+        "during a membership change, nodes use different rings",
     ),
     Row::bug(
         "faulty:reaped-early",
         Dynamo(quorums(3, 2, 2)),
         Reconfigure(|rules| rules.reaping = Reaping::Early),
         Invariant::RegularReads,
-        "nodes drop a tombstone without asking who lacks it",
+        "tombstones are reaped before all replicas have them",
     ),
     Row::bug(
         "faulty:disk-forgotten",
@@ -319,14 +363,14 @@ pub(crate) static BUGS: &[Row] = &[
             rules.names = Names::Kept;
         }),
         Invariant::ClockIdentity,
-        "a node that has lost its disk begins again with the same dots",
+        "a node that has lost its disk reuses its dots",
     ),
     Row::bug(
         "faulty:old-disk-trusted",
         Dynamo(TWO_SPARE_DISKS),
         Reconfigure(|rules| rules.names = Names::Kept),
         Invariant::ClockIdentity,
-        "a node that gets an old copy of its disk begins again with the same dots",
+        "a node that is restored from a backup reuses its dots",
     ),
     // All five nodes own every key, and each answers reads alone.
     Row::bug(
@@ -337,49 +381,49 @@ pub(crate) static BUGS: &[Row] = &[
         }),
         Reconfigure(|rules| rules.trees = Trees::WithoutTombstones),
         Invariant::Convergence,
-        "a delete leaves the tree that is compared as it was",
+        "deletes do not update the Merkle tree, so anti-entropy misses them",
     ),
     Row::bug(
         "faulty:stale-leader",
         Raft(Reads::Index),
         Omit(Safeguard::ReadIndex),
         Invariant::Linearizability,
-        "a leader reads its own state, although another one may have been elected",
+        "the leader serves reads without confirming that it still leads",
     ),
     Row::bug(
         "faulty:ack-before-commit",
         Raft(Reads::Index),
         Omit(Safeguard::CommitBeforeResponse),
         Invariant::Linearizability,
-        "a write is answered before a majority has it",
+        "a write is acknowledged before a majority has it",
     ),
     Row::bug(
         "faulty:entries-unsynced",
         Raft(Reads::Index),
         Omit(Safeguard::SyncBeforeSend),
         Invariant::Linearizability,
-        "nodes vote and acknowledge entries before that is on storage",
+        "votes and entries are acknowledged before they are synced",
     ),
     Row::bug(
         "faulty:term-without-entry",
         Raft(Reads::Index),
         Omit(Safeguard::NoOpAtTermStart),
         Invariant::Linearizability,
-        "a new leader reads before it knows what is committed",
+        "a new leader serves reads before it has committed an entry of its term",
     ),
     Row::bug(
         "faulty:copy-carried-out",
         Raft(Reads::Index),
         Omit(Safeguard::DeduplicateRequests),
         Invariant::Linearizability,
-        "a request that arrives twice is carried out twice",
+        "a duplicated request is applied twice",
     ),
     Row::bug(
         "faulty:double-vote",
         Raft(Reads::Index),
         Omit(Safeguard::NewDiskRejoins),
         Invariant::Linearizability,
-        "a node that has lost its disk votes again, and counts at once",
+        "a node that has lost its disk votes and counts at once",
     ),
     // A leader takes an entry of an earlier term for committed as soon as a majority has it (figure 8 of the Raft paper).
     Row::bug(
@@ -394,35 +438,35 @@ pub(crate) static BUGS: &[Row] = &[
         Raft(Reads::Index),
         Omit(Safeguard::SessionsInSnapshots),
         Invariant::Linearizability,
-        "who starts from a snapshot carries out copies of earlier requests",
+        "snapshots omit the deduplication table, so retried requests run twice",
     ),
     Row::bug(
         "faulty:retry-carried-out",
         Raft(Reads::Index),
         Omit(Safeguard::DeduplicateRetries),
         Invariant::Linearizability,
-        "a write that its client sends again through another node is carried out twice",
+        "a write that is retried at another node is applied twice",
     ),
     Row::bug(
         "faulty:long-lease",
         Raft(Reads::Lease),
         Omit(Safeguard::ShortLease),
         Invariant::Linearizability,
-        "a leader reads alone for longer than the others wait with an election",
+        "the leader's lease is longer than the election timeout",
     ),
     Row::bug(
         "faulty:follower-reads",
         Raft(Reads::Index),
         Omit(Safeguard::LeaderOnlyReads),
         Invariant::Linearizability,
-        "every node answers reads from what it has carried out so far",
+        "followers serve reads from their own state",
     ),
     Row::bug(
         "faulty:half-transaction",
         RaftTransactions,
         Omit(Safeguard::AtomicTransactions),
         Invariant::StrictSerializability,
-        "others come between the operations of a transaction",
+        "the operations of a transaction are not applied atomically",
     ),
     // The election restriction is section 5.4.1 of the Raft paper.
     Row::bug(

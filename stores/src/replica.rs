@@ -218,6 +218,20 @@ impl<T: MakeStore> StoreNode for Replica<T> {
         effects.push(Effect::Send(peer, ReplicaMessage::new(self.state(), true)));
         effects.push(Effect::SetTimer(self.anti_entropy, ANTI_ENTROPY));
     }
+
+    fn message_type(message: &MessageOf<T>) -> Option<&'static str> {
+        Some(if message.exchange {
+            "anti-entropy"
+        } else {
+            "replicate"
+        })
+    }
+
+    fn local_reads(&self) -> Vec<(Key, Self::Answer)> {
+        self.state()
+            .map(|(key, siblings)| (key, siblings.into_response()))
+            .collect()
+    }
 }
 
 impl<T: MakeStore> Replica<T> {

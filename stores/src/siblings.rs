@@ -8,7 +8,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use sibcheck_clocks::{Causality, DottedVersionVector, VectorClock};
 
-use super::Version;
+use super::{SiblingAnswer, Version};
 
 /// A value that may stand for a delete.
 pub trait MaybeTombstone {
@@ -138,6 +138,15 @@ impl<V, S> std::ops::Deref for Siblings<V, S> {
 }
 
 impl<V: Clone, S: Stamp> Siblings<V, S> {
+    /// The response to a read that returns these siblings and no context.
+    pub(crate) const fn into_response(self) -> SiblingAnswer<V, S> {
+        SiblingAnswer::Siblings {
+            siblings: self,
+            context: Vec::new(),
+            told: None,
+        }
+    }
+
     /// These siblings and a new version, without those that it supersedes. O(siblings).
     #[must_use]
     pub fn with(&self, value: V, stamp: S) -> Self {

@@ -54,6 +54,11 @@ impl Store {
         self.profile.base()
     }
 
+    /// What it is, or what its planted bug does, in one line. Empty for a configuration without a row.
+    pub fn summary(self) -> &'static str {
+        self.row.map_or("", |row| row.summary)
+    }
+
     /// The planted bug, if there is one.
     pub fn bug(self) -> Option<PlantedBug> {
         self.row?.bug

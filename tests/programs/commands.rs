@@ -49,11 +49,15 @@ fn assert_repeats(folder: &Path, arguments: &[&str]) {
     let report = &sibcheck(folder, arguments);
     let json = sibcheck(folder, &[arguments, &["--format", "json"]].concat());
     let json: Json = serde_json::from_str(&json).unwrap();
-    let proof = report.lines().find(|line| line.starts_with("VIOLATED"));
+    let proof = report.lines().find(|line| line.starts_with("  violations"));
     let Some(proof) = proof else {
         panic!("nothing is violated:\n{report}");
     };
-    let invariant = proof.split([':', ',']).nth(1).unwrap().trim();
+    let invariant = proof["  violations".len()..]
+        .split(['(', ','])
+        .next()
+        .unwrap()
+        .trim();
     assert!(
         !report.contains("repeat with"),
         "one command is enough: {report}"
@@ -61,7 +65,7 @@ fn assert_repeats(folder: &Path, arguments: &[&str]) {
     for command in [
         json["command"].as_str().unwrap(),
         json["stores"][0]["violation"]["command"].as_str().unwrap(),
-        behind(report, "run it again: "),
+        behind(report, "  replay      "),
     ] {
         let again = paste(folder, command);
         let said = support::stdout(&again);

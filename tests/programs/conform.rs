@@ -133,7 +133,7 @@ fn wrong_stores_do_not_conform() {
         assert_eq!(code, Some(1), "{name} {flags:?}: {report}");
         assert!(report.contains(word), "{name}: {word:?}: {report}");
         // Only the first failure is written in full, since later ones usually follow from it.
-        assert_eq!(report.matches("what was said").count(), 1, "{report}");
+        assert_eq!(report.matches("messages").count(), 1, "{report}");
     });
 }
 

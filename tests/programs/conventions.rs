@@ -29,7 +29,7 @@ fn check(traits: &str, options: &str) -> Said {
         .chars()
         .filter(char::is_ascii_alphanumeric)
         .collect();
-    let mut line = format!("check --bin NODE --seed 1 {options}");
+    let mut line = format!("check --bin NODE --seed 1 --verbose {options}");
     for (option, value) in [
         ("--runs", "2"),
         ("--ops", "30"),
@@ -78,9 +78,14 @@ fn what_was_not_exercised_is_not_valid() {
             3,
             &["no write was acknowledged", "refused every write"],
         ),
-        ("ids", "--faults partition", 0, &["had nothing to act on"]),
+        (
+            "ids",
+            "--faults partition",
+            0,
+            &["network faults had no effect"],
+        ),
         // Its nodes talk only when a client reads.
-        ("counter", "--runs 4", 0, &["partitions held in"]),
+        ("counter", "--runs 4", 0, &["partitions passed"]),
     ]);
 }
 
@@ -162,7 +167,7 @@ fn envelopes_have_an_id_as_in_maelstrom() {
             "broadcast gossip needs-id",
             "--faults none",
             0,
-            &["which fire every 500ms"],
+            &["timers fire about every 500ms"],
         ),
         (
             "counter stores-total needs-id",
@@ -217,7 +222,7 @@ fn every_dialect_is_checked() {
             "echo+ids+broadcast same-ids",
             "",
             1,
-            &["VIOLATED: unique ids", "broadcast (--dialect broadcast)"],
+            &["violations  unique ids", "broadcast (--dialect broadcast)"],
         ),
         (
             "echo+ids",
@@ -292,7 +297,7 @@ fn a_saved_plan_is_replayed_with_its_names() {
     }
     let folder = empty_folder("conventions-replay");
     let check = "check --bin NODE --dialect kafka --seed 1 --ops 30 --shrink-for 0s";
-    run(&folder, check, "kafka leader=n0 first-key").expect(1, &["no lost update: the final poll"]);
+    run(&folder, check, "kafka leader=n0 first-key").expect(1, &["but the final poll"]);
     let replay = "replay --bin NODE sibcheck-results/program-seed-1/plan.json";
     run(&folder, replay, "kafka leader=n0 first-key").expect(1, &[]);
     run(&folder, replay, "kafka leader=n0").expect(0, &[]);
@@ -325,7 +330,7 @@ fn slow_nodes_get_their_time() {
             "broadcast gossip past-deadline processors",
             "--faults none",
             0,
-            &["every 500ms", "one processor"],
+            &["every 500ms"],
         ),
     ]);
     if have("python3") {
@@ -405,7 +410,7 @@ fn findings_name_their_causes() {
             "broadcast duplicates",
             "--faults none",
             1,
-            &["(Maelstrom does not check this)"],
+            &["Maelstrom does not check this."],
         ),
         (
             "registers crossed",
@@ -420,7 +425,7 @@ fn findings_name_their_causes() {
 fn a_weaker_claim_is_offered_only_if_the_shrunk_run_keeps_it() {
     let folder = empty_folder("conventions-weaker");
     let check = "check --store faulty:stale-leader --seed 11 --runs 1";
-    run(&folder, check, "").expect(1, &["to check for it: --claim eventual"]);
+    run(&folder, check, "").expect(1, &["check that with --claim eventual"]);
     let history = "sibcheck-results/faulty-stale-leader-seed-11/history.jsonl";
     for (claim, code) in [("eventual", 0), ("read-your-writes", 1)] {
         run(&folder, &format!("verify --claim {claim} {history}"), "").expect(code, &[]);

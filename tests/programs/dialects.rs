@@ -17,7 +17,7 @@ const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 impl Said {
     /// The part of the report that lists the tested invariants.
     fn tests_made(&self) -> &str {
-        let tests = self.stdout.split_once("tests made").unwrap().1;
+        let tests = self.stdout.split_once("checks by invariant").unwrap().1;
         let made = tests.split("not seen:").next().unwrap();
         made.split("\nseed ").next().unwrap()
     }
@@ -115,9 +115,9 @@ fn a_read_of_no_such_key_tells_the_dialect_and_that_there_is_nothing() {
 #[test]
 fn faulty_kv_stores_are_caught_by_default() {
     let stores = [
-        ("kv-drops", "--drop-sibling", "sibling preservation, key "),
-        ("kv-alters", "--alter-clock", "clock identity, key "),
-        ("kv-lies", "--refuse stale --lie", "no thin air, key "),
+        ("kv-drops", "--drop-sibling", "sibling preservation (key "),
+        ("kv-alters", "--alter-clock", "clock identity (key "),
+        ("kv-lies", "--refuse stale --lie", "no thin air (key "),
     ];
     of_each(&stores, |&(name, fault, word)| {
         let Some(bin) = node(&format!("kv_store.py {fault}")) else {
@@ -204,12 +204,12 @@ fn a_correct_mv_store_holds_alone_and_in_a_cluster() {
 #[test]
 fn faulty_mv_stores_are_caught() {
     let stores = [
-        ("mv-keeps", "--keep-old", "1", "linearizability, key "),
+        ("mv-keeps", "--keep-old", "1", "linearizability (key "),
         (
             "mv-loses",
             "--last-writer-wins",
             "3",
-            "no lost update, key ",
+            "no lost update (key ",
         ),
     ];
     of_each(&stores, |&(name, fault, nodes, word)| {
@@ -355,7 +355,7 @@ fn a_made_up_dialect_with_deletes_is_checked_and_its_plan_replayed_without_the_f
 
     place
         .check(&bad, &dialect)
-        .expect(1, &["sibling preservation, key "]);
+        .expect(1, &["sibling preservation (key "]);
     fs::remove_file(place.0.join("basket.toml")).unwrap();
     let plan = "sibcheck-results/program-seed-1/plan.json";
     place
@@ -491,7 +491,7 @@ fn a_program_of_no_dialect_is_told_what_was_tried() {
 
 #[test]
 fn the_guide_shows_the_described_dialect_as_it_is() {
-    let guide = fs::read_to_string(format!("{ROOT}/docs/custom-dialects.md")).unwrap();
+    let guide = fs::read_to_string(format!("{ROOT}/docs/reference/dialect-files.md")).unwrap();
     for file in ["basket.toml", "lease.toml"].map(file) {
         let described = fs::read_to_string(file).unwrap();
         assert!(guide.contains(&format!("```toml\n{described}```")));

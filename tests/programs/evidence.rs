@@ -89,7 +89,7 @@ fn faults_that_affect_nothing_are_not_held_against() {
         3,
         &[
             "program: UNKNOWN (claim eventual",
-            "no faults held in 2 runs",
+            "no faults passed 2 runs",
             "partitions not exercised in 2",
             "loss not exercised in 2",
             "loss: no message was affected by loss",
@@ -106,7 +106,7 @@ fn a_named_fault_that_affects_nothing_leaves_stores_inside_unknown_too() {
         run(&folder, &[&check[..], faults].concat())
     };
     let loss = ["--faults", "loss"];
-    one_run("1", &loss).expect(0, &["dotted: VALID", "faults 1 loss"]);
+    one_run("1", &loss).expect(0, &["dotted: VALID", "faults loss"]);
     // The plan of this seed has no loss.
     let none = [
         "dotted: UNKNOWN",
@@ -121,7 +121,7 @@ fn a_named_fault_that_affects_nothing_leaves_stores_inside_unknown_too() {
     let clock = [
         "dotted: UNKNOWN",
         "not tested no node used its clock while it was wrong",
-        "instead if the store reads no clock, leave clock out of --faults",
+        "hint if the store reads no clock, leave clock out of --faults",
     ];
     one_run("2", &["--faults", "clock"]).expect(3, &clock);
 }
@@ -152,7 +152,7 @@ fn a_race_that_does_not_come_back_is_reported_with_all_its_evidence() {
         1,
         &[
             "program: VIOLATED",
-            "failed again 0 of 5 times: timers, threads or randomness of its own",
+            "in 0 of 5 replays (the program is not deterministic)",
         ],
     );
     assert!(said.stderr.contains("VIOLATED ("), "{}", said.stderr);
@@ -181,8 +181,12 @@ fn an_end_of_a_node_that_explains_a_loss_is_part_of_its_proof() {
         let folder = folder(&format!("forgets-{fault}"));
         let flags = [&brief[..], &[*fault]].concat();
         let said = check(&folder, "gossip_store.py", &flags);
-        let said = said.expect(1, &["no lost update", "s n1 was ", "; it was back at "]);
-        assert!(!said.stdout.contains("takes no fault"), "{}", said.stdout);
+        let said = said.expect(1, &["no lost update", "s n1 ", "; it restarted at "]);
+        assert!(
+            !said.stdout.contains("without any fault"),
+            "{}",
+            said.stdout
+        );
     });
 }
 
@@ -337,7 +341,7 @@ fn an_interrupt_during_shrinking_keeps_the_smallest_within_a_moment() {
         1,
         &[
             "program: VIOLATED",
-            "saved in sibcheck-results/program-seed-1",
+            "sibcheck-results/program-seed-1/report.html",
         ],
     );
 }

@@ -52,7 +52,7 @@ fn maelstroms_workloads_are_found_out() {
         let brief = ["--nodes", "1", "--runs", "1", "--leave-out", "all"];
         let check = [&["check", "--bin", &bin][..], &brief].concat();
         let said = sibcheck(&format!("workloads-{workload}"), &check);
-        said.expect(0, &[&format!("(dialect {workload})")]);
+        said.expect(0, &[&format!("dialect {workload},")]);
     });
 }
 
@@ -86,7 +86,7 @@ for line in sys.stdin:
         "--runs",
         "1",
     ];
-    sibcheck("uncoded", &check).expect(0, &["(dialect echo)"]);
+    sibcheck("uncoded", &check).expect(0, &["dialect echo,"]);
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn a_program_that_dies_at_its_start_is_told_once_and_first() {
         let said = sibcheck("start", command);
         assert_eq!(said.code, Some(4), "{said:?}");
         assert_eq!(said.stdout.matches("ModuleNotFoundError").count(), 1);
-        assert!(!said.stdout.contains("not taken"), "{said:?}");
+        assert!(!said.stdout.contains("unsupported"), "{said:?}");
     }
 }
 
@@ -222,7 +222,15 @@ fn how_many_runs_and_nodes_there_are_is_said() {
     if have("python3") {
         let bin = node("gossip_store.py");
         let claimed = ["check", "--bin", &bin, "--seed", "1", "--claim", "eventual"];
-        let brief = ["--for", "1s", "--leave-out", "all", "--ops", "20"];
+        let brief = [
+            "--verbose",
+            "--for",
+            "1s",
+            "--leave-out",
+            "all",
+            "--ops",
+            "20",
+        ];
         let said = sibcheck("runs", &[&claimed[..], &brief].concat());
         assert_eq!(said.code, Some(0), "{said:?}");
         let told =
@@ -237,7 +245,7 @@ fn how_many_runs_and_nodes_there_are_is_said() {
 fn each_store_is_run_as_often_as_the_command_says() {
     let stores = ["--store", "versioned", "--store", "dotted"];
     let check = |flags: &[&str]| {
-        let all = [&["check", "--seed", "5"], &stores[..], flags].concat();
+        let all = [&["check", "--verbose", "--seed", "5"], &stores[..], flags].concat();
         sibcheck("each-store", &all)
     };
     let runs = |said: &Said| -> Vec<String> {

@@ -28,7 +28,7 @@ fn every_format_is_named_wherever_there_is_a_report() {
             assert!(help.contains(&row), "{command}: {help}");
         }
         assert!(
-            readme.contains(&format!("`--format {}`", format.name)),
+            readme.contains(&format!("`{}`", format.name)),
             "README.md does not name the format {}",
             format.name
         );

@@ -140,10 +140,13 @@ fn a_store_without_compare_and_set_is_checked_without_it() {
         ];
         let said = Said::by(&mut sibcheck(
             &folder,
-            &[&check[..], &["--runs", "4", "--ops", "60"]].concat(),
+            &[&check[..], &["--runs", "4", "--ops", "60", "--verbose"]].concat(),
         ));
         assert_eq!(said.code, Some(0), "{said:?}");
-        assert!(said.stdout.contains("not known   cas ("), "{said:?}");
+        assert!(
+            said.stdout.contains("unsupported the request cas ("),
+            "{said:?}"
+        );
         assert!(said.stdout.contains("--leave-out cas"), "{said:?}");
     }
 }
@@ -205,7 +208,7 @@ fn nodes_are_asked_with_their_peers_and_told_what_is_wrong() {
         ("owner", "3", 0, "dialect lin-kv"),
         ("duel", "3", 0, "dialect lin-kv"),
         ("heartbeat", "3", 4, "although it writes other messages"),
-        ("init_seqkv", "3", 1, "VIOLATED: exact sum: "),
+        ("init_seqkv", "3", 1, "violations  exact sum"),
         ("spin", "1", 0, "dialect g-set"),
         ("topology", "3", 0, "dialect broadcast"),
     ];

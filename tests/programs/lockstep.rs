@@ -77,7 +77,7 @@ fn a_correct_node_holds_and_its_dialect_is_found_out() {
     if !have("python3") {
         return;
     }
-    let output = check_python("small", SMALL_NODE, &["--runs", "3"]);
+    let output = check_python("small", SMALL_NODE, &["--runs", "3", "--verbose"]);
     let report = text(&output.stdout);
     assert_eq!(
         output.status.code(),
@@ -88,7 +88,7 @@ fn a_correct_node_holds_and_its_dialect_is_found_out() {
     for word in [
         "program: VALID (claim linearizable)",
         "python3 node.py (dialect vc)",
-        "no faults             held in 3 runs",
+        "no faults             passed 3 runs",
     ] {
         assert!(report.contains(word), "{word:?} is missing:\n{report}");
     }

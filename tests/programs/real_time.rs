@@ -66,7 +66,11 @@ fn a_correct_node_holds_in_real_time() {
         "import os\nif os.path.exists('data'): values = json.load(open('data'))",
     );
     let node = node.replace("        r.update(type=\"vc_write_ok\"", "        json.dump(values, open('new', 'w')); os.rename('new', 'data')\n        r.update(type=\"vc_write_ok\"");
-    let flags = [&flags[..], &["--nodes", "1", "--faults", faults]].concat();
+    let flags = [
+        &flags[..],
+        &["--nodes", "1", "--faults", faults, "--verbose"],
+    ]
+    .concat();
     let Some(Checked { output, report, .. }) = check("correct", &node, &flags) else {
         return;
     };
@@ -111,7 +115,15 @@ fn a_program_that_never_rests_is_judged_in_real_time_and_the_report_says_so() {
     let spin =
         "def spin():\n    while True: pass\nthreading.Thread(target=spin, daemon=True).start()";
     let node = NODE.replace("# BEFORE", spin);
-    let flags = ["--ops", "20", "--runs", "1", "--faults", "none"];
+    let flags = [
+        "--ops",
+        "20",
+        "--runs",
+        "1",
+        "--faults",
+        "none",
+        "--verbose",
+    ];
     let Some(Checked {
         output,
         report,

@@ -85,10 +85,7 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
         let check = [&check[..], &brief].concat();
         let (code, told) = said(&folder, &check);
         assert_eq!(code, Some(1), "{told}");
-        assert!(
-            told.contains("VIOLATED: linearizability, key 0: "),
-            "{told}"
-        );
+        assert!(told.contains("violations linearizability"), "{told}");
         let results = fs::read_dir(folder.join("sibcheck-results")).unwrap();
         let found = results.last().unwrap().unwrap().file_name();
         let saved = format!("sibcheck-results/{}", found.display());
@@ -108,7 +105,7 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
         let history = format!("{saved}/history.jsonl");
         let (code, told) = said(&folder, &["verify", &history]);
         assert_eq!(code, Some(1), "{told}");
-        assert!(told.contains("linearizability, key 0"), "{told}");
+        assert!(told.contains("linearizability (key 0)"), "{told}");
         let plan = format!("{saved}/plan.json");
         let (code, told) = said(&folder, &["replay", "--bin", &node, &plan]);
         assert_eq!(code, Some(1), "{told}");
@@ -124,21 +121,21 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
         (
             "",
             "linearizable",
-            "VIOLATED: linearizability",
-            "keeps a weaker claim: eventual",
+            "violations linearizability",
+            "satisfies a weaker claim: eventual",
         ),
         ("", "eventual", "VALID (claim eventual)", "for 3 invariants"),
         (
             " --no-stamps",
             "convergent",
-            "VIOLATED: convergence",
+            "violations convergence",
             "after all had settled",
         ),
         (
             " --larger",
             "eventual",
-            "VIOLATED: no lost update",
-            "keeps a weaker claim: convergent",
+            "violations no lost update",
+            "satisfies a weaker claim: convergent",
         ),
     ];
     of_each(&cases, |&(flag, claim, expected, also)| {
@@ -169,7 +166,7 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
         assert!(told.contains(expected) && told.contains(also), "{told}");
         assert_eq!(
             code,
-            Some(i32::from(expected.starts_with("VIOLATED"))),
+            Some(i32::from(expected.starts_with("violations"))),
             "{told}"
         );
     });
@@ -231,7 +228,7 @@ request = { type = "write", key = "${key}", value = "${value}" }
     let dialect = dialect.to_str().unwrap();
     for (flag, expected, code) in [
         ("", "VALID (claim bounded-staleness)", 0),
-        (" --stale", "VIOLATED: bounded staleness", 1),
+        (" --stale", "violations bounded staleness", 1),
     ] {
         let node = format!("{}{flag}", bin(PYTHON));
         let check = ["check", "--bin", &node, "--nodes", "3", "--seed", "1"];
@@ -263,7 +260,10 @@ fn nodes_that_do_not_talk_to_each_other_are_caught() {
         &["check", "--bin", &node, "--seed", "1", "--nodes", "3"],
     );
     assert_eq!(code, Some(1), "{told}");
-    assert!(told.contains("shrunk from 100 operations to 1 "), "{told}");
+    assert!(
+        told.contains("shrunk      from 100 operations to 1 "),
+        "{told}"
+    );
     let (code, told) = said(&folder, &["conform", "--bin", &node, "--nodes", "3"]);
     assert_eq!(code, Some(1), "{told}");
 }
@@ -376,7 +376,7 @@ fn habits_of_languages_are_no_faults() {
             "--seed",
             "1",
         ];
-        let check = [&check[..], &["--runs", "6"]].concat();
+        let check = [&check[..], &["--runs", "6", "--verbose"]].concat();
         let (code, told) = said(&folder, &check);
         assert_eq!(code, Some(exit), "{told}");
         for word in words {

@@ -30,7 +30,7 @@ fn older_values_are_no_older_than_asked_for() {
             "faulty:follower-reads",
             "store-follower-reads",
             1,
-            "VIOLATED: bounded staleness",
+            "violations  bounded staleness",
         ),
     ] {
         let bin = format!("{} node --store {store}", env!("CARGO_BIN_EXE_sibcheck"));

@@ -94,7 +94,7 @@ fn what_was_refused_or_cut_off_is_told() {
                 "--cut-big",
                 &big[..],
                 1,
-                &["it is only the beginning of what c"],
+                &["It is only the beginning of what c"],
             ),
         ],
         |(flag, arguments, code, words)| {
@@ -176,7 +176,11 @@ fn what_a_program_does_not_take_is_told_and_not_drawn() {
         assert_eq!(not_taken[kind], how, "{flag}");
         assert_eq!(store["left_out"], kind);
     }
-    let output = check("floats", "--round-floats", &["--seed", "1", "--runs", "3"]);
+    let output = check(
+        "floats",
+        "--round-floats",
+        &["--seed", "1", "--runs", "3", "--verbose"],
+    );
     let text = unwrapped(&output);
     let told = "fractions (returned 0.5 as 0), whole floats (returned 0.0 as 0)";
     assert!(text.contains(told), "{text}");
@@ -277,7 +281,7 @@ fn evidence_shows_what_was_confused_and_nothing_else_that_is_odd() {
         &["--seed", "1", "--runs", "60", "--faults", "none"],
     );
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(text.contains("key Å: "), "{text}");
+    assert!(text.contains("(key Å)"), "{text}");
     // Shrinking has made the values plain again, since the failure did not need unusual ones.
     let evidence = text.lines().filter(|line| line.contains(": write "));
     for line in evidence {

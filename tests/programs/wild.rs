@@ -133,7 +133,7 @@ fn what_can_be_understood_is_tolerated_and_counted_and_fails_when_strict() {
         ("storm", &VC, Deviation::NoReceiver),
     ];
     of_each(&habits, |(habit, flags, deviation)| {
-        let report = holds(habit, flags);
+        let report = holds(habit, &[flags, &["--verbose"][..]].concat());
         let told = format!("{} (n1 line ", deviation.name());
         let flat = report.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(flat.contains(&told), "{habit}: {told:?}:\n{report}");

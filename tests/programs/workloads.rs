@@ -68,7 +68,7 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         // In few runs, some faults may affect nothing.
         assert!(matches!(right.code, Some(0 | 3)), "{bin}: {right:?}");
         assert!(
-            right.stdout.contains(&format!("(dialect {dialect})")),
+            right.stdout.contains(&format!("dialect {dialect}")),
             "{right:?}"
         );
     });
@@ -93,7 +93,7 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         );
         assert_eq!(wrong.code, Some(1), "{bin} {mistake}: {wrong:?}");
         assert!(
-            wrong.stdout.contains(&format!("VIOLATED: {invariant}")),
+            wrong.stdout.contains(&format!("violations  {invariant}")),
             "{wrong:?}"
         );
     });
@@ -109,7 +109,7 @@ fn names_and_runs_are_counted_against_the_nodes_of_the_workload() {
     let check = ["check", "--bin", &bin, "--seed", "1", "--ops", "20"];
     let with = |more: &[&str]| Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()));
     let said = with(&["--node-names", "x,y,z", "--runs", "2,1,1"]);
-    assert!(said.stdout.contains("4 of 4: 4 valid"), "{said:?}");
+    assert!(said.stdout.contains("4 runs on 3 nodes"), "{said:?}");
     with(&["--node-names", "x,y"]).expect(2, &["2 names for 3 nodes"]);
     with(&["--runs", "1,1,1,1"]).expect(2, &["there are 3 rungs"]);
 }
@@ -188,7 +188,7 @@ fn a_finding_is_saved_verified_and_replayed() {
     assert_eq!(run(&check).code, Some(1));
     let saved = "sibcheck-results/program-seed-1";
     let history = format!("{saved}/history.jsonl");
-    run(&["verify", &history]).expect(1, &["no repeated element: "]);
+    run(&["verify", &history]).expect(1, &["violations  no repeated element"]);
     run(&["replay", &history]).expect(1, &[]);
     let plan = format!("{saved}/plan.json");
     run(&["replay", "--bin", &bin, &plan]).expect(1, &[]);
@@ -231,7 +231,7 @@ fn stronger_promises_are_tested_on_request() {
     let with = |more: &[&str]| Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()));
     let brief = ["--runs", "2", "--ops", "40", "--shrink-for", "0s"];
     with(&[&["--claim", "quorum", "--nodes", "3"], &brief[..]].concat())
-        .expect(1, &["VIOLATED: regular reads: "]);
+        .expect(1, &["violations  regular reads"]);
     with(&[&["--replica-monotonic"], &brief[..]].concat()).expect(0, &[]);
     with(&["--claim", "causal"]).expect(2, &["makes no sense"]);
 }
@@ -267,14 +267,14 @@ fn lost_requests_to_services_show_who_does_things_twice() {
         let all = [
             &check[..],
             &sized,
-            &["--time", "virtual", "--faults", faults],
+            &["--time", "virtual", "--faults", faults, "--verbose"],
         ]
         .concat();
         Said::by(&mut sibcheck(&folder, &all))
     };
-    check("", "service-loss").expect(0, &["silent services", "held in 4 runs"]);
+    check("", "service-loss").expect(0, &["silent services", "passed 4 runs"]);
     check("--twice", "none").expect(0, &[]);
-    let told = ["VIOLATED: exact sum: ", "and a service was lost"];
+    let told = ["violations  exact sum", "and a service was lost"];
     check("--twice", "service-loss").expect(1, &told);
     let store = ["check", "--store", "dotted", "--faults", "service-loss"];
     Said::by(&mut sibcheck(&folder, &store)).expect(2, &["asks no services"]);
@@ -331,9 +331,9 @@ fn programs_with_other_words_are_checked_by_a_file() {
             "--shrink-for",
             "0s",
         ];
-        run("check", &bin, &brief).expect(0, &[&format!("(dialect {kind})")]);
+        run("check", &bin, &brief).expect(0, &[&format!("dialect {kind}")]);
         run("conform", &bin, &[]).expect(0, &["passed"]);
         let wrong = format!("{bin} --lose");
-        run("check", &wrong, &brief).expect(1, &[&format!("VIOLATED: {invariant}: ")]);
+        run("check", &wrong, &brief).expect(1, &[&format!("violations  {invariant}")]);
     });
 }

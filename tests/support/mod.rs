@@ -234,3 +234,21 @@ pub(crate) fn of_each<T: Sync>(all: &[T], asked: impl Fn(&T) + Sync) {
         }
     });
 }
+
+/// The README and the pages of the manual.
+pub(crate) fn manual() -> Vec<PathBuf> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let (mut pages, mut folders) = (vec![root.join("README.md")], vec![root.join("docs")]);
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(folder).unwrap() {
+            let path = entry.unwrap().path();
+            if path.is_dir() {
+                folders.push(path);
+            } else if path.extension() == Some("md".as_ref()) {
+                pages.push(path);
+            }
+        }
+    }
+    pages.sort();
+    pages
+}

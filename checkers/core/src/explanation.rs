@@ -1,11 +1,8 @@
 //! Turns findings into sentences that use the names of the history.
 
-mod answers;
-mod clocks;
 mod expected;
 mod faults;
-mod replica;
-mod sessions;
+mod sibling_findings;
 mod siblings;
 mod timeline;
 
@@ -18,16 +15,18 @@ use serde_json::{Value as Json, json};
 
 use crate::{
     history::{
-        Action, Clock, History, Name, OpId, Operation, Read, ReportedClock, Sibling, Status,
-        TimeNs, Version, Write,
+        Action, Clock, History, OpId, Operation, Read, ReportedClock, Sibling, Status, TimeNs,
+        Version, Write,
     },
     object::{Numbers, Object},
     object_model::ObjectModel,
     relations::Link,
     shown,
-    verdict::{Finding, Reason, Step, Unknown, Verdict, Violation},
+    verdict::{Reason, Step, Unknown, Verdict, Violation},
 };
 
+pub(crate) use crate::finding_kinds as kinds;
+pub use crate::finding_kinds::{Explanation, FindingKind};
 pub use timeline::{Moment, Timeline, What};
 
 /// The largest number of siblings of one answer that are listed.
@@ -76,9 +75,14 @@ pub fn told_operations<A: Object>(history: &History<A>, operations: &[OpId]) -> 
 }
 
 impl<A: Object> Violation<A> {
-    /// One sentence: what should have been returned, and why.
+    /// The violation in one line. [`Violation::explanation`] has it as reports show it.
     pub fn sentence(&self, history: &History<A>) -> String {
         A::sentence(history, self)
+    }
+
+    /// The name of the anomaly, one sentence, details, and the usual cause.
+    pub fn explanation(&self, history: &History<A>) -> Explanation {
+        A::explain(history, self)
     }
 
     /// The links of the proof, sorted by the later operation and then by the earlier one.
@@ -98,10 +102,13 @@ impl<A: Object> Violation<A> {
     pub fn to_json(&self, history: &History<A>) -> Json {
         let evidence = self.evidence.iter().take(MOST_STEPS);
         let evidence: Vec<Step> = evidence.map(|op| Teller(history).step(*op)).collect();
+        let explanation = A::explain(history, self);
         let mut json = json!({
             "invariant": self.invariant,
             "key": history.key_name(self.key),
-            "sentence": self.sentence(history),
+            "sentence": explanation.to_string(),
+            "details": explanation.details,
+            "usual_cause": explanation.kind.usual_cause,
             "evidence": evidence,
             "evidence_left_out": self.evidence.len() - evidence.len(),
             "links": self.links(history),
@@ -241,116 +248,15 @@ impl<A: Object> Teller<'_, A> {
     /// `c1 at n2`
     fn who(&self, id: OpId) -> String {
         let op = &self.0.operations[id.at()];
-        let client = self.0.client_name(op.client);
+        let client = shown::client(self.0.client_name(op.client));
         match self.0.nodes.get(op.node as usize) {
             Some(node) => format!("{client} at {node}"),
-            None => client.to_string(),
+            None => client,
         }
     }
 }
 
 impl Teller<'_> {
-    /// A finding as a sentence. Each kind has a function in the file of its family.
-    fn finding(&self, finding: &Finding) -> String {
-        match *finding {
-            Finding::ThinAir {
-                read,
-                sibling,
-                origin,
-            } => self.thin_air(read, sibling, origin),
-            Finding::Duplicate {
-                read,
-                siblings: [first, _],
-            } => self.duplicate(read, first),
-            Finding::Dominated {
-                read,
-                superseded,
-                by,
-            } => self.dominated(read, superseded, by),
-            Finding::TooManySiblings { read, chains } => self.too_many_siblings(read, chains),
-            Finding::SiblingDropped {
-                read,
-                write,
-                seen_by,
-                beside,
-            } => self.sibling_dropped(read, write, seen_by, beside),
-            Finding::UpdateLost {
-                read,
-                write,
-                seen_by,
-                ignored,
-            } => self.update_lost(read, write, seen_by, ignored),
-            Finding::Resurrected {
-                read,
-                write,
-                by,
-                seen_by,
-            } => self.resurrected(read, write, by, seen_by),
-            Finding::Diverged {
-                reads,
-                ref difference,
-            } => self.diverged(reads, difference),
-            Finding::ClockNotAbove {
-                lower,
-                through,
-                upper,
-            } => self.clock_not_above(lower, through, upper),
-            Finding::FalseDominance { lower, upper } => self.false_dominance(lower, upper),
-            Finding::NotAdvanced { write } => self.not_advanced(write),
-            Finding::SharedVersion { writes } => self.shared_version(writes),
-            Finding::VersionChanged {
-                write,
-                known_from,
-                read,
-            } => self.version_changed(write, known_from, read),
-            Finding::OrderedAnswer { read, siblings } => self.ordered_answer(read, siblings),
-            Finding::ContextOmitsDot { read, sibling } => self.context_omits_dot(read, sibling),
-            Finding::ContextShrank { earlier, read } => self.context_shrank(earlier, read),
-            Finding::DotInOwnPast { write } => self.dot_in_own_past(write),
-            Finding::CounterNotGrown { earlier, later } => self.counter_not_grown(earlier, later),
-            Finding::ReadsCross { reads, writes } => self.reads_cross(reads, writes),
-            Finding::WriteMissed {
-                read,
-                write,
-                ignored,
-            } => self.write_missed(read, write, ignored),
-            Finding::ReadWentBack {
-                earlier,
-                read,
-                write,
-                ignored,
-            } => self.read_went_back(earlier, read, write, ignored),
-            Finding::WritesReordered {
-                read,
-                missed,
-                saw,
-                ignored,
-            } => self.writes_reordered(read, missed, saw, ignored),
-            Finding::ReadNotFollowed {
-                read,
-                missed,
-                seen_by,
-                saw,
-                ignored,
-            } => self.read_not_followed(read, missed, seen_by, saw, ignored),
-            Finding::CauseMissed {
-                read,
-                ref chain,
-                ignored,
-            } => self.cause_missed(read, chain, ignored),
-            Finding::CausalCycle { read, ref chain } => self.causal_cycle(read, chain),
-            Finding::RegisterSplit { read } => self.register_split(read),
-            Finding::RegisterWentBack {
-                read,
-                first_done,
-                replaced_by,
-                begun,
-                done,
-            } => self.register_went_back(read, first_done, replaced_by, begun, done),
-            Finding::RegisterCircle { ref steps } => self.register_circle(steps),
-        }
-    }
-
     /// The request of an operation and its answer.
     fn asked_and_answered(&self, id: OpId, number: Numbers<'_>) -> [String; 2] {
         let op = self.op(id);
@@ -399,7 +305,7 @@ impl Teller<'_> {
             return None;
         }
         let sources = write.sources.iter().map(|source| match number(*source) {
-            Some(number) => number.to_string(),
+            Some(number) => format!("step {number}"),
             None => self.source(*source),
         });
         let sources: Vec<_> = sources.collect();
@@ -463,51 +369,12 @@ impl Teller<'_> {
         }
     }
 
-    fn client(&self, id: OpId) -> &Name {
-        &self.0.clients[self.op(id).client as usize]
+    fn client(&self, id: OpId) -> String {
+        shown::client(&self.0.clients[self.op(id).client as usize])
     }
 
     fn is_delete(&self, id: OpId) -> bool {
         matches!(&self.op(id).action, Action::Write(write) if write.tombstone)
-    }
-
-    /// Why a write is missing from an answer.
-    fn not_superseded(&self, read: OpId, write: OpId, ignored: Option<OpId>) -> String {
-        match ignored {
-            Some(sibling) => format!(
-                "it returned {}, which {} supersedes",
-                self.value(sibling),
-                self.again(write)
-            ),
-            None => self.nothing_covers(read, write),
-        }
-    }
-
-    /// Why a clock should not be above another.
-    fn cannot_know(&self, upper: OpId, lower: OpId) -> String {
-        match self.0.header.model {
-            ObjectModel::Context => format!(
-                "nothing that {} had seen by then covers {}",
-                self.client(upper),
-                self.again(lower)
-            ),
-            ObjectModel::Replica => self.over_before(upper, lower),
-        }
-    }
-
-    /// Why a write is neither returned nor superseded in an answer.
-    fn nothing_covers(&self, read: OpId, write: OpId) -> String {
-        let siblings = self.siblings(read);
-        if siblings.is_empty() {
-            return "it returned nothing".to_owned();
-        }
-        if self.0.header.model == ObjectModel::Replica {
-            return self.nothing_replaced(read, write);
-        }
-        format!(
-            "nothing it returned ({siblings}) was written with a context that covers {}",
-            self.again(write)
-        )
     }
 
     /// `"a"`, or `c1's delete`
@@ -521,40 +388,12 @@ impl Teller<'_> {
         }
     }
 
-    /// `"a", written by c1 at n2` or `the delete by c1 at n2`
+    /// `the write of "a" by c1 at n2` or `the delete by c1 at n2`
     fn described_write(&self, id: OpId) -> String {
         if self.is_delete(id) {
             return format!("the delete by {}", self.who(id));
         }
-        format!("{}, written by {}", self.value(id), self.who(id))
-    }
-
-    /// The same, before a verb: `"a", written by c1 at n2,` or `the delete by c1 at n2`
-    fn subject(&self, id: OpId) -> String {
-        let comma = if self.is_delete(id) { "" } else { "," };
-        format!("{}{comma}", self.described_write(id))
-    }
-
-    /// A write that was described before: `"a"`, or `that delete`
-    fn again(&self, id: OpId) -> String {
-        if self.is_delete(id) {
-            "that delete".to_owned()
-        } else {
-            self.value(id)
-        }
-    }
-
-    /// A write, and the proof that it was applied.
-    fn known_write(&self, id: OpId, seen_by: Option<OpId>) -> String {
-        let write = self.described_write(id);
-        let and = if self.is_delete(id) { "," } else { " and" };
-        match seen_by {
-            Some(read) => format!("{write}{and} returned by {}", self.read(read)),
-            None if self.op(id).status == Status::Ok => {
-                format!("{write}{and} acknowledged at {}", self.completed(id))
-            }
-            None => write,
-        }
+        format!("the write of {} by {}", self.value(id), self.who(id))
     }
 
     fn sibling(&self, read: OpId, at: usize) -> String {

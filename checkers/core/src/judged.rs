@@ -2,6 +2,7 @@
 
 use std::{
     any::Any,
+    borrow::Cow,
     fmt::Debug,
     io::{self, Write},
     sync::Arc,
@@ -12,11 +13,11 @@ use serde_json::Value as Json;
 use crate::{
     anomaly::Anomaly,
     claim::{Claim, Promise},
-    explanation::{Timeline, told_operations},
+    explanation::{Explanation, FindingKind, Timeline, told_operations},
     history::{self, Action, Fault, Header, History, Name, OpId, Status, TimeNs},
     object::{Numbers, Object},
     relations::Link,
-    verdict::{Invariant, Outcome, Step, Unknown, Verdict},
+    verdict::{Invariant, Outcome, Step, Unknown, Verdict, Violation},
 };
 
 /// A history and the verdict on it. The object is a store of siblings unless `A` names another.
@@ -79,6 +80,11 @@ impl Violated<'_> {
         self.of.sentence(self.at)
     }
 
+    /// The violation as reports show it.
+    pub fn explanation(&self) -> Explanation {
+        self.of.explanation(self.at)
+    }
+
     /// Whether the object has several keys, each with its own state.
     pub fn is_of_a_key(&self) -> bool {
         self.of.has_keys()
@@ -117,8 +123,20 @@ pub trait AnyJudged: Any + Debug + Send + Sync {
     /// something to test.
     fn exercised(&self) -> Vec<(Invariant, u64)>;
 
-    /// The violations. The first is the one to report.
+    /// The violations, causes before their consequences.
     fn violations(&self) -> Vec<Violated<'_>>;
+
+    /// The position of the violation that reports lead with. If it is not 0, the first violation is its cause, and
+    /// its proof includes the proof of that.
+    fn lead(&self) -> usize {
+        0
+    }
+
+    /// The violation at a position as reports show it.
+    fn explanation(&self, violation: usize) -> Explanation {
+        let kind = FindingKind::named(self.violations()[violation].anomaly.name);
+        kind.explain(self.sentence(violation).trim_end_matches('.'))
+    }
 
     /// The sentence of the violation at a position.
     fn sentence(&self, violation: usize) -> String;
@@ -208,7 +226,44 @@ impl dyn AnyJudged {
     }
 }
 
+impl<A: Object> Judged<A> {
+    /// The first violation, if it is the cause of the one at this position.
+    fn cause(&self, at: usize) -> Option<&Violation<A>> {
+        let is_harm = A::harm(&self.verdict) == Some(at);
+        self.verdict.violations.first().filter(|_| is_harm)
+    }
+
+    /// The violation at a position, with the evidence of its cause.
+    fn with_cause(&self, at: usize) -> Cow<'_, Violation<A>> {
+        let mut violation = Cow::Borrowed(&self.verdict.violations[at]);
+        if let Some(cause) = self.cause(at) {
+            let evidence = &mut violation.to_mut().evidence;
+            evidence.extend(&cause.evidence);
+            evidence.sort_unstable();
+            evidence.dedup();
+        }
+        violation
+    }
+}
+
 impl<A: Object> AnyJudged for Judged<A> {
+    fn lead(&self) -> usize {
+        A::harm(&self.verdict).unwrap_or(0)
+    }
+
+    fn explanation(&self, violation: usize) -> Explanation {
+        let mut explanation = A::explain(&self.history, &self.verdict.violations[violation]);
+        if let Some(cause) = self.cause(violation) {
+            let cause = A::explain(&self.history, cause);
+            let name = cause.kind.name.to_lowercase();
+            explanation
+                .details
+                .push(format!("Cause ({name}): {}", cause.summary));
+            explanation.kind.usual_cause = cause.kind.usual_cause;
+        }
+        explanation
+    }
+
     fn object(&self) -> &'static str {
         A::name(&self.history)
     }
@@ -260,15 +315,20 @@ impl<A: Object> AnyJudged for Judged<A> {
     }
 
     fn timeline(&self, violation: usize) -> Timeline {
-        self.verdict.violations[violation].timeline(&self.history)
+        self.with_cause(violation).timeline(&self.history)
     }
 
     fn links(&self, violation: usize) -> Vec<Link> {
-        self.verdict.violations[violation].links(&self.history)
+        self.with_cause(violation).links(&self.history)
     }
 
     fn expected(&self, violation: usize) -> Vec<(OpId, String)> {
-        A::expected(&self.history, &self.verdict.violations[violation])
+        let all = self
+            .cause(violation)
+            .into_iter()
+            .chain([&self.verdict.violations[violation]]);
+        all.flat_map(|violation| A::expected(&self.history, violation))
+            .collect()
     }
 
     fn exchange(&self, op: OpId, numbers: Numbers<'_>) -> [String; 2] {

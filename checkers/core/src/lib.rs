@@ -10,6 +10,7 @@ pub mod bounded;
 pub mod by_claim;
 pub mod calls;
 pub mod explanation;
+mod finding_kinds;
 pub mod format;
 pub mod history;
 #[doc(hidden)]

@@ -14,6 +14,7 @@ use serde_json::Value as Json;
 use crate::{
     anomaly::Anomaly,
     claim::{Claim, Promise},
+    finding_kinds::{Explanation, FindingKind},
     history::{Clock, History, OpId, TimeNs},
     invariant::Invariant,
     relations::Link,
@@ -108,6 +109,17 @@ pub trait Object: Judgeable {
     /// A violation in one sentence.
     fn sentence(history: &History<Self>, violation: &Violation<Self>) -> String;
 
+    /// A violation as reports show it.
+    fn explain(history: &History<Self>, violation: &Violation<Self>) -> Explanation {
+        let sentence = Self::sentence(history, violation);
+        FindingKind::named(Self::anomaly(violation).name).explain(sentence.trim_end_matches('.'))
+    }
+
+    /// The position of the violation that clients suffer from, if the first one is only its cause.
+    fn harm(_verdict: &Verdict<Self>) -> Option<usize> {
+        None
+    }
+
     /// The name of an operation in a proof, if it is not its number there.
     fn label(_violation: &Violation<Self>, _op: OpId) -> Option<String> {
         None
@@ -118,7 +130,7 @@ pub trait Object: Judgeable {
         None
     }
 
-    /// An operation as part of a sentence: `"a", written by c1 at n2 and acknowledged at 5 ns`.
+    /// An operation as part of a sentence: `the write of "a" by c1 at n2`.
     fn told(history: &History<Self>, op: OpId) -> String;
 
     /// The request of an operation and its answer: `read → ok ["a"]`.

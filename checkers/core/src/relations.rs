@@ -49,10 +49,10 @@ impl Relation {
     /// The relation between two steps with these numbers, in a few words.
     pub fn told(self, from: usize, to: usize) -> String {
         match self {
-            Self::Visibility => format!("{to} read what {from} wrote"),
-            Self::Context => format!("{to} was written with the context of {from}"),
-            Self::ProgramOrder => format!("{from} is before {to} in program order"),
-            Self::RealTime => format!("{from} is before {to} in real time"),
+            Self::Visibility => format!("step {to} read what step {from} wrote"),
+            Self::Context => format!("step {to} has the context of step {from}"),
+            Self::ProgramOrder => format!("step {from} precedes step {to} in program order"),
+            Self::RealTime => format!("step {from} precedes step {to} in real time"),
         }
     }
 }

@@ -31,6 +31,16 @@ pub fn key(key: &str) -> Cow<'_, str> {
     value(&Json::from(key)).into()
 }
 
+/// A client's name. A bare number, as Jepsen's processes have, would look like a value.
+pub(crate) fn client(name: &impl Display) -> String {
+    let name = name.to_string();
+    if name.parse::<i64>().is_ok() {
+        format!("client {name}")
+    } else {
+        name
+    }
+}
+
 /// The signs for kelvin, ohm and ångström, which look like letters.
 const UNITS: [char; 3] = ['\u{212a}', '\u{2126}', '\u{212b}'];
 

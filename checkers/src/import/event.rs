@@ -185,7 +185,7 @@ pub(super) fn malformed(line: u64, problem: impl Into<String>) -> Fault {
     Fault {
         line,
         problem: problem.into(),
-        remedy: "an event has a type, a client (or process), a function f and a value: see docs/history-format.md",
+        remedy: "an event has a type, a client (or process), a function f and a value: see docs/reference/foreign-formats.md",
     }
 }
 

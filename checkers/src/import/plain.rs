@@ -15,7 +15,7 @@
 //! {"type":"ok","client":"c2","siblings":[{"value":"a","clock":{"n1":2}}],"context":{"n1":2}}
 //! ```
 //!
-//! `docs/history-format.md` describes every field.
+//! `docs/reference/foreign-formats.md` describes every field.
 
 use std::{
     collections::BTreeSet,

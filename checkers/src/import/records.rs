@@ -72,7 +72,7 @@ pub(super) fn events(
     {
         return Err(ImportError::NoHistory {
             found: "a list of operations as etcd's robustness tests report them".to_owned(),
-            remedy: "write each as an invocation and a completion, in the order of Call and Return; docs/history-format.md has the fields".to_owned(),
+            remedy: "write each as an invocation and a completion, in the order of Call and Return; docs/reference/foreign-formats.md has the fields".to_owned(),
         });
     }
     let mut invocation = invocation?;

@@ -336,7 +336,7 @@ impl Registers {
                 "this read returned {}, and only single values were written, so this is no register but perhaps a set or a list",
                 shown::value(self.names.named(found))
             ),
-            remedy: "name what adds an element \"add\", and see docs/history-format.md for other objects",
+            remedy: "name what adds an element \"add\", and see docs/reference/foreign-formats.md for other objects",
         })
     }
 

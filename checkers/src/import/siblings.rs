@@ -28,7 +28,7 @@ struct Siblings {
     spellings: Spellings,
 }
 
-const REMEDY: &str = "docs/history-format.md has the fields of the plain form";
+const REMEDY: &str = "docs/reference/foreign-formats.md has the fields of the plain form";
 
 impl Siblings {
     fn push(&mut self, all: &Operations, recorded: &pairing::Operation) -> Result<(), BadEvent> {

@@ -230,8 +230,28 @@ fn promise_of(invariant: Invariant) -> Promise {
 
 /// What should have been, without the reason: less evidence may show that something else is amiss.
 fn told(violation: &Violation, history: &History) -> String {
-    let sentence = violation.sentence(history);
-    sentence.split(": ").next().unwrap_or_default().to_owned()
+    let expected = <Action as sibcheck_checkers::Object>::expected(history, violation).into_iter();
+    let expected = expected.map(|(op, what)| {
+        (
+            history.operations[op.at()].client,
+            history.operations[op.at()].invoked,
+            what,
+        )
+    });
+    let mut explanation = violation.explanation(history);
+    // Each pair of reports of a version is a finding of its own.
+    explanation.details.retain(|_| {
+        matches!(
+            violation.finding,
+            sibcheck_checkers::verdict::Finding::VersionChanged { .. }
+        )
+    });
+    format!(
+        "{} {:?} {:?}",
+        explanation.kind.name,
+        explanation.details,
+        expected.collect::<Vec<_>>()
+    )
 }
 
 /// Adds the writes of what reads among `kept` returned.

@@ -171,7 +171,7 @@ fn a_failure_that_names_its_cause_is_a_refusal() {
         assert_eq!(
             told(&import),
             [
-                "the compare-and-set from 1 to 2 by 1 at 3 was refused, but the write of 1 by 0 at 1 had completed before, and nothing between them replaced it"
+                "Stale read: client 1's compare-and-set from 1 to 2 was refused, although key register held 1."
             ]
         );
     }
@@ -232,9 +232,7 @@ fn deletes_are_told_as_deletes() {
          {:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value 1}\n";
     assert_eq!(
         told(&read(lines)),
-        [
-            "the read of 1 by 0 at 5 found 1, which had been replaced: the delete by 1 at 3 shows another value after the write of 1 by 0 at 1, and 1 was written only once"
-        ]
+        ["Stale read: client 0 read 1 for key register after client 1's delete was acknowledged."]
     );
 }
 

@@ -180,7 +180,7 @@ fn sets_with_keys_are_judged_one_by_one() {
     assert_eq!(violation.evidence, [OpId(0), OpId(3)]);
     assert_eq!(
         violation.sentence(&history),
-        "the final read by 0 at 6 returned [], which lacks the add of 1 by 0 at 1, although it had been acknowledged"
+        "Lost write: the add of 1 was acknowledged, but the final read lacks it."
     );
     let mut written = Vec::new();
     history.nodes.push("n1".into());

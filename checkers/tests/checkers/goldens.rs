@@ -81,9 +81,12 @@ fn draw<A: Object>(history: &History<A>, promise: Promise) -> String {
             drawn,
             "{}{of_key}{more}: {}",
             violation.invariant,
-            violation.sentence(history)
+            violation.explanation(history)
         )
         .unwrap();
+        for detail in violation.explanation(history).details {
+            writeln!(drawn, "  {detail}").unwrap();
+        }
         let timeline = violation.timeline(history);
         for moment in &timeline.moments {
             writeln!(drawn, "  {}", moment.line()).unwrap();

@@ -60,7 +60,7 @@ fn a_register_in_edn() {
     assert_eq!(
         told,
         [
-            "the read of 1 by 0 at 7 found 1, which had been replaced: the compare-and-set from 1 to 2 by 1 at 3 had completed before"
+            "Stale read: client 0 read 1 for key register after client 1's compare-and-set from 1 to 2 was acknowledged."
         ]
     );
 }

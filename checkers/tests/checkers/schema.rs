@@ -221,7 +221,9 @@ fn read(header: &Json, operation: &Json) -> bool {
 /// The examples of the document are read and judged.
 #[test]
 fn the_documents_examples_are_true() {
-    let text = fs::read_to_string(root().join("docs/history-format.md")).unwrap();
+    let text = ["history-formats", "foreign-formats"]
+        .map(|page| fs::read_to_string(root().join(format!("docs/reference/{page}.md"))).unwrap())
+        .concat();
     let blocks = |language: &str| -> Vec<String> {
         let start = format!("```{language}\n");
         let parts = text.split(&start).skip(1);

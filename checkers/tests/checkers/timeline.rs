@@ -62,8 +62,8 @@ fn faults_stand_between_the_operations() {
         "1. at 0 ns c1 at n1: write \"a\" with no context → ok {n1:1}",
         "1a. at 5 ms a message from n1 to n2 was lost",
         "2. at 10 ms c2 at n2: write \"b\" with no context → ok {n2:1}",
-        "2a. from 12 ms to 80 ms n1 and n2 did not hear each other: 3 messages cut off",
-        "2b. at 61 ms n1 crashed and lost what it had not synced (1 record); it was back at 62 ms, too late for 1 message",
+        "2a. from 12 ms to 80 ms n1 was cut off from n2: 3 messages cut off",
+        "2b. at 61 ms n1 crashed and lost what it had not synced (1 record); it restarted at 62 ms and missed 1 message",
         "3. at 100 ms c9 at n1: final read → ok [\"b\" {n2:1}]",
     ];
     assert_eq!(told(&lost(&faults)), expected);
@@ -83,27 +83,27 @@ fn each_kind_of_fault_has_its_words() {
     let cases = [
         (
             r#""kind":"crash","node":"n1","began_ns":61000000,"affected":2"#.to_owned(),
-            "at 61 ms n1 was killed with what it had not made durable; it did not come back, too late for 2 messages",
+            "at 61 ms n1 was killed; it did not restart and missed 2 messages",
         ),
         (
             r#""kind":"crash","node":"n1","began_ns":61000000,"ended_ns":70000000,"affected":1,"unsynced":0"#.to_owned(),
-            "at 61 ms n1 crashed; it was back at 70 ms, too late for 1 message",
+            "at 61 ms n1 crashed; it restarted at 70 ms and missed 1 message",
         ),
         (
             r#""kind":"power-loss","node":"n1","began_ns":61000000,"ended_ns":70000000,"affected":0,"unsynced":2"#.to_owned(),
-            "at 61 ms n1 lost power and what it had not synced (2 files set back); it was back at 70 ms",
+            "at 61 ms n1 lost power and what it had not synced (2 files rolled back); it restarted at 70 ms",
         ),
         (
             r#""kind":"power-loss","node":"n1","began_ns":61000000,"ended_ns":70000000,"affected":1,"unsynced":0"#.to_owned(),
-            "at 61 ms n1 lost power, and had synced all that it had written to files; it was back at 70 ms, too late for 1 message",
+            "at 61 ms n1 lost power, and had synced all that it had written to files; it restarted at 70 ms and missed 1 message",
         ),
         (
             r#""kind":"stop","node":"n1","began_ns":61000000,"ended_ns":70000000,"affected":1"#.to_owned(),
-            "at 61 ms n1 was ended in good order; it was back at 70 ms, too late for 1 message",
+            "at 61 ms n1 shut down cleanly; it restarted at 70 ms and missed 1 message",
         ),
         (
             r#""kind":"pause","node":"n2","began_ns":61000000,"ended_ns":70000000,"affected":5"#.to_owned(),
-            "from 61 ms to 70 ms n2 stood still: 5 messages held back",
+            "from 61 ms to 70 ms n2 was paused: 5 messages held back",
         ),
         (
             format!(r#""kind":"loss","began_ns":0,"affected":4,"messages":[{several}]"#),
@@ -111,7 +111,7 @@ fn each_kind_of_fault_has_its_words() {
         ),
         (
             r#""kind":"client-loss","began_ns":0,"affected":2,"messages":[{"ns":20000000,"client":"c1","to":"n2"},{"ns":21000000,"client":"c1","from":"n2"}]"#.to_owned(),
-            "at 20 ms the request of c1 to n2 was lost, at 21 ms the answer of n2 to c1 was lost",
+            "at 20 ms the request of c1 to n2 was lost, at 21 ms the response of n2 to c1 was lost",
         ),
         (
             r#""kind":"duplicate","began_ns":0,"affected":1,"messages":[{"ns":20000000,"from":"n1","to":"n2"}]"#.to_owned(),
@@ -123,7 +123,7 @@ fn each_kind_of_fault_has_its_words() {
         ),
         (
             r#""kind":"partition","links":[["n1","n2"]],"began_ns":61000000,"ended_ns":70000000,"affected":2"#.to_owned(),
-            "from 61 ms to 70 ms n2 did not hear n1: 2 messages cut off",
+            "from 61 ms to 70 ms n2 could not receive from n1: 2 messages cut off",
         ),
         (
             r#""kind":"partition","links":[["n1","n2"],["n1","n3"],["n2","n1"],["n3","n1"]],"began_ns":61000000,"affected":2"#.to_owned(),
@@ -131,7 +131,7 @@ fn each_kind_of_fault_has_its_words() {
         ),
         (
             r#""kind":"partition","links":[["n1","n2"],["n2","n1"],["n2","n3"],["n3","n2"],["n3","n4"],["n4","n3"]],"began_ns":61000000,"affected":2"#.to_owned(),
-            "from 61 ms on n2 did not hear n1 and n3; n1 did not hear n2; n3 did not hear n2 and n4; n4 did not hear n3: 2 messages cut off",
+            "from 61 ms on n2 could not receive from n1 and n3; n1 could not receive from n2; n3 could not receive from n2 and n4; n4 could not receive from n3: 2 messages cut off",
         ),
     ];
     for (fault, words) in cases {
@@ -157,14 +157,11 @@ fn a_node_that_was_ended_may_have_forgotten_something() {
         };
         let told = told(&lost(&[&fault(61), &fault(200)]));
         assert_eq!(told.len(), 4, "{told:?}");
-        let words = [
-            "was ended in good order",
-            "was killed with what it had not made durable",
-        ];
+        let words = ["shut down cleanly", "was killed"];
         let word = words[usize::from(kind == "crash")];
         assert_eq!(
             told[2],
-            format!("2a. at 61 ms n1 {word}; it was back at 61.5 ms")
+            format!("2a. at 61 ms n1 {word}; it restarted at 61.5 ms")
         );
     }
 }
@@ -198,8 +195,8 @@ fn contexts_are_traced_to_where_they_came_from() {
         told(&history),
         [
             "1. at 0 ns c1 at n1: write \"a\" with no context → ok {n1:1}",
-            "2. at 10 ms c1 at n1: write \"b\" with the context of 1 → ok {n1:2}",
-            "3. at 20 ms c1 at n1: write \"c\" with the context of 2 → ok {n1:3}",
+            "2. at 10 ms c1 at n1: write \"b\" with the context of step 1 → ok {n1:2}",
+            "3. at 20 ms c1 at n1: write \"c\" with the context of step 2 → ok {n1:3}",
             "4. at 30 ms c2 at n2: write \"d\" with no context → ok {n2:1}",
             "5. at 40 ms c9 at n1: final read → ok [\"c\" {n1:3}]",
         ]

@@ -1,6 +1,6 @@
 //! Decides from the definitions what registers promise below linearizability, by comparing everything with everything.
 //!
-//! The definitions are those of `docs/semantics.md`. Appends are not supported: a value then stems from several writes.
+//! The definitions are those of `docs/models/registers.md`. Appends are not supported: a value then stems from several writes.
 
 use sibcheck_checkers_core::{
     Invariant,

@@ -68,16 +68,13 @@ pub(super) fn write_check(
         && !checked.iter().any(told)
     {
         let name = signal.name();
-        writeln!(
-            out,
-            "\ninterrupted by {name}: not all that was asked for was done"
-        )?;
+        writeln!(out, "\ninterrupted by {name}: the check is incomplete")?;
     }
     last.map_or(Ok(()), |last| writeln!(out, "{last}"))
 }
 
 /// The line with the subject and its verdict.
-fn write_headline(out: &mut String, checked: &Checked, report: &Report) -> fmt::Result {
+pub(super) fn write_headline(out: &mut String, checked: &Checked, report: &Report) -> fmt::Result {
     let outcome = checked.outcome();
     write!(
         out,
@@ -135,7 +132,7 @@ fn write_checked(
             writeln!(out, "{}", row("not tested", &untested, width))?;
         }
         if let Some(advice) = checked.advice() {
-            writeln!(out, "{}", row("instead", &advice, width))?;
+            writeln!(out, "{}", row("hint", &advice, width))?;
         }
     }
     if let Some(program) = &checked.program {
@@ -152,7 +149,7 @@ fn write_checked(
     }
     let caveats = caveats(checked);
     if !caveats.is_empty() {
-        writeln!(out, "{}", row("but", &caveats.join("; "), width))?;
+        writeln!(out, "{}", row("warning", &caveats.join("; "), width))?;
     }
     let program = checked.program.as_ref();
     if let Some(refused) = program.and_then(|program| program.refused.as_ref()) {
@@ -189,7 +186,8 @@ fn write_program(
         writeln!(out, "{}", row("contexts", contexts, width))?;
     }
     if program.links {
-        let folders = "each node's has links to what is in this one, since the program does not start without";
+        let folders =
+            "each node's folder links to the files of this one, which the program needs to start";
         writeln!(out, "{}", row("folders", folders, width))?;
     }
     write_time(out, program, &checked.shape, width)?;
@@ -204,7 +202,7 @@ fn write_program(
             .iter()
             .any(|rung| coverage.has_nothing_to_affect(rung))
     {
-        let text = "faults between nodes had nothing to act on: the nodes sent no messages to each other, and need none";
+        let text = "network faults had no effect: the nodes exchange no messages, and need none";
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
     }
     if let Some(text) = first_failure(&program.rungs, faultless) {
@@ -234,15 +232,18 @@ fn write_program(
         writeln!(out, "{}", wrapped(&text, "  ", "              ", width))?;
     }
     if let Some(UnknownRequest { request, how }) = &program.unknown_request {
-        let text = format!("{} ({how}): it was checked without that", Outside(request));
-        writeln!(out, "{}", row("not known", &text, width))?;
+        let text = format!(
+            "the request {} ({how}); checked without it",
+            Outside(request)
+        );
+        writeln!(out, "{}", row("unsupported", &text, width))?;
     }
     // If a node fails on every request, all kinds of values seem not to be accepted, and only the failure is
     // worth reporting.
     let tried_in_vain = program.not_taken.len() == Kind::ALL.len() && checked.failed();
     if !program.not_taken.is_empty() && !tried_in_vain {
         let not_taken = kinds_not_taken(&program.not_taken);
-        writeln!(out, "{}", row("not taken", &not_taken, width))?;
+        writeln!(out, "{}", row("unsupported", &not_taken, width))?;
     }
     if !verbose {
         let left_out = program.not_exercised.iter();
@@ -250,8 +251,8 @@ fn write_program(
         let left_out = left_out.filter_map(|left_out| left_out.split(": ").next());
         let left_out = left_out.collect::<Vec<_>>().join("; ");
         return match left_out.as_str() {
-            "" => Ok(()),
-            left_out => writeln!(out, "{}", row("left out", left_out, width)),
+            left_out if left_out.is_empty() || checked.proof.is_some() => Ok(()),
+            left_out => writeln!(out, "{}", row("skipped", left_out, width)),
         };
     }
     writeln!(out, "  not exercised by this dialect")?;
@@ -294,50 +295,50 @@ fn write_time(
 fn virtual_time(shape: &Shape) -> String {
     let period = shape.period.map(|period| {
         let period = Duration::from_nanos(period.0);
-        format!(", which fire every {period:?} or so")
+        format!("; timers fire about every {period:?}")
     });
     let recovery = shape.recovery.map(|recovery| {
         let recovery = Duration::from_nanos(recovery.0);
-        format!("; if one node fails, the others go on after {recovery:?} or so")
+        format!("; failover takes about {recovery:?}")
     });
     let agrees = if shape.agrees_first {
-        "; a node hears from others before it answers"
+        "; nodes wait for peers before they respond"
     } else {
         ""
     };
     format!(
-        "virtual, for the program's timers, too{}{}{agrees}; its threads share one processor",
+        "virtual{}{}{agrees}",
         period.unwrap_or_default(),
         recovery.unwrap_or_default()
     )
 }
 
 /// Notes on what does not follow the kind of time in the report.
-fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
+pub(super) fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
     let mut notes = Vec::new();
     if let Some(why) = &program.clock_refused {
         notes.push(format!(
-            "whether the program has timers is not known, as its clock cannot be taken over: {}",
+            "timers were not detected, because the clock cannot be virtualized: {}",
             Outside(why)
         ));
     }
     if !program.leaks.calls.is_empty() {
         let calls: Vec<&str> = program.leaks.calls.iter().copied().collect();
         notes.push(format!(
-            "not held to it: {}; runs may not repeat",
+            "not virtualized: {}; runs may not repeat",
             calls.join(", ")
         ));
     }
     notes.extend(program.leaks.storage.iter().map(|why| {
         format!(
-            "losses of power took nothing from some node, as it is not known what of its files is on storage: {}",
+            "power loss dropped no data on some node, because its unsynced writes are not known: {}",
             Outside(why)
         )
     }));
     if program.leaks.crept > 0 {
         let crept = Duration::from_nanos(program.leaks.crept);
         notes.push(format!(
-            "it computed for long, up to {crept:.1?}, which its clock went on by: runs may not repeat"
+            "long computations advanced its clock by up to {crept:.1?}; runs may not repeat"
         ));
     }
     notes
@@ -350,9 +351,9 @@ fn first_failure(rungs: &[FaultLevel], faultless: bool) -> Option<String> {
     let below: Vec<_> = rungs[..first].iter().map(|rung| rung.name).collect();
     let faultless = faultless && !rungs[first].bursts;
     Some(match (below.join(", "), faultless) {
-        (below, _) if below.is_empty() => format!("first failed on the lowest rung, {name}"),
-        (_, true) => format!("found with {name}, but it takes no fault: what is left has none"),
-        (below, false) => format!("first failed with {name}; it held below, with {below}"),
+        (below, _) if below.is_empty() => format!("first failed at the lowest fault level, {name}"),
+        (_, true) => format!("found with {name}, but the shrunk plan fails without any fault"),
+        (below, false) => format!("first failed with {name}; passed with {below}"),
     })
 }
 
@@ -382,7 +383,7 @@ fn rung_result(rung: &FaultLevel) -> String {
     }
     let mut results = Vec::new();
     if rung.held > 0 {
-        results.push(format!("held in {}", count(rung.held, "run")));
+        results.push(format!("passed {}", count(rung.held, "run")));
     }
     if rung.inconclusive > 0 {
         results.push(format!("inconclusive in {}", thousands(rung.inconclusive)));
@@ -412,9 +413,9 @@ mod tests {
         let rungs = [rung("no faults", false), rung("partitions", true)];
         let told =
             |rungs: &[FaultLevel], faultless| first_failure(rungs, faultless).unwrap_or_default();
-        assert!(told(&rungs, false).starts_with("first failed with partitions; it held below"));
-        assert!(told(&rungs, true).starts_with("found with partitions, but it takes no fault"));
-        assert!(told(&rungs[1..], true).starts_with("first failed on the lowest rung"));
+        assert!(told(&rungs, false).starts_with("first failed with partitions; passed with"));
+        assert!(told(&rungs, true).starts_with("found with partitions, but the shrunk plan"));
+        assert!(told(&rungs[1..], true).starts_with("first failed at the lowest"));
         assert_eq!(first_failure(&rungs[..1], false), None);
     }
 }

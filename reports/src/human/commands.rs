@@ -1,6 +1,7 @@
 //! The results of commands as text.
 
-use super::{check, conform, replay, verify};
+use super::{check, conform, passed, replay, verify};
+use crate::exit::Exit;
 use crate::writer::{Canvas, Page, ReportContent, Writer};
 
 /// The writer of reports as text.
@@ -20,6 +21,9 @@ impl Writer for Human {
         let mut text = String::new();
         // Writing to a string cannot fail.
         let _ = match content {
+            ReportContent::Check(report) if !verbose && report.exit() == Exit::Holds => {
+                passed::write_passed(&mut text, report, width)
+            }
             ReportContent::Check(report) => {
                 check::write_check(&mut text, report, verbose, (canvas, width))
             }

@@ -7,7 +7,7 @@ use sibcheck_checkers::{AnyJudged, Outcome, history::TimeNs, outside::Outside, s
 use textwrap::core::display_width;
 
 use crate::{
-    picture::{Arrow, Bar, Fate, Picture, Relation, Scope, Span, SpanKind, Trace},
+    picture::{Arrow, Bar, Fate, Picture, Relation, Scene, Scope, Span, SpanKind, States, Trace},
     writer::Canvas,
 };
 
@@ -32,14 +32,17 @@ pub(super) fn write_picture(
     let Some(canvas) = canvas.filter(|_| !judged.violations().is_empty()) else {
         return Ok(());
     };
-    let trace = Trace::read(trace, judged);
-    let picture = Picture::of(judged, Some(0), &trace, Scope::Proof);
-    write_diagram(out, &picture, canvas)
+    let run = (&Trace::read(trace, judged), &States::read(trace));
+    write_diagram(
+        out,
+        &Scene::of(judged, Some(judged.lead()), run, Scope::Proof),
+        canvas,
+    )
 }
 
 /// Writes the picture, if it is small enough and the terminal is wide enough for it.
-fn write_diagram(out: &mut String, picture: &Picture, canvas: Canvas) -> fmt::Result {
-    let drawing = Drawing::of(picture, canvas);
+fn write_diagram(out: &mut String, scene: &Scene, canvas: Canvas) -> fmt::Result {
+    let (picture, drawing) = (&scene.picture, Drawing::of(scene, canvas));
     let fits = drawing.left() + NARROWEST <= canvas.columns;
     if picture.is_empty() || picture.bars.len() > MOST || !fits {
         return Ok(());
@@ -51,6 +54,8 @@ fn write_diagram(out: &mut String, picture: &Picture, canvas: Canvas) -> fmt::Re
 /// A picture and its measures in columns.
 struct Drawing<'p> {
     picture: &'p Picture,
+    /// The label of each arrow.
+    labels: &'p [String],
     canvas: Canvas,
     /// The width of the times.
     times: usize,
@@ -98,7 +103,8 @@ enum Part {
 }
 
 impl<'p> Drawing<'p> {
-    fn of(picture: &'p Picture, canvas: Canvas) -> Self {
+    fn of(scene: &'p Scene, canvas: Canvas) -> Self {
+        let picture = &scene.picture;
         let names = picture
             .lanes
             .iter()
@@ -108,6 +114,7 @@ impl<'p> Drawing<'p> {
         let times = times.map(|at| picture.time(at).chars().count());
         Self {
             picture,
+            labels: &scene.labels,
             canvas,
             times: times.max().unwrap_or(0),
             pitch: names.max().unwrap_or(0).max(5) + 1,
@@ -369,11 +376,17 @@ impl<'p> Drawing<'p> {
     /// A message that is neither a request nor an answer of a step.
     fn alone(&self, place: usize, arrow: &Arrow) -> Vec<Row> {
         let ended = arrow.ended.unwrap_or(arrow.sent);
+        let labelled = |mut row: Row| {
+            row.text = format!("{} {}", Outside(&self.labels[place]), row.text)
+                .trim()
+                .to_owned();
+            row
+        };
         if self.is_busy(arrow.to, arrow.sent, ended, place) && arrow.ended.is_some() {
             let first = part(arrow.sent, place, arrow, Part::First);
-            return vec![first, part(ended, place, arrow, Part::Last)];
+            return vec![first, labelled(part(ended, place, arrow, Part::Last))];
         }
-        vec![part(arrow.sent, place, arrow, Part::Whole)]
+        vec![labelled(part(arrow.sent, place, arrow, Part::Whole))]
     }
 
     /// Whether anything else happened on a lane between two times.

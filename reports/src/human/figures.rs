@@ -20,20 +20,21 @@ pub(super) fn write_brief(out: &mut String, checked: &Checked, width: usize) -> 
     write_saved_first(checked, &mut row)?;
     row("runs", &runs(checked))?;
     write_unknown(tally, &mut row)?;
-    if tally.outcome() != Outcome::Valid {
-        row("answers", &answers(tally))?;
+    if checked.proof.is_some() {
+        return row("faults", &faults(tally));
     }
+    row("responses", &answers(tally))?;
     row("messages", &messages(tally))?;
     write_efficiency(checked, &mut row)?;
     row("faults", &faults(tally))?;
     let tests: Vec<u64> = checked.tested().map(|(_, times)| times).collect();
     let made = tests.iter().filter(|times| **times > 0).count();
     let tests = format!(
-        "{} for {}; each count: --verbose",
+        "{} for {}; --verbose lists them",
         thousands(tests.iter().sum()),
         count(made as u64, "invariant")
     );
-    row("tests", &tests)?;
+    row("checks", &tests)?;
     let missing = nothing_of(situations(tally));
     if missing.is_empty() {
         return Ok(());
@@ -42,7 +43,7 @@ pub(super) fn write_brief(out: &mut String, checked: &Checked, width: usize) -> 
 }
 
 /// Writes what a program costs, and what of that is too much.
-fn write_efficiency(
+pub(super) fn write_efficiency(
     checked: &Checked,
     row: &mut impl FnMut(&str, &str) -> fmt::Result,
 ) -> fmt::Result {
@@ -66,7 +67,7 @@ fn write_efficiency(
         row("costs", &text)?;
     }
     for exceeded in checked.exceeded() {
-        row("too much", &exceeded)?;
+        row("over limit", &exceeded)?;
     }
     Ok(())
 }
@@ -116,7 +117,7 @@ pub(super) fn write_all(
         count(threads as u64, "thread")
     );
     row("speed", &speed)?;
-    row("answers", &answers(tally))?;
+    row("responses", &answers(tally))?;
     row("messages", &messages(tally))?;
     write_efficiency(checked, &mut row)?;
     row("faults", &faults(tally))?;
@@ -150,10 +151,10 @@ pub(super) fn write_all(
     let tests: Vec<_> = promised
         .map(|(invariant, times)| (invariant.name(), times))
         .collect();
-    write_counts(out, "tests made", &tests, width)
+    write_counts(out, "checks by invariant", &tests, width)
 }
 
-fn write_saved_first(
+pub(super) fn write_saved_first(
     checked: &Checked,
     row: &mut impl FnMut(&str, &str) -> fmt::Result,
 ) -> fmt::Result {

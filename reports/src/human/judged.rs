@@ -2,11 +2,11 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_checkers::{AnyJudged, judged::Violated, shown, verdict::Reason};
+use sibcheck_checkers::{AnyJudged, Outcome, judged::Violated, shown, verdict::Reason};
 
 use crate::levels::{self, Levels};
 
-use super::text::{count, first_lines, row, thousands, verdict_word, wrapped};
+use super::text::{color, count, first_lines, row, thousands, verdict_word, wrapped};
 use crate::kept::kept;
 
 /// Writes the verdict, what was tested, the picture if there is one, and the violations.
@@ -45,10 +45,10 @@ pub(super) fn write_judged(
     }
     writeln!(out, "{}", row("history", &figures.join(", "), width))?;
     if !tests.is_empty() {
-        writeln!(out, "{}", row("tests", &tests, width))?;
+        writeln!(out, "{}", row("checks", &tests, width))?;
     }
     if let Some(how) = judged.how_decided() {
-        writeln!(out, "{}", row("decided", &how, width))?;
+        writeln!(out, "{}", row("method", &how, width))?;
     }
     for (label, text) in Levels::of_history(judged).iter().flat_map(Levels::rows) {
         writeln!(out, "{}", row(label, &text, width))?;
@@ -75,44 +75,61 @@ pub(super) enum Others {
     Names,
 }
 
-/// Writes the first violation in full, and the others in short.
+/// Writes the leading violation in full, and the others in short.
 pub(super) fn write_violations(
     out: &mut String,
     judged: &dyn AnyJudged,
     others: Others,
     width: usize,
 ) -> fmt::Result {
-    let violations = judged.violations();
-    let Some((first, rest)) = violations.split_first() else {
+    let Some((lead, rest)) = lead_and_others(judged) else {
         return Ok(());
     };
-    write_one(out, first, width)?;
-    others.write(out, rest, width)
-}
-
-fn write_one(out: &mut String, violation: &Violated<'_>, width: usize) -> fmt::Result {
-    let title = headline(violation);
-    writeln!(out, "{}", wrapped(&title, "  ", "    ", width))?;
-    for line in steps(violation, width) {
-        writeln!(out, "{line}")?;
+    for paragraph in paragraphs(&lead, "  ", width) {
+        writeln!(out, "{paragraph}")?;
     }
-    Ok(())
+    others.write(out, &lead, &rest, width)
 }
 
-/// The violation in one sentence, as in `dominance, key k1: the read by c1 …`.
-pub(super) fn headline(violation: &Violated<'_>) -> String {
-    let key = shown::key(violation.key.as_str());
-    let of_key = if violation.is_of_a_key() {
-        format!(", key {key}")
+/// The violation that a report leads with, and the others.
+pub(super) fn lead_and_others(judged: &dyn AnyJudged) -> Option<(Violated<'_>, Vec<Violated<'_>>)> {
+    let mut violations = judged.violations();
+    let lead = (!violations.is_empty()).then(|| violations.remove(judged.lead()))?;
+    Some((lead, violations))
+}
+
+/// A violation in paragraphs: its headline after `indent`, details, steps, and its usual cause.
+pub(super) fn paragraphs(violation: &Violated<'_>, indent: &str, width: usize) -> Vec<String> {
+    let explanation = violation.explanation();
+    let (name, red) = (explanation.kind.name, color(Outcome::Violated));
+    // The colour is added after wrapping, since it takes no columns.
+    let headline = wrapped(&explanation.to_string(), indent, "  ", width);
+    let mut all = vec![headline.replacen(name, &format!("{red}{name}{red:#}"), 1)];
+    let paragraph = |text: &String| wrapped(text, "  ", "    ", width);
+    all.extend(explanation.details.iter().map(paragraph));
+    all.extend(steps(violation, width));
+    let cause = explanation.kind.usual_cause;
+    if !cause.is_empty() {
+        all.push(paragraph(&format!("Usual cause: {cause}")));
+    }
+    all
+}
+
+/// The violated invariant, with the key if there are several: `dominance (key k1)`.
+fn invariant(violation: &Violated<'_>) -> String {
+    if violation.is_of_a_key() {
+        format!(
+            "{} (key {})",
+            violation.anomaly,
+            shown::key(violation.key.as_str())
+        )
     } else {
-        String::new()
-    };
-    let sentence = violation.sentence();
-    format!("{}{of_key}: {sentence}", violation.anomaly)
+        violation.anomaly.to_string()
+    }
 }
 
 /// The operations of the proof, the faults between them and their relations, a paragraph each.
-pub(super) fn steps(violation: &Violated<'_>, width: usize) -> Vec<String> {
+fn steps(violation: &Violated<'_>, width: usize) -> Vec<String> {
     let timeline = violation.timeline();
     let moments = timeline.moments.iter();
     let mut paragraphs: Vec<String> = moments
@@ -128,15 +145,23 @@ impl Others {
     pub(super) fn write(
         self,
         out: &mut String,
+        lead: &Violated<'_>,
         others: &[Violated<'_>],
         width: usize,
     ) -> fmt::Result {
+        let named = if self == Self::Names { others } else { &[] };
+        let names: Vec<String> = [lead].into_iter().chain(named).map(invariant).collect();
+        writeln!(
+            out,
+            "{}",
+            first_lines(&row("violations", &names.join(", "), width), 2, width)
+        )?;
         if self == Self::Names {
-            return write_names(out, others, width);
+            return Ok(());
         }
         for violation in others.iter().take(MOST_OTHERS) {
-            let line = format!("also {}", headline(violation));
-            writeln!(out, "{}", wrapped(&line, "  ", "    ", width))?;
+            let line = format!("{}. {}", invariant(violation), violation.explanation());
+            writeln!(out, "{}", wrapped(&line, "  also: ", "    ", width))?;
         }
         match others.len().saturating_sub(MOST_OTHERS) {
             0 => Ok(()),
@@ -147,20 +172,6 @@ impl Others {
             ),
         }
     }
-}
-
-/// Writes the names of the other violated invariants.
-fn write_names(out: &mut String, others: &[Violated<'_>], width: usize) -> fmt::Result {
-    if others.is_empty() {
-        return Ok(());
-    }
-    let names = others.iter().map(|violation| {
-        let key = shown::key(violation.key.as_str());
-        format!("{} ({key})", violation.anomaly)
-    });
-    let names = names.collect::<Vec<_>>().join(", ");
-    let line = wrapped(&format!("also violated: {names}"), "  ", "    ", width);
-    writeln!(out, "{}", first_lines(&line, 2, width))
 }
 
 /// Writes what could not be tested, and why.

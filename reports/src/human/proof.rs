@@ -3,7 +3,6 @@
 use std::fmt::{self, Write};
 
 use sibcheck_checkers::{
-    Outcome,
     history::OpId,
     outside::{self, Outside, OutsideLines},
 };
@@ -12,8 +11,8 @@ use sibcheck_simulator::plans::Time;
 
 use crate::{ProgramFigures, Proof};
 
-use super::judged::{Others, headline, steps};
-use super::text::{count, first_lines, height, indented, verdict_word, wrapped};
+use super::judged::{Others, lead_and_others, paragraphs};
+use super::text::{count, first_lines, height, indented, row, wrapped};
 
 /// The proof of a finding: what is wrong, the operations that show it, and where it is saved. If
 /// `room` is given and there are few operations, the proof fits this many lines, if necessary by
@@ -25,23 +24,18 @@ pub(super) fn write_proof(
     room: Option<usize>,
     width: usize,
 ) -> fmt::Result {
-    let violations = proof.judged.told.violations();
-    let Some((first, others)) = violations.split_first() else {
+    let Some((lead, others)) = lead_and_others(&*proof.judged.told) else {
         write_failure(out, proof, width)?;
         return write_origin(out, proof, program, width);
     };
-    let word = verdict_word(Outcome::Violated);
-    // The colour is added after wrapping, since it takes no columns.
-    let title = wrapped(&format!("VIOLATED: {}", headline(first)), "", "  ", width);
-    let title = title.replacen("VIOLATED", &word, 1);
-    let steps = steps(first, width);
+    let paragraphs = paragraphs(&lead, "", width);
     let mut end = String::new();
     let how = if room.is_some() {
         Others::Names
     } else {
         Others::Sentences
     };
-    how.write(&mut end, others, width)?;
+    how.write(&mut end, &lead, &others, width)?;
     if let Some(failure) = &proof.failure {
         writeln!(
             end,
@@ -52,13 +46,14 @@ pub(super) fn write_proof(
     write_origin(&mut end, proof, program, width)?;
     let height_of = |text: &str| height(text, width);
     let fits = |lines: usize, room: usize| {
-        let paragraphs = std::iter::once(&title).chain(&steps);
-        let heights = paragraphs.map(|text| height_of(&first_lines(text, lines, width)));
+        let heights = paragraphs
+            .iter()
+            .map(|text| height_of(&first_lines(text, lines, width)));
         heights.sum::<usize>() + height_of(&end) <= room
     };
     let lines = room.and_then(|room| (2..8).rev().find(|lines| fits(*lines, room)));
     let lines = lines.unwrap_or(if room.is_some() { 2 } else { usize::MAX });
-    for paragraph in std::iter::once(&title).chain(&steps) {
+    for paragraph in &paragraphs {
         writeln!(out, "{}", first_lines(paragraph, lines, width))?;
     }
     out.push_str(&end);
@@ -109,14 +104,14 @@ fn write_origin(
         let told = if note.contains('\n') {
             indented(&note, "  ")
         } else {
-            wrapped(&note, "  ", "    ", width)
+            row("note", &note, width)
         };
         writeln!(out, "{told}")?;
     }
     if proof.shrunk.tries > 0 {
         writeln!(
             out,
-            "  shrunk from {} to {} in {}",
+            "  shrunk      from {} to {} in {}",
             count(proof.original as u64, "operation"),
             proof.shrunk.plan.operations(),
             count(proof.shrunk.tries, "run")
@@ -124,19 +119,16 @@ fn write_origin(
     }
     if let Some(Repeats { failed, runs }) = proof.repeats {
         let why = match program.map(|program| program.time) {
-            Some(Time::Real) => "in real time no two runs are alike",
-            _ => "timers, threads or randomness of its own",
+            Some(Time::Real) => "runs in real time differ",
+            _ => "the program is not deterministic",
         };
-        let what = format!("failed again {failed} of {runs} times: {why}");
-        writeln!(out, "{}", wrapped(&what, "  ", "    ", width))?;
+        let what = format!("in {failed} of {runs} replays ({why})");
+        writeln!(out, "{}", row("reproduced", &what, width))?;
     }
     match &proof.saved {
         Ok(folder) => {
             let saved = outside::path(folder);
-            writeln!(
-                out,
-                "  report.html, plan, history, trace and verdict saved in {saved}"
-            )?;
+            writeln!(out, "  report      {saved}/report.html")?;
             let bin = program.map_or_else(String::new, |program| {
                 let bin = shell_words::quote(&program.command_line);
                 format!(" --bin {bin}{}", program.names_flag)
@@ -146,7 +138,7 @@ fn write_origin(
                 "sibcheck replay{bin} {}",
                 shell_words::quote(&plan.to_string_lossy())
             );
-            writeln!(out, "  run it again: {}", Outside(command))
+            writeln!(out, "  replay      {}", Outside(command))
         }
         Err(why) => writeln!(out, "  not saved: {}", Outside(why)),
     }

@@ -64,5 +64,5 @@ pub(super) fn write_replay(
         .filter(|(_, judged)| judged.as_expected)
         .count();
     let cases = count(cases.len() as u64, "case");
-    writeln!(out, "{cases} judged, {good} as expected")
+    writeln!(out, "{cases} checked, {good} as expected")
 }

@@ -24,7 +24,7 @@ pub(super) fn write_strongest(
     let word = match (broken, switched.outcome) {
         (true, _) => "no",
         (false, Outcome::Valid) => "yes",
-        (false, _) => "nothing speaks against it",
+        (false, _) => "undecided",
     };
     writeln!(out, "nodes never go backwards (replica-monotonic): {word}")?;
     write_violations(out, &judged(history, backwards), Others::Sentences, width)
@@ -39,7 +39,7 @@ pub(super) fn write_claims<A: Object>(
 ) -> fmt::Result {
     let holding = verdicts.holding();
     if holding.is_empty() {
-        writeln!(out, "no claim is borne out")?;
+        writeln!(out, "no claim holds")?;
     }
     for verdict in holding {
         writeln!(

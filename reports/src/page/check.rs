@@ -36,6 +36,9 @@ pub(super) fn checked(checked: &Checked, at: usize) -> Part {
         Outcome::Unknown => format!("{subject}: inconclusive, since not all was exercised"),
     });
     Part {
+        subject: checked.program.as_ref().map_or(subject, |program| {
+            Outside(&program.command_line).to_string()
+        }),
         title,
         outcome: Some(outcome),
         content: html! {
@@ -49,11 +52,11 @@ fn found(proof: &Proof, at: usize) -> Markup {
     html! {
         @if let Some(failure) = &proof.failure { (text(&failure.to_string())) }
         (proof::judged(&*proof.judged.told, &proof.trace, at))
-        h2 { "See it again" }
+        h2 { "Reproduce it" }
         p {
             "Shrunk from " (count(proof.original as u64, "operation")) " to " (proof.shrunk.plan.operations()) " in "
             (count(proof.shrunk.tries, "run")) "."
-            @if let Some(repeats) = proof.repeats { " It failed again " (repeats.failed) " of " (repeats.runs) " times." }
+            @if let Some(repeats) = proof.repeats { " Reproduced in " (repeats.failed) " of " (repeats.runs) " replays." }
         }
         p.command { code { (Outside(&proof.command)) } }
         @match &proof.saved {
@@ -82,7 +85,7 @@ fn whole(checked: &Checked) -> Markup {
                 tr { th scope="row" { (label) } td { (text) } }
             }
             tr { th scope="row" { "runs" } td { (runs(checked)) } }
-            tr { th scope="row" { "answers" } td { (answers(tally)) } }
+            tr { th scope="row" { "responses" } td { (answers(tally)) } }
             tr { th scope="row" { "messages" } td { (messages(tally)) } }
             @if let Some(efficiency) = efficiency {
                 tr { th scope="row" { "costs" } td {
@@ -90,9 +93,9 @@ fn whole(checked: &Checked) -> Markup {
                 } }
             }
             @for untested in checked.untested() { tr.wrong { th scope="row" { "not tested" } td { (untested) } } }
-            @for exceeded in checked.exceeded() { tr.wrong { th scope="row" { "too much" } td { (exceeded) } } }
-            @if let Some(advice) = checked.advice() { tr { th scope="row" { "instead" } td { (advice) } } }
-            @for caveat in &caveats { tr { th scope="row" { "but" } td { (caveat) } } }
+            @for exceeded in checked.exceeded() { tr.wrong { th scope="row" { "over limit" } td { (exceeded) } } }
+            @if let Some(advice) = checked.advice() { tr { th scope="row" { "hint" } td { (advice) } } }
+            @for caveat in &caveats { tr { th scope="row" { "warning" } td { (caveat) } } }
         } }
         (faults(checked))
         (plot::answers(&tally.latencies))

@@ -29,10 +29,10 @@ impl Writer for HtmlReport {
             ReportContent::Replay(replayed) => {
                 for (case, judged) in &replayed.judged {
                     let content = html! {
-                        p.file { (outside::path(&case.path)) " (" (case.kind) "): " (Outside(&judged.found)) }
                         @if let Some(evidence) = &judged.evidence {
                             (proof::judged(&**evidence, &judged.trace, self.parts.len()))
                         }
+                        p.file { (case.kind) ": " (Outside(&judged.found)) }
                     };
                     let path = || outside::path(&case.path).to_string();
                     let sentence = judged
@@ -40,6 +40,7 @@ impl Writer for HtmlReport {
                         .as_ref()
                         .and_then(|evidence| title(&**evidence));
                     self.parts.push(Part {
+                        subject: path(),
                         title: sentence.unwrap_or_else(path),
                         outcome: Some(judged.outcome),
                         content,
@@ -47,6 +48,7 @@ impl Writer for HtmlReport {
                 }
                 let unreadable = replayed.unreadable.iter();
                 self.parts.extend(unreadable.map(|(path, failure)| Part {
+                    subject: String::new(),
                     title: outside::path(path).to_string(),
                     outcome: None,
                     content: text(&failure.message),
@@ -57,6 +59,7 @@ impl Writer for HtmlReport {
                     .push(of_file(verified, remarks, self.parts.len()));
             }
             ReportContent::Failure(failure) => self.parts.push(Part {
+                subject: String::new(),
                 title: "sibcheck could not finish".to_owned(),
                 outcome: None,
                 content: text(&failure.message),
@@ -98,7 +101,7 @@ fn of_report(report: &Report) -> Vec<Part> {
             (last.content)
             p.command { "Repeat it with " code { (Outside(&report.command)) } }
             @if let Some(signal) = report.interrupted {
-                p { "Interrupted by " (signal.name()) ": not all that was asked for was done." }
+                p { "Interrupted by " (signal.name()) ": the check is incomplete." }
             }
         };
         last.content = content;
@@ -112,6 +115,7 @@ fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {
         Ok(judgement) => judgement,
         Err(failure) => {
             return Part {
+                subject: String::new(),
                 title: file,
                 outcome: None,
                 content: text(&failure.message),
@@ -141,19 +145,21 @@ fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {
     let outcome = judgement.found.outcome();
     if let Some(fault) = fault.filter(|_| outcome != Outcome::Violated) {
         return Part {
+            subject: file,
             title: "Only a part of the file can be read".to_owned(),
             outcome: None,
-            content: html! { p.file { (file) } (text(&fault.to_string())) (source) },
+            content: html! { (text(&fault.to_string())) (source) },
         };
     }
     Part {
+        subject: file,
         title: title.unwrap_or_else(|| match outcome {
             Outcome::Valid => "No violation was found".to_owned(),
             Outcome::Violated => "Some claims fail".to_owned(),
             Outcome::Unknown => "Inconclusive: not enough was tested".to_owned(),
         }),
         outcome: Some(outcome),
-        content: html! { p.file { (file) } (content) (source) },
+        content: html! { (content) (source) },
     }
 }
 
@@ -161,6 +167,7 @@ fn of_conformance(report: &conform::Report) -> Part {
     let met = |result: &CaseResult| if result.is_met() { "met" } else { "NOT MET" };
     let all = report.cases.iter().all(|case| case.result.is_met());
     Part {
+        subject: String::new(),
         title: "Conformance".to_owned(),
         outcome: Some(if all {
             Outcome::Valid

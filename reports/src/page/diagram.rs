@@ -1,22 +1,23 @@
 //! Draws a picture as SVG: what is in the file is all that is needed to see it.
 
-use std::collections::BTreeSet;
-
 use maud::{Markup, html};
 use sibcheck_checkers::{
     explanation::moment,
     history::Status,
     outside::{Outside, OutsideLines},
 };
+use textwrap::core::display_width;
 
-use crate::picture::{Arrow, Bar, Fate, Lane, Picture, Reason, Relation, Span, SpanKind};
+use crate::picture::{Arrow, Bar, Fate, Lane, Picture, Reason, Relation, Scene, Span, SpanKind};
 
-use super::layout::{HEAD, INSIDE, LINE, Layout, TRACK};
+use super::layout::{
+    Anchor, HEAD, INSIDE, LABEL_LINE, LINE, Label, LabelKind, Layout, NODE, TRACK, pixels,
+};
 
 /// The picture as an element. `name` tells apart the pictures of a page, and the steps of the first one link to the
 /// rows of its table.
-pub(super) fn diagram(picture: &Picture, name: &str, label: &str) -> Markup {
-    let layout = Layout::of(picture);
+pub(super) fn diagram(scene: &Scene, name: &str, label: &str) -> Markup {
+    let (picture, layout) = (&scene.picture, Layout::of(scene));
     let (width, height) = (layout.width, layout.height);
     // Style sheets cannot compute with attributes, so each width has a class.
     let class = format!("diagram w{}", (width / 100).clamp(3, 20));
@@ -25,16 +26,14 @@ pub(super) fn diagram(picture: &Picture, name: &str, label: &str) -> Markup {
             role="group" aria-label=(label) xmlns="http://www.w3.org/2000/svg" {
             (markers(name))
             @for (at, lane) in picture.lanes.iter().enumerate() { (self::lane(lane, layout.lanes[at], height)) }
-            @for span in &picture.spans { (self::span(span, picture, &layout)) }
+            @for (span, place) in picture.spans.iter().zip(&layout.spans) { (self::span(span, *place, picture, &layout)) }
             @for bar in &picture.bars { (leader(bar, picture, &layout)) }
             @for (at, bar) in picture.bars.iter().enumerate() { (asks(at, bar, picture, &layout)) }
-            @for (arrow, labelled) in picture.arrows.iter().zip(labelled(&picture.arrows, &layout)) {
-                (self::arrow(arrow, picture, &layout, (name, labelled)))
+            @for (arrow, place) in picture.arrows.iter().zip(&layout.arrows) {
+                (self::arrow(arrow, *place, picture, &layout, name))
             }
             @for (at, bar) in picture.bars.iter().enumerate() { (self::bar(at, bar, picture, &layout, name)) }
-            @for (height, at) in &layout.times {
-                text class="time" x=(layout.numbers + 17) y=(height - 1) { (picture.time(*at)) }
-            }
+            @for label in &layout.labels { (self::label(label)) }
             @for (relation, place) in picture.relations.iter().zip(&layout.tracks) {
                 (self::relation(relation, *place, &layout, name))
             }
@@ -54,9 +53,6 @@ fn markers(name: &str) -> Markup {
     }
 }
 
-/// After how much of a long picture the names stand in it again.
-const AGAIN: i32 = 700;
-
 fn lane(lane: &Lane, middle: i32, height: i32) -> Markup {
     let name = Outside(&lane.name).to_string();
     let class = if lane.is_node() {
@@ -66,12 +62,9 @@ fn lane(lane: &Lane, middle: i32, height: i32) -> Markup {
     };
     html! {
         g class=(class) data-find=(name) {
-            path d={ "M" (middle) " " (HEAD - 22) "V" (height - 8) } {}
-            text x=(middle) y="22" { (short(&name, 16)) }
-            text class="kind" x=(middle) y="35" { @if lane.is_node() { "node" } @else { "client" } }
-            @for y in (AGAIN..height - AGAIN / 2).step_by(AGAIN.unsigned_abs() as usize) {
-                text class="again" x=(middle) y=(y) { (short(&name, 16)) }
-            }
+            path d={ "M" (middle) " " (HEAD - 18) "V" (height - 8) } {}
+            text x=(middle) y="18" { (short(&name, 16)) }
+            text class="kind" x=(middle) y="34" { @if lane.is_node() { "node" } @else { "client" } }
             title { (name) }
         }
     }
@@ -79,45 +72,56 @@ fn lane(lane: &Lane, middle: i32, height: i32) -> Markup {
 
 /// A text that fits into this many columns.
 pub(super) fn short(text: &str, most: usize) -> String {
-    if text.chars().count() <= most {
+    if display_width(text) <= most {
         return text.to_owned();
     }
-    let kept = text.chars().take(most - 1);
-    kept.chain(['…']).collect()
+    let mut kept: String = text.chars().take(most - 1).collect();
+    while display_width(&kept) >= most {
+        kept.pop();
+    }
+    kept + "…"
 }
 
 /// A fault: a band on the lane of its node, or a wall between nodes that a partition keeps apart.
-fn span(span: &Span, picture: &Picture, layout: &Layout) -> Markup {
-    let top = layout.at(span.begin);
-    let bottom = span.end.map_or(layout.height - 8, |end| layout.at(end));
-    let bottom = bottom.max(top + 12);
+fn span(span: &Span, (top, end): (i32, Option<i32>), picture: &Picture, layout: &Layout) -> Markup {
+    let bottom = end.unwrap_or(layout.height - 8);
     let told = Outside(&span.text).to_string();
-    let walls = walls_of(span, picture);
-    let one_way = walls.first().map_or("", |(_, sign)| sign);
-    let label = format!("{} {} {one_way}", span.label, span.kind.name());
-    let (label, find) = (label.trim(), names(span, picture));
+    let walls: Vec<_> = span.walls(picture.lanes.len()).collect();
     html! {
-        g class="fault" data-find={ (find) " " (told) } {
+        g class="fault" data-find={ (names(span, picture)) " " (told) } {
             title { (told) }
-            @for (at, (left, _)) in walls.iter().enumerate() {
-                @let x = layout.between(*left);
-                path class="wall" d={ "M" (x) " " (top) "V" (bottom) } {}
-                @if at == 0 { text class="what" x=(x) y=(top - 4) { (label) } }
+            @for (left, ..) in &walls { path class="wall" d={ "M" (layout.between(*left)) " " (top) "V" (bottom) } {} }
+            @for x in span.lanes.iter().filter(|_| walls.is_empty()).map(|lane| layout.lanes[*lane]) {
+                rect class={ "band " (class(&span.kind)) } x=(x - 9) y=(top) width="18" height=(bottom - top) {}
+                @if span.kind.restarts() { path class="end" d=(cross(x, top + 2)) {} }
+                @if span.kind.restarts() && end.is_some() { circle class="back" cx=(x) cy=(bottom + 2) r="4" {} }
             }
-            @if walls.is_empty() {
-                @for (at, lane) in span.lanes.iter().enumerate() {
-                    @let x = layout.lanes[*lane];
-                    rect class={ "band " (class(&span.kind)) } x=(x - 9) y=(top) width="18" height=(bottom - top) {}
-                    @if span.kind.restarts() { path class="end" d=(cross(x, top)) {} }
-                    @if at == 0 {
-                        text class="what beside" x=(x + 13) y=(top + 4) { (label) }
-                        text class="beside" x=(x + 13) y=(top + 18) { (span.detail) }
-                    }
-                    @if span.kind.restarts() && span.end.is_some() {
-                        circle class="back" cx=(x) cy=(bottom) r="4" {}
-                        text class="beside" x=(x + 13) y=(bottom + 4) { "restart" }
-                    }
-                }
+        }
+    }
+}
+
+fn label(label: &Label) -> Markup {
+    let kind = match label.kind {
+        LabelKind::Message => "label",
+        LabelKind::Fault | LabelKind::Restart => "label hit-by-fault",
+        LabelKind::State => "label state",
+        LabelKind::Name => "label name",
+    };
+    let anchor = match label.anchor {
+        Anchor::Start => "start",
+        Anchor::Middle => "middle",
+        Anchor::End => "end",
+    };
+    let widest = label.lines.iter().map(|line| display_width(line)).max();
+    let width = (pixels(widest.unwrap_or(0)) * 7 + 10).min(NODE - 4);
+    html! {
+        g class=(kind) data-find=(label.whole) {
+            title { (label.whole) }
+            @if label.kind == LabelKind::State {
+                rect x=(label.x - width / 2) y=(label.y) width=(width) height=(pixels(label.lines.len()) * LABEL_LINE + 4) rx="4" {}
+            }
+            text text-anchor=(anchor) y=(label.y - 1) {
+                @for line in &label.lines { tspan x=(label.x) dy=(LABEL_LINE) { (line) } }
             }
         }
     }
@@ -140,25 +144,12 @@ fn names(span: &Span, picture: &Picture) -> String {
     names.join(" ")
 }
 
-/// The lanes after which a partition has a wall, each with a sign if messages pass it in one direction.
-fn walls_of(span: &Span, picture: &Picture) -> Vec<(usize, &'static str)> {
-    let sign = |there, back| match (there, back) {
-        (true, false) => "↛",
-        (false, true) => "↚",
-        _ => "",
-    };
-    let walls = span.walls(picture.lanes.len());
-    walls
-        .map(|(left, there, back)| (left, sign(there, back)))
-        .collect()
-}
-
 /// The lane after which a partition stopped a message.
 fn wall_on_the_way(arrow: &Arrow, picture: &Picture) -> Option<usize> {
     let between = arrow.from.min(arrow.to)..arrow.from.max(arrow.to);
     let walls = picture.spans.iter().filter(|_| arrow.fate == Fate::Cut);
-    let mut walls = walls.flat_map(|span| walls_of(span, picture));
-    walls.find_map(|(left, _)| between.contains(&left).then_some(left))
+    let mut walls = walls.flat_map(|span| span.walls(picture.lanes.len()));
+    walls.find_map(|(left, ..)| between.contains(&left).then_some(left))
 }
 
 fn cross(x: i32, y: i32) -> String {
@@ -187,7 +178,7 @@ fn asks(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Markup {
     let node = bar.node.filter(|node| !has_messages(node));
     // Nobody knows when the request arrived, so the line is drawn when it was sent. Any other place could show an
     // order that there was not.
-    let sent = layout.bar(at, bar).0 + INSIDE;
+    let sent = layout.bars[at].0 + INSIDE;
     html! {
         @if let Some(node) = node {
             @let (from, to) = (layout.lanes[bar.lane], layout.lanes[node]);
@@ -198,7 +189,7 @@ fn asks(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Markup {
 }
 
 fn bar(at: usize, bar: &Bar, picture: &Picture, layout: &Layout, name: &str) -> Markup {
-    let (top, bottom) = layout.bar(at, bar);
+    let (top, bottom) = layout.bars[at];
     let (middle, half, text) = (
         layout.lanes[bar.lane],
         Layout::half_a_bar(),
@@ -213,12 +204,12 @@ fn bar(at: usize, bar: &Bar, picture: &Picture, layout: &Layout, name: &str) -> 
         (None, Status::Info, _) => "bar unknown",
     };
     let description = describe(bar, picture);
-    let after = top + INSIDE + LINE * super::layout::pixels(text.asked.len());
+    let after = top + INSIDE + LINE * pixels(text.asked.len());
     let drawn = html! {
         rect x=(left) y=(top) width=(2 * half) height=(bottom - top) rx="6" {}
-        (lines(&text.asked, "asked", left + 9, top + INSIDE))
-        (lines(&text.answered, "answered", left + 9, after + 4))
-        (lines(&text.expected, "expected", left + 9, after + 8 + LINE * super::layout::pixels(text.answered.len())))
+        (lines(&text.asked, "asked", left + 7, top + INSIDE))
+        (lines(&text.answered, "answered", left + 7, after + 4))
+        (lines(&text.expected, "expected", left + 7, after + 8 + LINE * pixels(text.answered.len())))
     };
     html! {
         g class=(class) data-find=(description) {
@@ -231,8 +222,8 @@ fn bar(at: usize, bar: &Bar, picture: &Picture, layout: &Layout, name: &str) -> 
         @if let Some((number, height)) = bar.number.and_then(|number| Some((number, *layout.steps.get(&number)?))) {
             circle class={ "number" @if bar.expected.is_some() { " wrong" } } cx=(layout.numbers) cy=(height) r="11" {}
             text class={ "number" @if bar.expected.is_some() { " wrong" } } x=(layout.numbers) y=(height + 4) { (number) }
-            text class="time" x=(layout.numbers + 17) y=(height - 4) { (picture.time(bar.begin)) }
         }
+        text class="time" x=(layout.numbers + 17) y=(top + 9) { (picture.time(bar.begin)) }
     }
 }
 
@@ -273,30 +264,13 @@ fn lines(lines: &[String], class: &str, x: i32, top: i32) -> Markup {
     }
 }
 
-/// Whether each message gets a label. It gets none if an earlier one met the same fate so close to it that one label
-/// is enough for both. O(n log n).
-fn labelled(arrows: &[Arrow], layout: &Layout) -> impl Iterator<Item = bool> {
-    const CLOSE: i32 = 2 * LINE - 1;
-    let mut earlier = BTreeSet::new();
-    arrows.iter().map(move |arrow| {
-        let (fate, height) = (arrow.fate, layout.at(arrow.ended.unwrap_or(arrow.sent)));
-        let close = (fate, height - CLOSE)..=(fate, height + CLOSE);
-        let is_first = earlier.range(close).next().is_none();
-        earlier.insert((fate, height));
-        is_first
-    })
-}
-
 fn arrow(
     arrow: &Arrow,
+    (top, bottom): (i32, Option<i32>),
     picture: &Picture,
     layout: &Layout,
-    (name, labelled): (&str, bool),
+    name: &str,
 ) -> Markup {
-    // At a client, it begins and ends inside of the bar's height.
-    let inside = |lane: usize| if picture.lanes[lane].is_node() { 0 } else { 9 };
-    let top = layout.at(arrow.sent) + inside(arrow.from);
-    let bottom = arrow.ended.map(|ended| layout.at(ended) - inside(arrow.to));
     let (from, to) = (layout.lanes[arrow.from], layout.lanes[arrow.to]);
     let towards = (to - from).signum();
     // Messages of clients begin and end at their bars.
@@ -314,7 +288,7 @@ fn arrow(
     let arrives = arrow.fate.arrives();
     let (x, y) = match (arrow.fate, bottom) {
         (Fate::Lost | Fate::Cut | Fate::UnderWay, ended) => {
-            let down = ended.map_or(10, |ended| (ended - top) / 2);
+            let down = ended.map_or(7, |ended| (ended - top) / 2);
             let wall = wall_on_the_way(arrow, picture).map(|left| layout.between(left));
             (wall.unwrap_or(i32::midpoint(from, to)), top + down)
         }
@@ -342,10 +316,6 @@ fn arrow(
             } @else {
                 path d={ "M" (from) " " (top) "L" (x) " " (y) } {}
                 @if arrow.fate != Fate::UnderWay { path class="end" d=(cross(x, y)) {} }
-            }
-            @if !label.is_empty() && labelled {
-                @if arrives { text x=(x - towards * 30) y=(y - 8) { (label) } }
-                @else { text.beside x=(x + 9) y=(y + 4) { (label) } }
             }
         }
     }

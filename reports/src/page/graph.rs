@@ -13,7 +13,7 @@ const WIDTH: i32 = 196;
 /// Its height.
 const HEIGHT: i32 = 74;
 /// The room between two columns, for the arrows.
-const ACROSS: i32 = 92;
+const ACROSS: i32 = 108;
 /// The room between two rows.
 const DOWN: i32 = 22;
 
@@ -44,7 +44,12 @@ pub(super) fn graph(versions: &Versions) -> Markup {
                         markerUnits="userSpaceOnUse" markerWidth="10" markerHeight="10" orient="auto" { path d="M0 0L8 4L0 8z" {} }
                 }
             }
-            @for replaced in &versions.replaced { (edge(replaced, &places, wrong)) }
+            @for replaced in &versions.replaced {
+                // Of the edges that lead to a version, the most suspicious one is labelled.
+                @let rivals = versions.replaced.iter().filter(|other| other.by == replaced.by);
+                @let labelled = rivals.min_by_key(|other| (other.by_context, other.by_clock, other.old));
+                (edge(replaced, &places, wrong, labelled == Some(replaced)))
+            }
             @for (at, stored) in versions.stored.iter().enumerate() {
                 @let (column, row) = places[at];
                 @let (x, y) = (column * (WIDTH + ACROSS) + 4, row * (HEIGHT + DOWN) + 4);
@@ -54,10 +59,10 @@ pub(super) fn graph(versions: &Versions) -> Markup {
                     data-find={ (stored.value) " " (stored.who) " " (version) } {
                     title { (stored.value) ", written by " (stored.who) ", " (version) ", " (kept) }
                     rect x=(x) y=(y) width=(WIDTH) height=(HEIGHT) rx="6" {}
-                    text class="asked" x=(x + 9) y=(y + 19) { (short(&stored.value, 14)) }
-                    text class="who" x=(x + WIDTH - 9) y=(y + 19) { (short(&stored.who, 12)) }
+                    text class="asked" x=(x + 9) y=(y + 19) { (short(&stored.value, 12)) }
+                    text class="who" x=(x + WIDTH - 9) y=(y + 19) { (short(&stored.who, 11)) }
                     text class="answered" x=(x + 9) y=(y + 39) { (short(&version, 24)) }
-                    text class="kept" x=(x + 9) y=(y + 60) { (short(&kept, 30)) }
+                    text class="kept" x=(x + 9) y=(y + 60) { (short(&kept, 26)) }
                 }
             }
         }
@@ -90,7 +95,7 @@ fn places(versions: &Versions) -> Vec<(i32, i32)> {
     columns.iter().map(place).collect()
 }
 
-fn edge(replaced: &Replaced, places: &[(i32, i32)], wrong: &[usize]) -> Markup {
+fn edge(replaced: &Replaced, places: &[(i32, i32)], wrong: &[usize], is_labelled: bool) -> Markup {
     let ((from, above), (to, below)) = (places[replaced.old], places[replaced.by]);
     let middle = |row: i32| row * (HEIGHT + DOWN) + 4 + HEIGHT / 2;
     let (left, right) = (
@@ -109,7 +114,8 @@ fn edge(replaced: &Replaced, places: &[(i32, i32)], wrong: &[usize]) -> Markup {
         g class={ "replaced " (kind) @if is_wrong { " wrong" } } {
             path d={ "M" (left) " " (start) "C" (bend) " " (start) " " (bend) " " (end) " " (right) " " (end) }
                 marker-end={ "url(#replaced-" (kind) ")" } {}
-            text x=(bend) y=(i32::midpoint(start, end) - 6) { (told) }
+            title { (told) }
+            @if is_labelled { text x=(right - ACROSS / 2 + 2) y=(end - 8) { (told) } }
         }
     }
 }

@@ -1,18 +1,20 @@
 //! Where the parts of a picture are on the page.
 //!
-//! Time runs down. It is not to scale: what happened comes in order, with as much room between as its text needs. So
-//! labels never overlap, however close or far apart the moments are.
+//! Time runs down, and is not to scale: events come in order, with as much room between them as their labels need
+//! (`rows.rs`). Column 0 is the margin with numbers and times, and each lane has two columns. Labels are set in a
+//! monospaced font, and wrapped to their columns.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::Range};
 
-use sibcheck_checkers::{history::TimeNs, sorting::Order};
+use sibcheck_checkers::{history::TimeNs, outside::Outside, sorting::Order};
 
-use crate::picture::{Arrow, Bar, Picture, Relation};
+use super::rows::{Event, Phase, Rows};
+use crate::picture::{Arrow, Bar, Fate, Picture, Relation, Scene, Span};
 
 /// The width of a client's lane.
 const CLIENT: i32 = 204;
 /// The width of a node's lane.
-const NODE: i32 = 124;
+pub(super) const NODE: i32 = 156;
 /// The height of a line of text.
 pub(super) const LINE: i32 = 16;
 /// The room between a bar and its text.
@@ -28,7 +30,13 @@ const STEP: i32 = 26;
 /// The room between two relations.
 pub(super) const TRACK: i32 = 10;
 /// The room for the names of relations.
-const NAMES: i32 = 92;
+const NAMES: i32 = 112;
+
+/// The characters of a line in a label, and the height of that line.
+const LABEL_COLUMNS: usize = 21;
+pub(super) const LABEL_LINE: i32 = 14;
+/// After how many messages the names of the nodes are repeated.
+const NAMES_EVERY: usize = 40;
 
 /// The text of a bar, in lines.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -45,9 +53,9 @@ impl Text {
         let expected = bar.expected.as_ref();
         let expected = expected.map(|expected| format!("✗ should {expected}"));
         Self {
-            asked: lines(&format!("{key}{}", bar.asked)),
-            answered: lines(&format!("→ {}", bar.answered)),
-            expected: expected.map_or_else(Vec::new, |expected| lines(&expected)),
+            asked: lines(&format!("{key}{}", bar.asked), COLUMNS),
+            answered: lines(&format!("→ {}", bar.answered), COLUMNS),
+            expected: expected.map_or_else(Vec::new, |expected| lines(&expected, COLUMNS)),
         }
     }
 
@@ -57,10 +65,10 @@ impl Text {
     }
 }
 
-/// Wraps a text to the width of a bar. What does not fit is cut, and the last line then ends in `…`.
-fn lines(text: &str) -> Vec<String> {
+/// Wraps a text to a width. What does not fit is cut, and the last line then ends in `…`.
+fn lines(text: &str, columns: usize) -> Vec<String> {
     let options =
-        textwrap::Options::new(COLUMNS).word_splitter(textwrap::WordSplitter::NoHyphenation);
+        textwrap::Options::new(columns).word_splitter(textwrap::WordSplitter::NoHyphenation);
     let wrapped = textwrap::wrap(text, options);
     let mut lines: Vec<String> = wrapped
         .iter()
@@ -70,8 +78,9 @@ fn lines(text: &str) -> Vec<String> {
     if wrapped.len() > MOST_LINES
         && let Some(last) = lines.last_mut()
     {
-        let end = last.char_indices().nth(COLUMNS - 1);
-        last.truncate(end.map_or(last.len(), |(end, _)| end));
+        while textwrap::core::display_width(last) >= columns {
+            last.pop();
+        }
         last.push('…');
     }
     lines
@@ -80,6 +89,38 @@ fn lines(text: &str) -> Vec<String> {
 /// A number of things as a number of pixels; no picture has so many that it matters.
 pub(super) fn pixels(number: usize) -> i32 {
     i32::try_from(number).unwrap_or(i32::MAX / 1_000)
+}
+
+/// What a label describes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LabelKind {
+    Message,
+    /// A fault, or a message that one hit.
+    Fault,
+    Restart,
+    State,
+    Name,
+}
+
+/// How a label is aligned with its position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Anchor {
+    Start,
+    Middle,
+    End,
+}
+
+/// Text between the lanes of the clients.
+pub(super) struct Label {
+    pub(super) kind: LabelKind,
+    pub(super) lines: Vec<String>,
+    /// Its text before it was cut.
+    pub(super) whole: String,
+    pub(super) x: i32,
+    pub(super) anchor: Anchor,
+    /// The top of its first line.
+    pub(super) y: i32,
+    event: Event,
 }
 
 /// The places of a picture's parts.
@@ -91,82 +132,101 @@ pub(super) struct Layout {
     pub(super) lanes: Vec<i32>,
     /// The text of each bar.
     pub(super) texts: Vec<Text>,
+    /// The top and the bottom of each bar, arrow and fault. An arrow that ended at once has no bottom.
+    pub(super) bars: Vec<(i32, i32)>,
+    pub(super) arrows: Vec<(i32, Option<i32>)>,
+    pub(super) spans: Vec<(i32, Option<i32>)>,
+    pub(super) labels: Vec<Label>,
     /// The height of each step's number, by number.
     pub(super) steps: BTreeMap<usize, i32>,
     /// The middle of the column of numbers.
     pub(super) numbers: i32,
     /// For each relation its track, from the right, and the height at which it arrives.
     pub(super) tracks: Vec<(i32, i32)>,
-    /// The heights of the times of operations that have no number, as far as there is room.
-    pub(super) times: Vec<(i32, TimeNs)>,
-    moments: BTreeMap<TimeNs, i32>,
 }
 
 impl Layout {
-    pub(super) fn of(picture: &Picture) -> Self {
+    pub(super) fn of(scene: &Scene) -> Self {
+        let picture = &scene.picture;
         let with_keys = picture.has_several_keys();
-        let texts = picture.bars.iter().map(|bar| Text::of(bar, with_keys));
-        let texts: Vec<Text> = texts.collect();
+        let texts: Vec<Text> = picture
+            .bars
+            .iter()
+            .map(|bar| Text::of(bar, with_keys))
+            .collect();
         let relations = &picture.relations;
         let tracks = tracks(relations);
         let used = tracks.iter().max().map_or(0, |most| most + 1);
         let names = if relations.is_empty() { 0 } else { NAMES };
         let numbers = names + used * TRACK + 26;
-        let times = picture.bars.iter();
-        let times = times.map(|bar| picture.time(bar.begin).chars().count());
-        let mut left = numbers + 24 + pixels(times.max().unwrap_or(0).max(7)) * 7;
+        let times = picture
+            .bars
+            .iter()
+            .map(|bar| picture.time(bar.begin).chars().count());
+        let mut left = numbers + 24 + pixels(times.max().unwrap_or(0).max(7)) * 8;
         let lanes = picture.lanes.iter().map(|lane| {
             let width = if lane.is_node() { NODE } else { CLIENT };
             left += width;
             left - width / 2
         });
-        let lanes = lanes.collect();
-        let moments = moments(picture, &texts);
-        let mut steps = BTreeMap::new();
-        let mut at_once: BTreeMap<TimeNs, i32> = BTreeMap::new();
-        for bar in &picture.bars {
-            if let Some(number) = bar.number {
-                let before = at_once.entry(bar.begin).or_default();
-                let height = moments.get(&bar.begin).copied().unwrap_or(HEAD);
-                steps.insert(number, height + 13 + *before);
-                *before += room(relations, number);
-            }
+        let mut placer = Placer {
+            picture,
+            lanes: lanes.collect(),
+            rows: Rows::default(),
+            labels: Vec::new(),
+        };
+        let bars = placer.bars(&texts);
+        let arrows = placer.arrows(&scene.labels);
+        let last = bars
+            .iter()
+            .map(|(begin, end)| end.unwrap_or(*begin).0)
+            .max()
+            .unwrap_or(0);
+        let spans = picture.spans.iter().enumerate();
+        let spans: Vec<_> = spans
+            .map(|(at, span)| placer.span(at, span, last))
+            .collect();
+        for (lane, at, state) in &scene.states {
+            placer.on_lane(
+                (*at, Phase::State, 0),
+                *lane,
+                LabelKind::State,
+                &state.join("\n"),
+            );
         }
-        let tracks = arrivals(relations, &tracks, &steps);
-        let times = times_alone(picture, &moments, &steps);
+        let Placer {
+            lanes,
+            rows,
+            mut labels,
+            ..
+        } = placer;
+        let (heights, bottom) = rows.solve(HEAD - 10);
+        for label in &mut labels {
+            label.y += heights[&label.event];
+        }
+        let placed =
+            |(begin, end): (Event, Option<Event>)| (heights[&begin], end.map(|end| heights[&end]));
+        let bars = bars.into_iter().map(placed).zip(&texts);
+        let bars: Vec<_> = bars
+            .map(|((top, end), text)| (top, end.unwrap_or(top).max(top + text.height() - 4)))
+            .collect();
+        let steps = picture.bars.iter().zip(&bars);
+        let steps = steps
+            .filter_map(|(bar, (top, _))| Some((bar.number?, top + 13)))
+            .collect();
         Self {
             width: left + 8,
-            height: moments.values().max().copied().unwrap_or(HEAD) + 34,
+            height: bottom + 20,
             lanes,
             texts,
+            bars,
+            arrows: arrows.into_iter().map(placed).collect(),
+            spans: spans.into_iter().map(placed).collect(),
+            labels,
+            tracks: arrivals(relations, &tracks, &steps),
             steps,
             numbers,
-            tracks,
-            times,
-            moments,
         }
-    }
-
-    /// The height of a moment. Before the first and after the last one, it is a little outside of the picture's.
-    pub(super) fn at(&self, time: TimeNs) -> i32 {
-        if let Some(height) = self.moments.get(&time) {
-            return *height;
-        }
-        let before = self.moments.range(..time).next_back();
-        let after = self.moments.range(time..).next();
-        match (before, after) {
-            (None, _) => HEAD - 8,
-            (Some((_, height)), None) => height + 20,
-            (Some((_, before)), Some((_, after))) => i32::midpoint(*before, *after),
-        }
-    }
-
-    /// Where a bar begins and ends.
-    pub(super) fn bar(&self, at: usize, bar: &Bar) -> (i32, i32) {
-        let begin = self.at(bar.begin);
-        let height = self.texts.get(at).map_or(0, Text::height);
-        let end = bar.end.map_or(begin + height, |end| self.at(end));
-        (begin + 2, end.max(begin + height) - 2)
     }
 
     /// The half of the width of a bar.
@@ -178,6 +238,212 @@ impl Layout {
     pub(super) fn between(&self, left: usize) -> i32 {
         self.lanes.get(left).map_or(0, |middle| middle + NODE / 2)
     }
+}
+
+/// Collects the events and labels of a picture. Its methods return the first and last event of what they add.
+struct Placer<'p> {
+    picture: &'p Picture,
+    lanes: Vec<i32>,
+    rows: Rows,
+    labels: Vec<Label>,
+}
+
+impl Placer<'_> {
+    fn bars(&mut self, texts: &[Text]) -> Vec<(Event, Option<Event>)> {
+        let bars = self.picture.bars.iter().zip(texts).enumerate();
+        bars.map(|(at, (bar, text))| {
+            let begin = (bar.begin, Phase::Request, at);
+            let margin = bar
+                .number
+                .map_or(LINE + 2, |number| room(&self.picture.relations, number));
+            self.rows.reserve(begin, 0..1, 4, margin);
+            self.rows
+                .reserve(begin, columns(bar.lane), 4, text.height());
+            let end = bar
+                .end
+                .filter(|end| *end > bar.begin)
+                .map(|end| (end, Phase::Arrival, 0));
+            if let Some(end) = end {
+                self.rows.separate(begin, end, text.height());
+            }
+            (begin, end)
+        })
+        .collect()
+    }
+
+    fn arrows(&mut self, labels: &[String]) -> Vec<(Event, Option<Event>)> {
+        let picture = self.picture;
+        // Messages that one node sends at once, and that have the same label, share their event.
+        let mut groups: BTreeMap<(TimeNs, usize, String), (usize, [bool; 2])> = BTreeMap::new();
+        let mut events = Vec::new();
+        for (at, (arrow, label)) in picture.arrows.iter().zip(labels).enumerate() {
+            let text = match (label.as_str(), arrow.fate.name()) {
+                (text, "") | ("", text) => text.to_owned(),
+                (kind, fate) => format!("{kind}: {fate}"),
+            };
+            let is_first_request = |bar: &Bar| (bar.lane, bar.begin) == (arrow.from, arrow.sent);
+            let (group, labelled) = groups
+                .entry((arrow.sent, arrow.from, text.clone()))
+                .or_insert((at, [false; 2]));
+            let sent = match picture.bars.iter().position(is_first_request) {
+                Some(bar) if text.is_empty() => (arrow.sent, Phase::Request, bar),
+                _ => (arrow.sent, Phase::Send, *group),
+            };
+            self.rows.add(sent);
+            let was_labelled =
+                std::mem::replace(&mut labelled[usize::from(arrow.from < arrow.to)], true);
+            if !text.is_empty() && !was_labelled {
+                self.message_label(sent, arrow, &text);
+            }
+            let ended = arrow
+                .ended
+                .filter(|ended| *ended > arrow.sent)
+                .map(|ended| (ended, Phase::Arrival, 0));
+            if let Some(ended) = ended {
+                self.rows.separate(sent, ended, 14);
+            }
+            if at % NAMES_EVERY == NAMES_EVERY - 1 {
+                for (lane, node) in picture
+                    .lanes
+                    .iter()
+                    .enumerate()
+                    .filter(|(_, lane)| lane.is_node())
+                {
+                    self.on_lane(
+                        (arrow.sent, Phase::Names, at),
+                        lane,
+                        LabelKind::Name,
+                        &node.name,
+                    );
+                }
+            }
+            events.push((sent, ended));
+        }
+        events
+    }
+
+    /// Labels a message above its start, or on its node's lane if a client sends or receives it.
+    fn message_label(&mut self, sent: Event, arrow: &Arrow, text: &str) {
+        let is_usual = matches!(arrow.fate, Fate::Delivered | Fate::UnderWay);
+        let kind = if is_usual {
+            LabelKind::Message
+        } else {
+            LabelKind::Fault
+        };
+        let (x, is_node) = (self.lanes[arrow.from], |lane: usize| {
+            self.picture.lanes[lane].is_node()
+        });
+        let place = match (is_node(arrow.from), is_node(arrow.to)) {
+            (true, true) if arrow.from < arrow.to => (gap(arrow.from), x + 12, Anchor::Start),
+            (true, true) if arrow.from > arrow.to => (gap(arrow.from - 1), x - 12, Anchor::End),
+            (true, _) => (columns(arrow.from), x, Anchor::Middle),
+            (false, _) => (columns(arrow.to), self.lanes[arrow.to], Anchor::Middle),
+        };
+        // A lost message slopes down to its cross.
+        self.label(sent, place, kind, text, if is_usual { 2 } else { 14 });
+    }
+
+    /// Adds a fault. One that ends after `last` is drawn to the bottom.
+    fn span(&mut self, at: usize, span: &Span, last: TimeNs) -> (Event, Option<Event>) {
+        let stops_a_node = span.lanes.len() == 1 && span.end != Some(span.begin);
+        let begin = (
+            span.begin,
+            if stops_a_node {
+                Phase::LateFault
+            } else {
+                Phase::Fault
+            },
+            2 * at,
+        );
+        let end = span
+            .end
+            .filter(|end| *end <= last)
+            .map(|end| (end, Phase::Fault, 2 * at + 1));
+        self.rows.separate(begin, end.unwrap_or(begin), 18);
+        let name = format!("{} {}", span.label, span.kind.name());
+        if let Some((left, there, back)) = span.walls(self.lanes.len()).next() {
+            let direction = [" ↚", " ↛", ""][usize::from(there) + usize::from(there && back)];
+            let place = (gap(left), self.lanes[left] + NODE / 2, Anchor::Middle);
+            self.label(
+                begin,
+                place,
+                LabelKind::Fault,
+                &format!("{name}{direction}"),
+                2,
+            );
+        } else if let Some(&lane) = span.lanes.first() {
+            let place = (columns(lane), self.lanes[lane], Anchor::Middle);
+            self.label(
+                begin,
+                place.clone(),
+                LabelKind::Fault,
+                &format!("{name}\n{}", span.detail),
+                8,
+            );
+            if let Some(end) = end.filter(|_| span.kind.restarts()) {
+                self.label(end, place, LabelKind::Restart, "restart", 2);
+            }
+        }
+        (begin, end)
+    }
+
+    fn on_lane(&mut self, event: Event, lane: usize, kind: LabelKind, text: &str) {
+        self.label(
+            event,
+            (columns(lane), self.lanes[lane], Anchor::Middle),
+            kind,
+            text,
+            4,
+        );
+    }
+
+    /// Adds a label: a state or a restart below its event, all else above. `clearance` is the space kept free on the other side.
+    fn label(
+        &mut self,
+        event: Event,
+        (columns, x, anchor): (Range<usize>, i32, Anchor),
+        kind: LabelKind,
+        text: &str,
+        clearance: i32,
+    ) {
+        let escaped: Vec<String> = text
+            .trim()
+            .lines()
+            .map(|line| Outside(line).to_string())
+            .collect();
+        let whole = escaped.join("\n");
+        let lines = lines(&whole, LABEL_COLUMNS);
+        let height = pixels(lines.len()) * LABEL_LINE + 6;
+        let y = if kind == LabelKind::State {
+            self.rows.reserve(event, columns, 0, height + clearance);
+            2
+        } else if kind == LabelKind::Restart {
+            self.rows.reserve(event, columns, 0, height + clearance + 4);
+            6
+        } else {
+            self.rows.reserve(event, columns, height, clearance);
+            2 - height
+        };
+        self.labels.push(Label {
+            kind,
+            lines,
+            whole,
+            x,
+            anchor,
+            y,
+            event,
+        });
+    }
+}
+
+/// The columns of a lane.
+const fn columns(lane: usize) -> Range<usize> {
+    2 * lane + 1..2 * lane + 3
+}
+
+/// The columns between a lane and the next.
+const fn gap(left: usize) -> Range<usize> {
+    2 * left + 2..2 * left + 4
 }
 
 /// The room that a step's number needs, with the relations that arrive there.
@@ -214,26 +480,6 @@ fn tracks(relations: &[Relation]) -> Vec<i32> {
     tracks
 }
 
-/// The times of operations without a number that do not stand on those of others.
-fn times_alone(
-    picture: &Picture,
-    moments: &BTreeMap<TimeNs, i32>,
-    steps: &BTreeMap<usize, i32>,
-) -> Vec<(i32, TimeNs)> {
-    let mut times: Vec<(i32, TimeNs)> = Vec::new();
-    for bar in picture.bars.iter().filter(|bar| bar.number.is_none()) {
-        let height = moments.get(&bar.begin).copied().unwrap_or(HEAD) + 13;
-        let others = steps.values().chain(times.last().map(|(height, _)| height));
-        if others
-            .into_iter()
-            .all(|other| (height - other).abs() > LINE)
-        {
-            times.push((height, bar.begin));
-        }
-    }
-    times
-}
-
 /// For each relation its track and the height at which it arrives. The innermost arrives first, so that none crosses
 /// another one.
 fn arrivals(
@@ -251,124 +497,9 @@ fn arrivals(
     relations.iter().enumerate().map(place).collect()
 }
 
-/// A demand on the room between two moments, by their positions.
-type Demand = (usize, usize, i32);
-
-/// The height of each moment at which something begins or ends. O((moments + demands) · log).
-fn moments(picture: &Picture, texts: &[Text]) -> BTreeMap<TimeNs, i32> {
-    let mut times: Vec<TimeNs> = Vec::new();
-    for bar in &picture.bars {
-        times.extend([Some(bar.begin), bar.end].into_iter().flatten());
-    }
-    for arrow in &picture.arrows {
-        times.extend([Some(arrow.sent), arrow.ended].into_iter().flatten());
-    }
-    let (first, last) = (times.iter().min().copied(), times.iter().max().copied());
-    let within = |time: &TimeNs| {
-        first.is_some_and(|first| *time >= first) && last.is_some_and(|last| *time <= last)
-    };
-    let spans = picture.spans.iter();
-    times.extend(
-        spans
-            .flat_map(|span| [Some(span.begin), span.end])
-            .flatten()
-            .filter(within),
-    );
-    times.sort_unstable();
-    times.dedup();
-    let place = |time: TimeNs| {
-        times
-            .binary_search(&time)
-            .unwrap_or_else(|after| after.min(times.len().saturating_sub(1)))
-    };
-    let mut demands = demands(picture, texts, &place);
-    demands.extend((1..times.len()).map(|at| (at - 1, at, 7)));
-    let heights = spread(times.len(), &demands);
-    times.iter().copied().zip(heights).collect()
-}
-
-fn demands(picture: &Picture, texts: &[Text], place: &impl Fn(TimeNs) -> usize) -> Vec<Demand> {
-    let mut demands = Vec::new();
-    let mut steps: BTreeMap<TimeNs, i32> = BTreeMap::new();
-    let mut open: BTreeMap<usize, (usize, i32)> = BTreeMap::new();
-    for (bar, text) in picture.bars.iter().zip(texts) {
-        let begin = place(bar.begin);
-        // The next operation of a client begins below the whole text of one that was never answered.
-        if let Some((before, height)) = open.remove(&bar.lane) {
-            demands.push((before, begin, height));
-        }
-        match bar.end {
-            Some(end) if end > bar.begin => demands.push((begin, place(end), text.height())),
-            _ => drop(open.insert(bar.lane, (begin, text.height()))),
-        }
-        if let Some(number) = bar.number {
-            *steps.entry(bar.begin).or_default() += room(&picture.relations, number);
-        }
-    }
-    let times: Vec<(TimeNs, i32)> = steps.into_iter().collect();
-    for pair in times.windows(2) {
-        demands.push((place(pair[0].0), place(pair[1].0), pair[0].1));
-    }
-    let slope = |arrow: &Arrow| {
-        let ended = arrow.ended.filter(|ended| *ended > arrow.sent)?;
-        Some((place(arrow.sent), place(ended), 16))
-    };
-    demands.extend(picture.arrows.iter().filter_map(slope));
-    for span in &picture.spans {
-        let (begin, end) = (place(span.begin), span.end.map(place));
-        demands.extend(end.filter(|end| *end > begin).map(|end| (begin, end, 40)));
-    }
-    demands
-}
-
-/// Heights in order that meet all demands, with the room that is left spread evenly.
-fn spread(moments: usize, demands: &[Demand]) -> Vec<i32> {
-    // Even numbers have a middle.
-    let even = |(from, to, room): &Demand| (*from, *to, room + room % 2);
-    let mut sorted: Vec<Demand> = demands
-        .iter()
-        .filter(|(from, to, _)| from < to)
-        .map(even)
-        .collect();
-    sorted.order_by_key(|(_, to, _)| *to);
-    let mut highest = vec![HEAD; moments];
-    for (from, to, room) in &sorted {
-        highest[*to] = highest[*to].max(highest[*from] + room);
-    }
-    let bottom = highest.last().copied().unwrap_or(HEAD);
-    let mut lowest = vec![bottom; moments];
-    sorted.order_by_key(|(from, ..)| std::cmp::Reverse(*from));
-    for (from, to, room) in &sorted {
-        lowest[*from] = lowest[*from].min(lowest[*to] - room);
-    }
-    // What lies between two solutions meets the demands, too.
-    let between = highest.iter().zip(&lowest);
-    let mut heights: Vec<i32> = between
-        .map(|(high, low)| i32::midpoint(*high, *low))
-        .collect();
-    if let Some(first) = heights.first_mut() {
-        *first = HEAD;
-    }
-    heights
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn room_is_spread_and_every_demand_is_met() {
-        let demands = [(0, 1, 7), (1, 2, 7), (2, 3, 7), (0, 3, 100), (1, 3, 60)];
-        let heights = spread(4, &demands);
-        for (from, to, room) in demands {
-            assert!(heights[to] - heights[from] >= room, "{heights:?}");
-        }
-        assert_eq!(heights[3] - HEAD, 100);
-        assert!(
-            heights[1] > HEAD + 7,
-            "the room is not all at the end: {heights:?}"
-        );
-    }
 
     #[test]
     fn relations_that_overlap_get_tracks_of_their_own() {
@@ -387,7 +518,7 @@ mod tests {
     #[test]
     fn long_text_is_cut_and_says_so() {
         let text = "word ".repeat(40);
-        let lines = lines(&text);
+        let lines = lines(&text, COLUMNS);
         assert_eq!(lines.len(), MOST_LINES);
         assert!(
             lines[2].ends_with('…') && lines.iter().all(|line| line.chars().count() <= COLUMNS)

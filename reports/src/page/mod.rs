@@ -11,20 +11,20 @@ mod cycle;
 mod diagram;
 mod graph;
 mod layout;
+mod legend;
 mod plot;
 mod proof;
+mod rows;
 #[cfg(test)]
 mod tests;
+mod timeline;
 
 #[cfg(feature = "command-line")]
 pub use commands::{HtmlReport, of_findings};
 
-use crate::words::thousands;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sibcheck_campaign::{CheckedRun, Observed};
-use sibcheck_checkers::{AnyJudged, Outcome, judged::Violated, outside::OutsideLines};
-
-use crate::picture::Trace;
+use sibcheck_checkers::{AnyJudged, Outcome, outside::OutsideLines};
 
 const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = include_str!("script.js");
@@ -33,6 +33,8 @@ const POLICY: &str = include_str!("policy.txt");
 
 /// A part of a page with its own heading.
 struct Part {
+    /// The store, program or file that it is about.
+    subject: String,
     title: String,
     outcome: Option<Outcome>,
     content: Markup,
@@ -48,6 +50,7 @@ pub fn of_run(observed: &Observed) -> String {
         (run(&observed.judged))
     };
     document(&[Part {
+        subject: String::new(),
         title: title(judged).unwrap_or_else(|| match failure {
             Some(_) => "A node failed".to_owned(),
             None => "This run holds".to_owned(),
@@ -57,9 +60,12 @@ pub fn of_run(observed: &Observed) -> String {
     }])
 }
 
-/// The sentence of the first violation.
+/// The headline of the violation that the report leads with.
 fn title(judged: &dyn AnyJudged) -> Option<String> {
-    judged.violations().first().map(Violated::sentence)
+    judged
+        .violations()
+        .get(judged.lead())
+        .map(|lead| lead.explanation().to_string())
 }
 
 /// Text of several lines.
@@ -97,6 +103,7 @@ fn document(parts: &[Part]) -> String {
                             @if let Some(outcome) = part.outcome {
                                 p class={ "outcome " (outcome.name()) } { (outcome.name()) }
                             }
+                            span.checked { (part.subject) }
                             @if at == 0 { h1 { (part.title) } } @else { h1.next { (part.title) } }
                             (part.content)
                         }
@@ -108,11 +115,6 @@ fn document(parts: &[Part]) -> String {
         }
     };
     page.into_string()
-}
-
-/// The messages of a run, for its pictures.
-fn trace(judged: &dyn AnyJudged, text: &str) -> Trace {
-    Trace::read(text, judged)
 }
 
 /// The messages and faults of one run.
@@ -129,7 +131,7 @@ fn run(judged: &CheckedRun) -> Markup {
     ];
     html! {
         details {
-            summary { "The messages of this run: " (thousands(traffic.sent)) }
+            summary { "Message statistics" }
             (plot::counts("Messages", fates.into_iter()))
         }
     }

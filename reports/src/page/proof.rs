@@ -2,101 +2,109 @@
 
 use std::sync::Arc;
 
-use crate::words::count;
+use crate::words::{count, thousands};
 use maud::{Markup, html};
 use sibcheck_checkers::{
     AnyJudged, History, Judged, Object, Outcome, by_claim::ByClaim, explanation::What,
-    judged::Violated, outside::Outside, shown,
+    judged::Violated, outside::Outside,
 };
 
 use crate::{
     levels::{self, Levels},
-    picture::{Picture, Scope, Trace, Versions, Way},
+    picture::{Picture, Scene, Scope, States, Trace, Versions, Way},
 };
 
-use super::{cycle::cycle, diagram::diagram, graph::graph, plot, trace};
+use super::{
+    cycle::cycle, diagram::diagram, graph::graph, legend::legend, plot, timeline::timeline, title,
+};
 
 /// The most violations that get a picture of their own.
 const MOST_PICTURES: usize = 6;
 
+/// What a trace adds to a history.
+struct Run {
+    trace: Trace,
+    states: States,
+    /// Whether there is no trace, because the history comes from a file.
+    is_recorded: bool,
+}
+
+impl Run {
+    fn read(judged: &dyn AnyJudged, trace: &str) -> Self {
+        Self {
+            trace: Trace::read(trace, judged),
+            states: States::read(trace),
+            is_recorded: trace.is_empty(),
+        }
+    }
+
+    fn scene(&self, judged: &dyn AnyJudged, violation: Option<usize>, scope: Scope) -> Scene {
+        Scene::of(judged, violation, (&self.trace, &self.states), scope)
+    }
+}
+
 /// A judged history: its violations, or what was tested. `at` tells apart the parts of a page.
 pub(super) fn judged(judged: &dyn AnyJudged, text: &str, at: usize) -> Markup {
-    let trace = trace(judged, text);
-    let violations = judged.violations();
+    let run = Run::read(judged, text);
+    let (violations, lead) = (judged.violations(), judged.lead());
     html! {
-        @if let Some(first) = violations.first() {
-            (subject(judged, first))
-            (violation(judged, 0, &trace, &format!("p{at}")))
-            (origins(judged, &trace))
-            (others(judged, &violations, &trace, at))
+        @if lead < violations.len() {
+            (violation(judged, lead, &run, &format!("p{at}")))
+            (origins(judged, &run.trace))
+            (others(judged, &violations, &run, at))
         } @else if let Some(levels) = Levels::of_history(judged) {
             ul { @for (label, text) in levels.rows() { li { (label) ": " (text) } } }
             @for (nth, failure) in levels::failures(judged).iter().enumerate() {
-                @if let Some(first) = failure.violations().first() { (subject(failure, first)) }
-                (violation(failure, 0, &trace, &format!("p{at}-level{nth}")))
+                h2 { "Not " (failure.claim_name()) ". " (title(failure).unwrap_or_default()) }
+                (violation(failure, 0, &run, &format!("p{at}-level{nth}")))
             }
         } @else {
-            (without_violation(judged, &trace, at))
+            (without_violation(judged, &run, at))
         }
         (untested(judged))
         (history(judged))
     }
 }
 
-/// Which invariant of what is violated.
-fn subject(judged: &dyn AnyJudged, violation: &Violated<'_>) -> Markup {
-    let key = shown::key(violation.key.as_str());
+/// The details of a violation, its pictures and its steps.
+fn violation(judged: &dyn AnyJudged, at: usize, run: &Run, name: &str) -> Markup {
+    let violations = judged.violations();
+    let Some(violated) = violations.get(at) else {
+        return html! {};
+    };
+    let explanation = violated.explanation();
+    let [proof, around] =
+        [Scope::Proof, Scope::Around].map(|scope| run.scene(judged, Some(at), scope));
     html! {
-        p.subject {
-            strong { (violation.anomaly) }
-            @if violation.is_of_a_key() { ", key " code { (key) } }
-            " · claim " (judged.claim_name())
-            " · " (violation.anomaly.statement)
-        }
-    }
-}
-
-/// The picture of a violation, what is around it, and its steps.
-fn violation(judged: &dyn AnyJudged, at: usize, trace: &Trace, name: &str) -> Markup {
-    let picture = Picture::of(judged, Some(at), trace, Scope::Proof);
-    let around = Picture::of(judged, Some(at), trace, Scope::Around);
-    let more = (
-        around.bars.len() - picture.bars.len(),
-        around.arrows.len().saturating_sub(picture.arrows.len()),
-    );
-    html! {
+        @for detail in &explanation.details { p { (detail) } }
+        @if !explanation.kind.usual_cause.is_empty() { p { strong { "Usual cause: " } (explanation.kind.usual_cause) } }
+        p.subject { "Violation: " strong { (violated.anomaly) } " (claim " (judged.claim_name()) "). The rule: " (violated.anomaly.statement) "." }
+        (legend())
         @if let Some(cycle) = cycle(judged, at, name) { (cycle) }
-        (figure(&picture, name, "The steps of the proof, in order of time"))
-        (steps(judged, at, &picture, name))
-        @if more != (0, 0) {
+        (figure(&proof, name, "The steps of the proof, in order of time"))
+        (steps(judged, at, &proof.picture, name))
+        @if run.is_recorded && at == judged.lead() { (timeline(judged, at, &around.picture)) }
+        @if around.picture.left_out != proof.picture.left_out {
             details.around {
-                summary { "What happened around it: " (numbered(&[(more.0, "more operation"), (more.1, "more message")])) }
+                summary { "More operations and messages around the proof" }
                 (figure(&around, &format!("{name}-around"), "The operations and messages around the proof"))
             }
         }
     }
 }
 
-/// Those of some things of which there are any: `2 more operations and 1 more message`.
-fn numbered(things: &[(usize, &str)]) -> String {
-    let some = things.iter().filter(|(number, _)| *number > 0);
-    let told: Vec<String> = some
-        .map(|(number, what)| count(*number as u64, what))
-        .collect();
-    told.join(" and ")
-}
-
-fn figure(picture: &Picture, name: &str, label: &str) -> Markup {
-    let left_out = numbered(&[
-        (picture.left_out.operations, "more operation"),
-        (picture.left_out.messages, "more message"),
-    ]);
+fn figure(scene: &Scene, name: &str, label: &str) -> Markup {
+    let Picture { bars, left_out, .. } = &scene.picture;
+    let share = |drawn: usize, all: usize, what| {
+        format!("{} of {}", thousands(drawn as u64), count(all as u64, what))
+    };
     html! {
         figure {
-            div.scroll tabindex="0" role="group" aria-label=(label) { (diagram(picture, name, label)) }
+            div.scroll tabindex="0" role="group" aria-label=(label) { (diagram(scene, name, label)) }
             figcaption {
-                "Time runs down, and is not to scale."
-                @if !left_out.is_empty() { " Not drawn: " (left_out) "." }
+                "Time runs down, not to scale. Drawn: " (share(bars.len(), bars.len() + left_out.operations, "operation"))
+                @if scene.messages > 0 { " and " (share(scene.messages - left_out.messages, scene.messages, "message")) " between nodes" }
+                "."
             }
         }
     }
@@ -110,7 +118,7 @@ fn steps(judged: &dyn AnyJudged, at: usize, picture: &Picture, name: &str) -> Ma
         div.scroll tabindex="0" role="group" aria-label="The steps as a table" { table.steps {
             thead { tr {
                 th scope="col" { "Step" } th scope="col" { "Time" } th scope="col" { "Who" }
-                th scope="col" { "Asked" } th scope="col" { "Answered" } th scope="col" { "It should" }
+                th scope="col" { "Request" } th scope="col" { "Response" } th scope="col" { "It should" }
             } }
             tbody { @for moment in &timeline.moments {
                 @match (&moment.what, picture.bars.iter().find(|bar| moment.what == What::Operation(bar.op))) {
@@ -150,11 +158,11 @@ fn origins(judged: &dyn AnyJudged, trace: &Trace) -> Markup {
     let way = Way::of(judged, 0, trace);
     html! {
         @if let Some(versions) = versions.filter(|versions| versions.stored.len() > 1) {
-            h2 { "How the versions of " code { (versions.key) } " came to be" }
+            h2 { "The versions of " code { (versions.key) } }
             @match &versions.disagreement {
                 Some(found) => p.wrong {
                     "The store's clocks disagree with what the writers had seen, first at the versions with a red edge"
-                    @if judged.sentence(0) != found.told { ": " (found.told) } "."
+                    ". " (found.told)
                 },
                 None if versions.stored.iter().any(|stored| stored.version.is_some()) => {
                     p { "The store's clocks agree with what the writers had seen." }
@@ -165,7 +173,7 @@ fn origins(judged: &dyn AnyJudged, trace: &Trace) -> Markup {
             @if versions.left_out > 0 { p { "Not drawn: " (count(versions.left_out as u64, "more version")) "." } }
         }
         @if let Some(way) = way {
-            h2 { "The way of " code { (way.value) } " through the nodes" }
+            h2 { "How " code { (way.value) } " spread" }
             ol.way {
                 li { (Outside(&way.first)) " got it from a client" }
                 @for hop in &way.hops { li { (Outside(&hop.from)) " → " (Outside(&hop.to)) } }
@@ -183,16 +191,19 @@ fn origins(judged: &dyn AnyJudged, trace: &Trace) -> Markup {
     }
 }
 
-fn others(judged: &dyn AnyJudged, violations: &[Violated<'_>], trace: &Trace, at: usize) -> Markup {
-    let others = violations.iter().enumerate().skip(1);
+fn others(judged: &dyn AnyJudged, violations: &[Violated<'_>], run: &Run, at: usize) -> Markup {
+    let others = violations
+        .iter()
+        .enumerate()
+        .filter(|(place, _)| *place != judged.lead());
     html! {
         @if violations.len() > 1 {
             h2 { "Also violated" }
             @for (place, other) in others {
                 details {
-                    summary { strong { (other.anomaly) } ": " (other.sentence()) }
+                    summary { (other.explanation()) }
                     @if place <= MOST_PICTURES {
-                        (violation(judged, place, trace, &format!("p{at}v{place}")))
+                        (violation(judged, place, run, &format!("p{at}v{place}")))
                     } @else {
                         p { "Only the first violations are drawn." }
                     }
@@ -202,12 +213,13 @@ fn others(judged: &dyn AnyJudged, violations: &[Violated<'_>], trace: &Trace, at
     }
 }
 
-fn without_violation(judged: &dyn AnyJudged, trace: &Trace, at: usize) -> Markup {
-    let picture = Picture::of(judged, None, trace, Scope::Proof);
+fn without_violation(judged: &dyn AnyJudged, run: &Run, at: usize) -> Markup {
+    let scene = run.scene(judged, None, Scope::Proof);
     html! {
         p.subject { "claim " (judged.claim_name()) }
-        @if !picture.is_empty() {
-            (figure(&picture, &format!("p{at}"), "The first operations, in order of time"))
+        @if !scene.picture.is_empty() {
+            (legend())
+            (figure(&scene, &format!("p{at}"), "The first operations, in order of time"))
         }
     }
 }
@@ -248,11 +260,11 @@ pub(super) fn by_claim<A: Object>(
         }
         @for (place, verdict) in failing.into_iter().enumerate() {
             @let judged = Judged { history: Arc::clone(history), verdict: verdict.clone() };
-            @let title = judged.violations().first().map(Violated::sentence);
+            @let title = title(&judged);
             h2 { "fails: " (verdict.claim) " (" (A::summary(verdict.claim)) ")" }
             @if judged.outcome() == Outcome::Violated {
                 @if let Some(title) = title { p { (title) } }
-                (violation(&judged, 0, &trace(&judged, ""), &format!("p{at}s{place}")))
+                (violation(&judged, judged.lead(), &Run::read(&judged, ""), &format!("p{at}s{place}")))
             }
         }
     }

@@ -145,7 +145,7 @@ fn detail(fault: &history::Fault) -> String {
         (FaultKind::Crash(_), Some(0)) => "nothing lost".to_owned(),
         (FaultKind::Crash(_), Some(records)) => counted(records, "record"),
         (FaultKind::PowerLoss(_), Some(files)) if files > 0 => {
-            format!("{files} files set back")
+            format!("{files} files rolled back")
         }
         (FaultKind::Clock { jump_ns, .. }, _) if *jump_ns != 0 => {
             let sign = if *jump_ns < 0 { '-' } else { '+' };

@@ -1,7 +1,12 @@
-//! Which messages are drawn: those of the steps, those that a fault hit, and those by which one step could know of
-//! another.
+//! Selects the messages that are drawn: those of the steps, those that the steps depend on, and those that a fault
+//! kept from arriving.
+//!
+//! The causal past of a response has every heartbeat in it, so messages are ranked by what they explain.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use serde_json::Value as Json;
 use sibcheck_checkers::{
@@ -12,6 +17,7 @@ use sibcheck_checkers::{
 
 use super::{
     Scope,
+    states::Changes,
     steps::Steps,
     trace::{Fate, Message, Trace},
     ways::Reached,
@@ -57,88 +63,212 @@ impl Arrow {
     }
 }
 
-/// The messages to draw, and how many others nodes sent to each other meanwhile.
+/// How much a message between nodes explains, the most first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    /// It led directly to a step's response, or changed a replica that a step depends on.
+    Cause,
+    /// It had news and did not arrive, or is the first way by which a node could learn of a write.
+    Missed,
+    /// It is the first on its link that a fault hit.
+    Hit,
+    /// A step depends on it, and it differs from the previous message of its type. Counts if no states are known.
+    News,
+    Other,
+}
+
+/// The most messages that are followed back from a response.
+const MAX_TRIGGERS: usize = 4;
+
+/// The messages to draw from a span of time, each with its label.
 pub(super) fn of<'t>(
     judged: &dyn AnyJudged,
     trace: &'t Trace,
-    steps: &Steps,
-    scope: Scope,
-) -> (Vec<&'t Message>, usize) {
-    let (begin, end) = steps.span;
-    let under_way =
-        |message: &Message| message.sent <= end && message.ended.unwrap_or(message.sent) >= begin;
+    (steps, states): (&Steps, &Changes),
+    ((begin, end), scope): ((TimeNs, TimeNs), Scope),
+) -> Vec<(&'t Message, String)> {
     let all = trace.messages.iter().enumerate();
-    let all: Vec<(usize, &Message)> = all.filter(|(_, message)| under_way(message)).collect();
-    let mut shown: BTreeSet<usize> = all
-        .iter()
-        .filter(|(_, message)| is_of_a_step(judged, steps, message))
-        .map(|(at, _)| *at)
-        .collect();
-    let between = all.iter().filter(|(_, message)| message.is_between_nodes());
-    let between: Vec<(usize, &Message)> = between.copied().collect();
-    let ways = ways(judged, trace, steps);
-    let mut alike: BTreeMap<(usize, usize, Fate), usize> = BTreeMap::new();
-    // The more a message tells, the earlier it is chosen.
-    let mut ranked: Vec<(usize, usize)> = between
-        .iter()
-        .map(|(at, message)| {
-            let rank = match message.fate {
-                _ if ways.contains(at) => 0,
-                Fate::Delivered | Fate::UnderWay => 3,
-                fate => {
-                    let (from, to) = (number(message.from), number(message.to));
-                    let link = (from.min(to), from.max(to), fate);
-                    let same = alike.entry(link).or_default();
-                    *same += 1;
-                    if *same == 1 { 1 } else { 2 }
-                }
-            };
-            (rank, *at)
+    let all: Vec<(usize, &Message)> = all
+        .filter(|(_, message)| {
+            message.sent <= end && message.ended.unwrap_or(message.sent) >= begin
         })
         .collect();
+    let mut shown = of_steps(judged, steps, &all);
+    let responses = shown
+        .keys()
+        .map(|at| &trace.messages[*at])
+        .filter(|message| matches!(message.from, Party::Node(_)));
+    let between: Vec<_> = all
+        .iter()
+        .copied()
+        .filter(|(_, message)| message.is_between_nodes())
+        .collect();
+    let triggers = triggers(responses, &between);
+    let past = causal_past(judged, steps, &between);
+    let ways = if states.is_empty() {
+        ways(judged, trace, steps)
+    } else {
+        BTreeSet::new()
+    };
+    let changes =
+        |at: Option<TimeNs>, party| at.is_some_and(|at| states.contains_key(&(at, number(party))));
+    let mut frequency: BTreeMap<&str, usize> = BTreeMap::new();
+    for (_, message) in &between {
+        *frequency.entry(&message.kind).or_default() += 1;
+    }
+    let (mut previous, mut missed, mut hit) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
+    let mut ranked = Vec::new();
+    for &(at, message) in &between {
+        let (from, to, fate) = (number(message.from), number(message.to), message.fate);
+        let has_news = if states.is_empty() {
+            let body = without_ids(&message.content);
+            previous.insert((from, to, &message.kind), body.clone()) != Some(body)
+        } else {
+            changes(Some(message.sent), message.from)
+        };
+        let is_hit = !matches!(fate, Fate::Delivered | Fate::UnderWay);
+        let is_first_hit = is_hit && hit.insert((from.min(to), from.max(to), fate));
+        let rank =
+            if triggers.contains(&at) || past.contains(&at) && changes(message.ended, message.to) {
+                Rank::Cause
+            } else if ways.contains(&at)
+                || is_hit
+                    && !fate.arrives()
+                    && has_news
+                    && missed.insert((
+                        from,
+                        to,
+                        states.is_empty().then_some(&message.kind),
+                        message.sent >= steps.span.0,
+                    ))
+            {
+                Rank::Missed
+            } else if is_first_hit {
+                Rank::Hit
+            } else if states.is_empty() && has_news && past.contains(&at) {
+                Rank::News
+            } else {
+                Rank::Other
+            };
+        // Rare types, such as those of an election, come before frequent ones.
+        ranked.push((rank, frequency[message.kind.as_str()], Reverse(at)));
+    }
     ranked.order();
-    let most = scope.messages();
-    // A few that arrived belong to the picture; of many, only those by which something was learnt.
-    let many = scope == Scope::Proof && ranked.len() > most / 2;
-    let chosen = ranked.iter().filter(|(rank, _)| !many || *rank < 2);
-    shown.extend(chosen.take(most).map(|(_, at)| *at));
-    let left_out = between.iter().filter(|(at, _)| !shown.contains(at)).count();
-    let shown = shown.into_iter().map(|at| &trace.messages[at]);
-    (shown.collect(), left_out)
+    let takes_all = scope == Scope::Around || ranked.len() <= scope.messages() / 3;
+    let chosen = ranked
+        .iter()
+        .filter(|(rank, ..)| takes_all || *rank < Rank::Other)
+        .take(scope.messages());
+    shown.extend(chosen.map(|&(.., Reverse(at))| (at, trace.messages[at].kind.clone())));
+    shown
+        .into_iter()
+        .map(|(at, label)| (&trace.messages[at], label))
+        .collect()
 }
 
-const fn number(party: Party) -> usize {
+const fn number(party: Party) -> u32 {
     match party {
-        Party::Client(number) | Party::Node(number) => number as usize,
+        Party::Client(number) | Party::Node(number) => number,
     }
 }
 
-/// Whether it is the request or the answer of an operation that is drawn.
-fn is_of_a_step(judged: &dyn AnyJudged, steps: &Steps, message: &Message) -> bool {
-    let ((Party::Client(client), Party::Node(node)) | (Party::Node(node), Party::Client(client))) =
-        (message.from, message.to)
-    else {
-        return false;
-    };
-    let at = match message.from {
-        Party::Client(_) => message.sent,
-        Party::Node(_) => message.ended.unwrap_or(message.sent),
-    };
-    let is_request = matches!(message.from, Party::Client(_));
-    steps.shown.iter().any(|op| {
+/// A body without the numbers by which responses are matched.
+fn without_ids(content: &Json) -> Json {
+    let mut content = content.clone();
+    if let Some(fields) = content.as_object_mut() {
+        fields.retain(|name, _| name != "msg_id" && name != "in_reply_to");
+    }
+    content
+}
+
+/// The requests and responses of the drawn operations by position. Requests after an operation's first have a label.
+fn of_steps(
+    judged: &dyn AnyJudged,
+    steps: &Steps,
+    all: &[(usize, &Message)],
+) -> BTreeMap<usize, String> {
+    let mut found = BTreeMap::new();
+    for op in &steps.shown {
         let operation = judged.operation(*op);
+        let client = Party::Client(operation.client);
         let (begun, ended) = (
             operation.invoked,
             operation.completed.unwrap_or(TimeNs::MAX),
         );
-        // A client may send its next request at the moment of an answer.
-        let within = if is_request {
-            at == begun || begun < at && at < ended
-        } else {
-            at == ended || begun < at && at < ended
-        };
-        (operation.client, operation.node) == (client, node) && within
-    })
+        let mut last_request: Option<&Message> = None;
+        for &(at, message) in all {
+            // A client may send its next request at the moment of a response.
+            let arrived = message.ended.unwrap_or(message.sent);
+            if message.to == client && (arrived == ended || begun < arrived && arrived < ended) {
+                found.insert(at, String::new());
+            } else if message.from == client
+                && (message.sent == begun || (begun..ended).contains(&message.sent))
+            {
+                let label = match last_request.replace(message) {
+                    Some(last) if last.sent == message.sent => "",
+                    Some(last)
+                        if last.to != message.to
+                            || without_ids(&last.content) == without_ids(&message.content) =>
+                    {
+                        "retry"
+                    }
+                    Some(_) => &message.kind,
+                    None => "",
+                };
+                found.insert(at, label.to_owned());
+            }
+        }
+    }
+    found
+}
+
+/// The chains of messages of which each was sent at the moment when the one before arrived, and that end in a response.
+fn triggers<'t>(
+    responses: impl Iterator<Item = &'t Message>,
+    between: &[(usize, &'t Message)],
+) -> BTreeSet<usize> {
+    let arrived = between.iter().filter(|(_, message)| message.fate.arrives());
+    let arrivals: BTreeMap<_, _> = arrived
+        .map(|&(at, message)| ((message.ended, number(message.to)), (at, message)))
+        .collect();
+    let trigger = |message: &Message| {
+        arrivals
+            .get(&(Some(message.sent), number(message.from)))
+            .copied()
+    };
+    let chain = |response| {
+        std::iter::successors(trigger(response), |(_, message)| trigger(message)).take(MAX_TRIGGERS)
+    };
+    responses.flat_map(chain).map(|(at, _)| at).collect()
+}
+
+/// The messages that happened before the response of some step of the proof. O(messages · log).
+fn causal_past(
+    judged: &dyn AnyJudged,
+    steps: &Steps,
+    between: &[(usize, &Message)],
+) -> BTreeSet<usize> {
+    // Up to which time each node's events belong to that past.
+    let mut horizon: BTreeMap<u32, TimeNs> = BTreeMap::new();
+    for op in steps.shown.iter().filter(|op| steps.number(**op).is_some()) {
+        let operation = judged.operation(*op);
+        let until = horizon.entry(operation.node).or_default();
+        *until = operation.completed.unwrap_or(steps.span.1).max(*until);
+    }
+    let mut arrived: Vec<_> = between
+        .iter()
+        .filter(|(_, message)| message.fate.arrives())
+        .collect();
+    arrived.order_by_key(|(at, message)| Reverse((message.ended, *at)));
+    let mut past = BTreeSet::new();
+    for (at, message) in arrived {
+        if message.ended <= horizon.get(&number(message.to)).copied() {
+            let until = horizon.entry(number(message.from)).or_default();
+            *until = message.sent.max(*until);
+            past.insert(*at);
+        }
+    }
+    past
 }
 
 /// The positions of the messages by which a later step of the proof could first know of a write.

@@ -8,6 +8,7 @@ mod causes;
 mod faults;
 mod lanes;
 mod messages;
+mod states;
 mod steps;
 mod trace;
 mod versions;
@@ -22,6 +23,7 @@ use sibcheck_checkers::{
 pub use causes::{Reason, Relation};
 pub use faults::{Span, SpanKind};
 pub use messages::Arrow;
+pub(crate) use states::States;
 pub use trace::{Fate, Message, Trace};
 pub use versions::{Disagreement, Replaced, Stored, Versions};
 pub use ways::{Hop, Way};
@@ -93,7 +95,7 @@ pub struct Bar {
 pub struct LeftOut {
     /// Operations.
     pub operations: usize,
-    /// Messages between nodes during the operations that are drawn.
+    /// Messages between nodes.
     pub messages: usize,
 }
 
@@ -118,8 +120,70 @@ impl Scope {
     /// The most messages between nodes.
     const fn messages(self) -> usize {
         match self {
-            Self::Proof => 16,
+            Self::Proof => 24,
             Self::Around => 300,
+        }
+    }
+}
+
+/// A picture with what its released type has no fields for.
+pub(crate) struct Scene {
+    pub(crate) picture: Picture,
+    /// The label of each arrow: the type of its message, or `retry`. May be empty.
+    pub(crate) labels: Vec<String>,
+    /// The states of replicas where they change: the lane, the time, and a line for each part that changed.
+    pub(crate) states: Vec<(usize, TimeNs, Vec<String>)>,
+    /// How many messages the nodes sent to each other in the whole run.
+    pub(crate) messages: usize,
+}
+
+impl Scene {
+    /// See [`Picture::of`].
+    pub(crate) fn of(
+        judged: &dyn AnyJudged,
+        violation: Option<usize>,
+        (trace, states): (&Trace, &States),
+        scope: Scope,
+    ) -> Self {
+        let steps = steps::Steps::of(judged, violation, scope);
+        let faults = faults::of(judged, violation, &steps);
+        // What a fault led to, such as an election, may precede the first step.
+        let begins = faults
+            .iter()
+            .filter(|shown| !shown.nodes().is_empty())
+            .map(|shown| shown.fault.began);
+        let span = (begins.fold(steps.span.0, TimeNs::min), steps.span.1);
+        let states = states.during(judged, &steps, span, scope.messages() * 3 / 2);
+        let labelled = messages::of(judged, trace, (&steps, &states), (span, scope));
+        let messages: Vec<&Message> = labelled.iter().map(|(message, _)| *message).collect();
+        let lanes = lanes::of(judged, &steps, &faults, &messages);
+        let place = |party: Party| lanes.iter().position(|lane| lane.party == party);
+        let arrows = labelled
+            .into_iter()
+            .filter_map(|(message, label)| Some((Arrow::of(message, &place)?, label)));
+        let (arrows, labels) = arrows.unzip();
+        let states = states
+            .into_iter()
+            .filter_map(|((at, node), lines)| Some((place(Party::Node(node))?, at, lines)));
+        let is_counted =
+            |message: &&Message| message.is_between_nodes() && message.fate != Fate::Again;
+        let all = trace.messages.iter().filter(is_counted).count();
+        Self {
+            labels,
+            states: states.collect(),
+            messages: all,
+            picture: Picture {
+                clock: steps.clock,
+                bars: steps.bars(judged, &place),
+                arrows,
+                spans: faults.into_iter().map(|fault| fault.span(&place)).collect(),
+                relations: violation.map_or_else(Vec::new, |at| causes::of(judged, at, &steps)),
+                left_out: LeftOut {
+                    operations: judged.operations() - steps.shown.len(),
+                    messages: all - messages.into_iter().filter(is_counted).count(),
+                },
+                lanes,
+            },
         }
     }
 }
@@ -133,26 +197,7 @@ impl Picture {
         trace: &Trace,
         scope: Scope,
     ) -> Self {
-        let steps = steps::Steps::of(judged, violation, scope);
-        let faults = faults::of(judged, violation, &steps);
-        let (messages, messages_left_out) = messages::of(judged, trace, &steps, scope);
-        let lanes = lanes::of(judged, &steps, &faults, &messages);
-        let place = |party: Party| lanes.iter().position(|lane| lane.party == party);
-        Self {
-            clock: steps.clock,
-            bars: steps.bars(judged, &place),
-            arrows: messages
-                .iter()
-                .filter_map(|message| Arrow::of(message, &place))
-                .collect(),
-            spans: faults.into_iter().map(|fault| fault.span(&place)).collect(),
-            relations: violation.map_or_else(Vec::new, |at| causes::of(judged, at, &steps)),
-            left_out: LeftOut {
-                operations: judged.operations() - steps.shown.len(),
-                messages: messages_left_out,
-            },
-            lanes,
-        }
+        Scene::of(judged, violation, (trace, &States::default()), scope).picture
     }
 
     /// Whether there is anything to see.

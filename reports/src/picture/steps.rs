@@ -49,6 +49,7 @@ impl Steps {
         }
         shown.extend(around(judged, &proof, scope.operations()));
         shown.extend(violation.map_or_else(Vec::new, |at| differing(judged, at)));
+        shown.extend(other_writes(judged, &proof));
         let shown: Vec<OpId> = shown.into_iter().collect();
         let clock = judged.told(&shown[..shown.len().min(1)]).pop();
         Self {
@@ -108,6 +109,28 @@ fn differing(judged: &dyn AnyJudged, violation: usize) -> Vec<OpId> {
             ..
         }) => only.concat().into_iter().take(MOST_DIFFERING).collect(),
         _ => Vec::new(),
+    }
+}
+
+/// The most writes that are drawn although the proof does not need them.
+const MAX_OTHER_WRITES: usize = 3;
+
+/// The other writes of the proof's keys up to its end, if they are few. Shrinking has kept them, so they matter.
+fn other_writes(judged: &dyn AnyJudged, proof: &[OpId]) -> Vec<OpId> {
+    let keys: BTreeSet<u32> = proof.iter().map(|op| judged.operation(*op).key).collect();
+    let (_, end) = span(judged, proof);
+    let others = OpId::all(judged.operations()).filter(|op| {
+        let operation = judged.operation(*op);
+        operation.is_write
+            && operation.invoked <= end
+            && keys.contains(&operation.key)
+            && !proof.contains(op)
+    });
+    let others: Vec<OpId> = others.take(MAX_OTHER_WRITES + 1).collect();
+    if others.len() > MAX_OTHER_WRITES {
+        Vec::new()
+    } else {
+        others
     }
 }
 

@@ -67,6 +67,8 @@ pub struct Message {
     /// Its content.
     pub content: Json,
     number: Option<u32>,
+    /// Its type; empty if it has none.
+    pub(super) kind: String,
 }
 
 impl Message {
@@ -93,12 +95,14 @@ struct Line {
     number: Option<u32>,
     from: Option<String>,
     to: Option<String>,
+    #[serde(rename = "type")]
+    kind: Option<String>,
     #[serde(default)]
     message: Json,
 }
 
 /// The most lines that are read; a picture shows far fewer messages.
-const MOST_LINES: usize = 200_000;
+pub(super) const MOST_LINES: usize = 200_000;
 
 impl Trace {
     /// Reads the first lines of a trace. If it has no messages, those that the history's faults name are used.
@@ -153,6 +157,7 @@ impl Trace {
                 fate,
                 content: Json::Null,
                 number: None,
+                kind: String::new(),
             }));
         }
         messages.order_by_key(|message| message.sent);
@@ -211,13 +216,18 @@ impl Reading {
             ("delivered", _) => Fate::Delivered,
             _ => return,
         };
+        let content = content(line.message);
         let message = Message {
+            kind: line
+                .kind
+                .or_else(|| content["type"].as_str().map(str::to_owned))
+                .unwrap_or_default(),
             from,
             to,
             sent: line.ns,
             ended: None,
             fate,
-            content: content(line.message),
+            content,
             number: line.number,
         };
         let ends = (place(from), place(to));

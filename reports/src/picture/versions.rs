@@ -256,7 +256,7 @@ fn disagreement(judged: &dyn AnyJudged, key: u32, writes: &[OpId]) -> Option<Dis
     let place = |op: &OpId| writes.iter().position(|write| write == op);
     Some(Disagreement {
         versions: found.evidence.iter().filter_map(place).collect(),
-        told: found.sentence(),
+        told: found.explanation().to_string(),
     })
 }
 

@@ -5,27 +5,18 @@
 use std::sync::Arc;
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{
-    calls::Model,
-    history::{Read, Tombstones},
-};
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
-    Amount, Change, EffectsOf, Key, Load, NumberedWrite, Outgoing, RegisterAct, RegisterAnswer,
-    RegisterRequest, Setting, SiblingAnswer, SiblingRequest, Stamp, Storage, Store, StoreNode,
-    carry_out, raft::freshness::Answered,
+    Amount, Change, EffectsOf, Load, Outgoing, Setting, Storage, Store, StoreNode, carry_out,
 };
 
 use crate::{
     plans::Plan,
     simulation::{Address, Death, Disk, Nanos, NodeClock, Purpose, Random},
-    workloads::{
-        Calls, Registers, Request, Siblings, Workload, calls, registers,
-        siblings::{Ask, ClientBehaviour, Context, RecordedValues, Reply, Reports, TaggedValue},
-    },
+    workloads::{Request, Workload},
 };
 
-use super::{Nodes, Output};
+use super::{Nodes, Output, Serves, StateChange, state_log::StateLog};
 
 /// A message between clients and in-process nodes.
 #[derive(Clone, Debug)]
@@ -45,225 +36,6 @@ pub enum Packet<W: Workload, A, M> {
 
 /// The packets of a store's nodes.
 type PacketOf<W, N> = Packet<W, <N as StoreNode>::Answer, <N as StoreNode>::Message>;
-
-/// A store node that can serve the clients of a workload.
-pub trait Serves<W: Workload>: StoreNode {
-    /// Converts responses into what clients record in the history.
-    type Recorder;
-
-    /// Creates the recorder for a plan's run.
-    fn recorder(plan: &Plan) -> Self::Recorder;
-
-    /// The client profile for a cluster of this many nodes.
-    fn behaviour(nodes: u32) -> W::Behaviour;
-
-    /// Converts a client's request to the store's type.
-    fn asked(request: Request<W>) -> Self::Request;
-
-    /// The client profile for clients that retry a request after a timeout.
-    fn behaviour_if_asked_again(nodes: u32) -> W::Behaviour {
-        Self::behaviour(nodes)
-    }
-
-    /// Converts the request of a client that retries, so that the store can deduplicate it.
-    fn asked_again(request: Request<W>) -> Self::Request {
-        Self::asked(request)
-    }
-
-    /// Converts the store's response to the clients' type.
-    fn answered(recorder: &mut Self::Recorder, answer: Self::Answer) -> W::Reply;
-}
-
-/// The recorder for stores of siblings.
-#[derive(Debug)]
-pub struct SiblingRecorder {
-    reports: Reports,
-    values: RecordedValues,
-}
-
-impl<N, S> Serves<Siblings> for N
-where
-    N: StoreNode<Request = SiblingRequest<TaggedValue>, Answer = SiblingAnswer<TaggedValue, S>>,
-    S: Stamp,
-{
-    type Recorder = SiblingRecorder;
-
-    fn recorder(plan: &Plan) -> SiblingRecorder {
-        SiblingRecorder {
-            reports: Reports::default(),
-            values: RecordedValues::of(&plan.values),
-        }
-    }
-
-    fn behaviour(nodes: u32) -> ClientBehaviour {
-        ClientBehaviour {
-            tagged: true,
-            tombstones: if N::reaps(nodes) {
-                Tombstones::Reaped
-            } else {
-                Tombstones::Shown
-            },
-            ..ClientBehaviour::default()
-        }
-    }
-
-    fn asked(request: Request<Siblings>) -> SiblingRequest<TaggedValue> {
-        let Request {
-            client, key, ask, ..
-        } = request;
-        match ask {
-            Ask::Read => SiblingRequest::Get { key, quorum: None },
-            Ask::Write { value, context, .. } => SiblingRequest::Put {
-                client,
-                key,
-                parents: match context {
-                    Context::Clocks(parents) => parents,
-                    // These nodes only ever return clocks as contexts.
-                    Context::Opaque(_) => Vec::new(),
-                },
-                value,
-                quorum: None,
-            },
-        }
-    }
-
-    fn answered(recorder: &mut SiblingRecorder, answer: Self::Answer) -> Reply {
-        let SiblingRecorder { reports, values } = recorder;
-        match answer {
-            SiblingAnswer::Refused(_) => Reply::Refused,
-            SiblingAnswer::Unknown => Reply::Uncertain,
-            SiblingAnswer::Written { stamp, context, .. } => Reply::Written {
-                version: Some(reports.version(&stamp.version(), true)),
-                context: context.map(|clock| Context::Clocks(vec![clock])),
-            },
-            SiblingAnswer::Siblings {
-                siblings,
-                context,
-                told,
-            } => Reply::Siblings {
-                read: Read {
-                    siblings: siblings
-                        .iter()
-                        .map(|sibling| reports.sibling(sibling, values))
-                        .collect(),
-                    context: told.map(|context| reports.clock(&context)),
-                    last: false,
-                },
-                context: Some(Context::Clocks(context)),
-                each: Vec::new(),
-            },
-        }
-    }
-}
-
-impl<N> Serves<Registers> for N
-where
-    N: StoreNode<Request = RegisterRequest, Answer: Into<Answered>>,
-{
-    type Recorder = ();
-
-    fn recorder(_: &Plan) {}
-
-    fn behaviour(_: u32) -> registers::Behaviour {
-        registers::Behaviour::default()
-    }
-
-    fn asked(request: Request<Registers>) -> RegisterRequest {
-        RegisterRequest::new(request.key, request.ask)
-    }
-
-    fn behaviour_if_asked_again(_: u32) -> registers::Behaviour {
-        registers::Behaviour {
-            repeats: true,
-            ..registers::Behaviour::default()
-        }
-    }
-
-    fn asked_again(request: Request<Registers>) -> RegisterRequest {
-        numbered_request(request)
-    }
-
-    fn answered((): &mut (), answer: N::Answer) -> registers::Reply {
-        register_reply(answer.into())
-    }
-}
-
-/// The request of a client that retries, which numbers its writes.
-pub(super) fn numbered_request(request: Request<Registers>) -> RegisterRequest {
-    // The operations of a run are numbered in the order in which they begin.
-    let numbered = NumberedWrite {
-        client: request.client.as_str().to_owned(),
-        number: request.id.into(),
-    };
-    let is_write = request.ask != RegisterAct::Read;
-    RegisterRequest {
-        numbered: is_write.then_some(numbered),
-        ..RegisterRequest::new(request.key, request.ask)
-    }
-}
-
-pub(super) fn register_reply(response: Answered) -> registers::Reply {
-    match response.answer {
-        RegisterAnswer::Value(value) => registers::Reply::Value(value.unwrap_or_default()),
-        // Clients of registers access one key per request.
-        RegisterAnswer::Done | RegisterAnswer::Each { .. } => registers::Reply::Done,
-        RegisterAnswer::Mismatch(_) => registers::Reply::Mismatch,
-        RegisterAnswer::Unavailable => registers::Reply::Failed,
-        RegisterAnswer::Unknown => registers::Reply::Uncertain,
-    }
-}
-
-pub(super) fn transaction_request(request: Request<Calls>) -> RegisterRequest {
-    let operations = request.ask.asked.as_array().into_iter().flatten();
-    let transaction = RegisterAct::Transaction(operations.map(parse_micro_op).collect());
-    RegisterRequest::new(request.key, transaction)
-}
-
-pub(super) fn transaction_reply(response: Answered) -> calls::Reply {
-    let read_value = |answer| match answer {
-        RegisterAnswer::Value(value) => value.unwrap_or_default(),
-        _ => Json::Null,
-    };
-    match response.answer {
-        RegisterAnswer::Each { answers, .. } => {
-            calls::Reply::Answered(answers.into_iter().map(read_value).collect())
-        }
-        RegisterAnswer::Unavailable => calls::Reply::Refused,
-        // Clients of transactions send no other requests.
-        _ => calls::Reply::Uncertain,
-    }
-}
-
-/// Decodes one micro-operation of a transaction from the clients' JSON.
-fn parse_micro_op(operation: &Json) -> (Key, RegisterAct) {
-    let act = match operation["op"].as_str() {
-        Some("put") => RegisterAct::Write(operation["value"].clone()),
-        Some("delete") => RegisterAct::Delete,
-        _ => RegisterAct::Read,
-    };
-    (operation["key"].as_str().unwrap_or_default().into(), act)
-}
-
-impl<N> Serves<Calls> for N
-where
-    N: StoreNode<Request = RegisterRequest, Answer = Answered>,
-{
-    type Recorder = ();
-
-    fn recorder(_: &Plan) {}
-
-    fn behaviour(_: u32) -> Model {
-        Model::Transactions
-    }
-
-    fn asked(request: Request<Calls>) -> RegisterRequest {
-        transaction_request(request)
-    }
-
-    fn answered((): &mut (), response: Answered) -> calls::Reply {
-        transaction_reply(response)
-    }
-}
 
 /// The nodes of one run of a store, each with its disk.
 pub struct InProcess<W: Workload, N: Serves<W>> {
@@ -285,6 +57,7 @@ pub struct InProcess<W: Workload, N: Serves<W>> {
     past_load: Load,
     /// The total size of the messages between nodes, if their store reports it.
     bytes: Option<u64>,
+    states: Option<StateLog>,
 }
 
 struct Node<N: StoreNode> {
@@ -348,6 +121,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
             past_situations: Vec::new(),
             past_load: Load::default(),
             bytes: None,
+            states: None,
         }
     }
 
@@ -358,6 +132,11 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
         self
     }
 
+    /// Records the state changes of the nodes from now on.
+    pub(crate) fn record_states(&mut self) {
+        self.states = Some(StateLog::default());
+    }
+
     /// The store node at a position, for inspection.
     pub fn store(&self, node: u32) -> Option<&N> {
         Some(&self.nodes.get(node as usize)?.store)
@@ -365,6 +144,12 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
 
     /// Applies the effects that a node requested, in order.
     fn apply_effects(&mut self, node: u32, out: &mut Vec<Output<PacketOf<W, N>>>) {
+        if let Some(states) = &mut self.states {
+            let state = self.nodes[node as usize]
+                .store
+                .state_for_diagrams(&self.recorder);
+            states.record(self.now, node, state.into_iter().collect());
+        }
         let Self {
             nodes,
             requesters,
@@ -563,6 +348,17 @@ impl<W: Workload, N: Serves<W>> Nodes<W> for InProcess<W, N> {
 
     fn bytes_sent(&self) -> u64 {
         self.bytes.unwrap_or(0)
+    }
+
+    fn message_type(&self, message: &Self::Message) -> Option<&'static str> {
+        match message {
+            Packet::Peer(message) => N::message_type(message),
+            Packet::Request(_) | Packet::Answer { .. } => None,
+        }
+    }
+
+    fn state_changes(&self) -> &[StateChange] {
+        self.states.as_ref().map_or(&[], |states| &states.changes)
     }
 
     fn shown(&self, message: &Self::Message) -> String {

@@ -5,12 +5,17 @@
 
 mod in_process;
 mod region_node;
+mod serves;
+mod state_log;
 #[doc(hidden)]
 pub mod store_messages;
 
-pub use in_process::{InProcess, Packet, Serves, node_name};
+pub use in_process::{InProcess, Packet, node_name};
 #[doc(hidden)]
 pub use region_node::SimulatedRegionNode;
+pub use serves::Serves;
+#[doc(hidden)]
+pub use state_log::StateChange;
 
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{Change, Load};
@@ -225,6 +230,17 @@ pub trait Nodes<W: Workload = Siblings> {
 
     /// Encodes a message as JSON for the trace.
     fn shown(&self, message: &Self::Message) -> String;
+
+    /// The type of a message for the trace, unless its JSON has one.
+    fn message_type(&self, _message: &Self::Message) -> Option<&'static str> {
+        None
+    }
+
+    /// How the states of the nodes have changed, in order, if that was recorded.
+    #[doc(hidden)]
+    fn state_changes(&self) -> &[StateChange] {
+        &[]
+    }
 
     /// The name of a node.
     fn name(&self, node: u32) -> Actor {

@@ -9,7 +9,7 @@ use sibcheck_stores::{
 
 use super::{
     Serves,
-    in_process::{numbered_request, register_reply, transaction_reply, transaction_request},
+    serves::{numbered_request, register_reply, transaction_reply, transaction_request},
     store_messages,
 };
 use crate::{
@@ -70,6 +70,14 @@ impl StoreNode for SimulatedRegionNode {
 
     fn situations(&self) -> Vec<(&'static str, u64)> {
         self.0.situations()
+    }
+
+    fn message_type(message: &Self::Message) -> Option<&'static str> {
+        RegionNode::message_type(message)
+    }
+
+    fn describe_state(&self) -> Vec<(String, String)> {
+        self.0.describe_state()
     }
 
     fn load(&self) -> Load {

@@ -11,6 +11,9 @@ pub(super) fn response_type(kind: &str) -> String {
 /// A field of a message: its name, its type and its meaning.
 pub type Field = (String, &'static str, String);
 
+/// The meaning of a field that holds the key.
+pub(super) const KEY: &str = "the key";
+
 pub(super) const CLOCK: &str = "clock";
 
 /// Describes a request and its response.
@@ -32,7 +35,7 @@ fn request_fields(template: &Template) -> Vec<Field> {
             return (name.clone(), "constant", format!("always `{json}`"));
         };
         let (form, meaning) = match placeholder {
-            Placeholder::Key => ("string", "the key"),
+            Placeholder::Key => ("string", KEY),
             Placeholder::Value => ("any JSON", "the value"),
             Placeholder::Context => (CLOCK, "what the client has seen, or empty"),
             Placeholder::Clock => (CLOCK, "the clock that the client made for the value"),

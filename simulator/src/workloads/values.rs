@@ -66,3 +66,12 @@ impl Values {
         self.table
     }
 }
+
+/// The plain text at a position, which a reader cannot take for a step number: `a` to `z`, then `a2` and so on.
+pub(super) fn letters(position: usize) -> String {
+    let letter = ('a'..='z').nth(position % 26).unwrap_or('a');
+    match position / 26 {
+        0 => letter.into(),
+        round => format!("{letter}{}", round + 1),
+    }
+}

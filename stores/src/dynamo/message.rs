@@ -41,8 +41,9 @@ pub struct Message<V> {
 }
 
 /// The content of a message.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Body<V> {
     /// Asks the receiver to store a key, and to answer with [`Body::Stored`] when it is durable.
     Store {

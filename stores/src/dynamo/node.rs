@@ -385,6 +385,20 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
         self.mechanisms.named()
     }
 
+    fn message_type(message: &Message<V>) -> Option<&'static str> {
+        Some((&message.body).into())
+    }
+
+    fn local_reads(&self) -> Vec<(Key, Self::Answer)> {
+        let read = |(key, kept): (&Key, &Kept<V>)| {
+            (
+                key.clone(),
+                super::reads::siblings(&kept.set).into_response(),
+            )
+        };
+        self.kept.iter().map(read).collect()
+    }
+
     fn load(&self) -> Load {
         self.held.named(self.identity)
     }

@@ -227,7 +227,7 @@ impl<V: StoredValue> Dynamo<V> {
 }
 
 /// The siblings of a set in the form of an answer.
-fn siblings<V: Clone>(set: &DvvSet<V>) -> crate::Siblings<V, DottedVersionVector> {
+pub(super) fn siblings<V: Clone>(set: &DvvSet<V>) -> crate::Siblings<V, DottedVersionVector> {
     let version = |dot| DottedVersionVector::new(dot, VectorClock::new()).ok();
     let sibling = |(dot, value): (_, &V)| {
         Some(Sibling {

@@ -50,6 +50,23 @@ impl Inspected {
 }
 
 impl<M: StateMachine> Group<M> {
+    /// Its role and its log, each in a few words.
+    pub(crate) fn describe(&self) -> [String; 2] {
+        let role = match self.role {
+            Role::Follower | Role::PreCandidate(_) => "follower",
+            Role::Candidate(_) => "candidate",
+            Role::Leader(_) => "LEADER",
+        };
+        [
+            format!("{role}, term {}", self.hard_state.term),
+            format!(
+                "log {}, commit {}",
+                self.log.last().index,
+                self.commit_index
+            ),
+        ]
+    }
+
     /// Inspects the node, given its `value` of a key. `convert` gives each entry in its released form. O(entries).
     pub(crate) fn inspected(
         &self,

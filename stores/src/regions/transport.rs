@@ -44,6 +44,17 @@ impl Envelope {
         }))
     }
 
+    /// The type of its message; of several, the first that is no heartbeat or acknowledgement.
+    pub(super) fn type_name(&self) -> Option<&'static str> {
+        match &*self.0 {
+            Content::Single(message) => Some(message.type_name()),
+            Content::Batch { messages, .. } => {
+                let types = messages.iter().map(|(_, message)| message.type_name());
+                types.min_by_key(|name| ["heartbeat", "append-ok"].contains(name))
+            }
+        }
+    }
+
     pub(crate) fn into_single(self) -> Option<MessageOf<State>> {
         match *self.0 {
             Content::Single(message) => Some(message),

@@ -36,6 +36,7 @@ mod echo;
 mod expected;
 mod explanation;
 mod finding;
+mod findings;
 pub(crate) mod history;
 mod identities;
 mod log;

@@ -111,7 +111,7 @@ impl Teller<'_> {
                 ..
             } => (
                 read,
-                format!("have {} beside {}", value(write), value(beside)),
+                format!("have both {} and {}", value(write), value(beside)),
             ),
             Finding::CausalCycle { read, ref chain } => {
                 (read, format!("not have {} yet", value(*chain.last()?)))

@@ -29,10 +29,7 @@ impl<A: Object> Teller<'_, A> {
                 format!("{lasted} {}: {many} cut off", self.links(cut))
             }
             FaultKind::Pause(node) => {
-                format!(
-                    "{lasted} {} stood still: {many} held back",
-                    self.node(*node)
-                )
+                format!("{lasted} {} was paused: {many} held back", self.node(*node))
             }
             FaultKind::Crash(node) => self.went_down(fault, *node, &crashed(fault), messages),
             FaultKind::PowerLoss(node) => {
@@ -51,15 +48,16 @@ impl<A: Object> Teller<'_, A> {
                 format!("{lasted} the clock of {} {wrong}", self.node(*node))
             }
             FaultKind::Leave(node) => {
-                format!("{lasted} {} was no member of the cluster", self.node(*node))
+                format!(
+                    "{lasted} {} was not a member of the cluster",
+                    self.node(*node)
+                )
             }
-            FaultKind::Stop(node) => {
-                self.went_down(fault, *node, "was ended in good order", messages)
-            }
+            FaultKind::Stop(node) => self.went_down(fault, *node, "shut down cleanly", messages),
         }
     }
 
-    /// `at 14 ms n2 lost its disk; it was back at 20 ms`
+    /// `at 14 ms n2 lost its disk; it restarted at 20 ms`
     fn went_down(&self, fault: &Fault, node: u32, how: &str, messages: u64) -> String {
         format!(
             "at {} {} {how}; {}",
@@ -90,7 +88,7 @@ impl<A: Object> Teller<'_, A> {
         let (from, to) = (name(message.from), name(message.to));
         match (message.from, message.to) {
             (Party::Client(_), _) => format!("the request of {from} to {to}"),
-            (_, Party::Client(_)) => format!("the answer of {from} to {to}"),
+            (_, Party::Client(_)) => format!("the response of {from} to {to}"),
             (one, other) if one == other => format!("a message between {from} and a service"),
             _ => format!("a message from {from} to {to}"),
         }
@@ -123,12 +121,16 @@ impl<A: Object> Teller<'_, A> {
                 .iter()
                 .any(|(ones, others)| ones == unheard && others == deaf);
             if !other_way {
-                told.push(format!("{} did not hear {}", names(deaf), names(unheard)));
+                told.push(format!(
+                    "{} could not receive from {}",
+                    names(deaf),
+                    names(unheard)
+                ));
             } else if deaf.first() > unheard.first() {
                 // The same cut was already described from the other side.
             } else if deaf.len() == 1 && unheard.len() == 1 {
                 let (one, other) = (names(deaf), names(unheard));
-                told.push(format!("{one} and {other} did not hear each other"));
+                told.push(format!("{one} was cut off from {other}"));
             } else {
                 let were = if deaf.len() == 1 { "was" } else { "were" };
                 told.push(format!(
@@ -164,8 +166,8 @@ fn groups(cut: impl Iterator<Item = (u32, u32)>) -> Vec<Group> {
 fn clock(jump_ns: i64, drift_ppm: i32) -> String {
     let jump = match jump_ns {
         0 => None,
-        ns if ns < 0 => Some(format!("stood {} back", time(ns.unsigned_abs()))),
-        ns => Some(format!("stood {} ahead", time(ns.unsigned_abs()))),
+        ns if ns < 0 => Some(format!("was {} behind", time(ns.unsigned_abs()))),
+        ns => Some(format!("was {} ahead", time(ns.unsigned_abs()))),
     };
     let percent = f64::from(drift_ppm.unsigned_abs()) / 10_000.0;
     let drift = match drift_ppm {
@@ -188,7 +190,7 @@ fn crashed(fault: &Fault) -> String {
             let records = counted(records, "record");
             format!("crashed and lost what it had not synced ({records})")
         }
-        None => "was killed with what it had not made durable".to_owned(),
+        None => "was killed".to_owned(),
     }
 }
 
@@ -198,9 +200,9 @@ fn lost_power(fault: &Fault) -> String {
         Some(0) => "lost power, and had synced all that it had written to files".to_owned(),
         Some(files) => {
             let files = counted(files, "file");
-            format!("lost power and what it had not synced ({files} set back)")
+            format!("lost power and what it had not synced ({files} rolled back)")
         }
-        None => "lost power with what it had not synced".to_owned(),
+        None => "lost power and its unsynced writes".to_owned(),
     }
 }
 
@@ -216,12 +218,12 @@ fn got_old_disk(fault: &Fault) -> String {
 /// When a node that was down came back, and what it missed.
 fn back(fault: &Fault, messages: u64) -> String {
     let back = match fault.ended {
-        Some(ended) => format!("it was back at {}", time(ended)),
-        None => "it did not come back".to_owned(),
+        Some(ended) => format!("it restarted at {}", time(ended)),
+        None => "it did not restart".to_owned(),
     };
     match messages {
         0 => back,
-        _ => format!("{back}, too late for {}", counted(messages, "message")),
+        _ => format!("{back} and missed {}", counted(messages, "message")),
     }
 }
 

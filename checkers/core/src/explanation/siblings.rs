@@ -2,14 +2,15 @@
 
 use std::io::{self, Write};
 
-use super::Teller;
+use super::{Explanation, Teller};
 use crate::{
     claim::Promise,
     history::{Action, History, OpId},
     object::{Numbers, Object},
     relations::Link,
+    shown,
     siblings::{HistoryFault, Scarcity, situations::Situation},
-    verdict::{Invariant, Verdict, Violation},
+    verdict::{Finding, Invariant, Verdict, Violation},
 };
 
 impl Object for Action {
@@ -35,12 +36,22 @@ impl Object for Action {
     }
 
     fn sentence(history: &History, violation: &Violation) -> String {
-        Teller(history).finding(&violation.finding)
+        let released = Teller(history).released_sentence(&violation.finding);
+        released.unwrap_or_else(|| Self::explain(history, violation).to_string())
+    }
+
+    fn explain(history: &History, violation: &Violation) -> Explanation {
+        let key = shown::key(history.key_name(violation.key).as_str());
+        Teller(history).explain(&violation.finding, &key)
+    }
+
+    fn harm(verdict: &Verdict) -> Option<usize> {
+        crate::siblings::report_order::harm(&verdict.violations)
     }
 
     fn told(history: &History, op: OpId) -> String {
         match history.operations[op.at()].action {
-            Self::Write(_) => Teller(history).known_write(op, None),
+            Self::Write(_) => Teller(history).described_write(op),
             Self::Read(_) => Teller(history).read(op),
         }
     }
@@ -72,5 +83,30 @@ impl Object for Action {
 
     fn write_history(history: &History, writer: &mut dyn Write) -> io::Result<()> {
         crate::format::write_history(history, writer)
+    }
+}
+
+impl Teller<'_> {
+    /// The sentence for a dropped sibling that released documentation shows, so that users' tests may compare with it.
+    /// Reports do not use it.
+    fn released_sentence(&self, finding: &Finding) -> Option<String> {
+        let Finding::SiblingDropped {
+            read,
+            write,
+            seen_by: None,
+            beside,
+        } = *finding
+        else {
+            return None;
+        };
+        let (lost, kept) = (self.value(write), self.value(beside));
+        Some(format!(
+            "{} should have returned {lost} beside {kept}: {lost}, written by {} and acknowledged at {}, and {kept}, \
+             written by {}, are concurrent, so neither may replace the other",
+            self.read(read),
+            self.who(write),
+            self.completed(write),
+            self.who(beside)
+        ))
     }
 }

@@ -18,7 +18,8 @@ use crate::{
 };
 
 /// What to do with a file that has no header.
-const OTHER_FORMATS: &str = "docs/history-format.md shows which other files can be judged";
+const OTHER_FORMATS: &str =
+    "docs/reference/foreign-formats.md shows which other files can be judged";
 
 /// Reads a history of any version that this build knows.
 ///

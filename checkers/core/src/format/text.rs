@@ -176,7 +176,7 @@ impl Line<'_> {
         }
         let remedy = match error.classify() {
             serde_json::error::Category::Data => {
-                "correct the field as docs/history-format.md has it"
+                "correct the field as docs/reference/history-formats.md has it"
             }
             _ => "write one JSON object a line",
         };

@@ -23,7 +23,7 @@ pub(super) fn expected(history: &History, violation: &Violation) -> Vec<(OpId, S
             (second, "agree with the other read".to_owned())
         }
         Finding::LostUpdate { read, by, .. } => {
-            let later = left_by(history, by).map(|left| format!("find {left} or later"));
+            let later = left_by(history, by).map(|left| format!("find {left} or a later value"));
             (
                 read,
                 later.unwrap_or_else(|| format!("{} any more", not(read))),
@@ -31,7 +31,8 @@ pub(super) fn expected(history: &History, violation: &Violation) -> Vec<(OpId, S
         }
         Finding::Garbled { op, .. } => (op, "find what the appends make".to_owned()),
         Finding::CameBack { after, between, .. } => {
-            let later = left_by(history, between[1]).map(|left| format!("find {left} or later"));
+            let later =
+                left_by(history, between[1]).map(|left| format!("find {left} or a later value"));
             let told = later.unwrap_or_else(|| format!("{} any more", not(after)));
             (after, told)
         }

@@ -6,13 +6,13 @@ use serde_json::{Value as Json, json};
 
 use super::{
     Budget,
-    history::{Action, Clock, History, HistoryFault, OpId, Operation, Status, ValueId},
-    verdict::{Figures, Finding, Start, Verdict, Violation},
+    history::{Action, Clock, History, HistoryFault, OpId, Operation, Status},
+    verdict::{Figures, Finding, Verdict, Violation},
     weaker::promised,
 };
 use crate::{
     claim::{Claim, Promise},
-    explanation::{moment, time},
+    explanation::{Explanation, moment},
     object::{Numbers, Object},
     relations::{Link, Relation, precedes},
     shown,
@@ -76,7 +76,11 @@ impl Object for Action {
     }
 
     fn sentence(history: &History, violation: &Violation) -> String {
-        sentence(history, violation)
+        Self::explain(history, violation).to_string()
+    }
+
+    fn explain(history: &History, violation: &Violation) -> Explanation {
+        super::findings::explain(history, violation)
     }
 
     fn told(history: &History, op: OpId) -> String {
@@ -197,253 +201,6 @@ fn links(history: &History, violation: &Violation) -> Vec<Link> {
     links
 }
 
-/// The finding in one sentence.
-fn sentence(history: &History, violation: &Violation) -> String {
-    let describe = |op: OpId| history.describe(op);
-    let value = |op: OpId| history.observed(op);
-    match &violation.finding.what {
-        Finding::NeverWritten { op, value, failed } => never_written(history, *op, *value, *failed),
-        Finding::BeforeItsWrite { op, write } => format!(
-            "{} had completed before {} was invoked, without which it cannot have come about",
-            describe(*op),
-            describe(*write)
-        ),
-        Finding::ReplacedTwice {
-            ops: [first, second],
-        } => format!(
-            "{} and {} each replaced the same value, which was written only once",
-            describe(*first),
-            describe(*second)
-        ),
-        Finding::Circle { op } => format!(
-            "{} found a value that could only come about after it",
-            describe(*op)
-        ),
-        Finding::Stale { op, gone_by } => format!(
-            "{} found {}, which had been replaced: {} had completed before",
-            describe(*op),
-            value(*op),
-            describe(*gone_by)
-        ),
-        Finding::Garbled { op, against: None } => format!(
-            "{} found {}, which no appends to what was written can have made",
-            describe(*op),
-            value(*op)
-        ),
-        Finding::Garbled {
-            op,
-            against: Some(other),
-        } => format!(
-            "{} found {}, and {} found the same appends in another order",
-            describe(*op),
-            value(*op),
-            describe(*other)
-        ),
-        Finding::CameBack {
-            before,
-            after,
-            between,
-        } => came_back(history, *before, *after, *between),
-        Finding::Diverged { .. } | Finding::LostUpdate { .. } | Finding::TooOld { .. } => {
-            weaker_sentence(history, &violation.finding.what)
-        }
-        Finding::NoOrder { op } => without_order_of_two(history, violation, *op)
-            .unwrap_or_else(|| without_order(history, violation, *op)),
-    }
-}
-
-/// The sentence for a value that nothing wrote, or only a write that failed.
-fn never_written(history: &History, op: OpId, value: ValueId, failed: Option<OpId>) -> String {
-    let found = history.value(value);
-    let read = history.operations.get(op.at());
-    let before = |write: &Operation| {
-        read.is_some_and(|read| {
-            write.key == read.key && read.completed.is_none_or(|ended| write.invoked <= ended)
-        })
-    };
-    let cut_off = history.numbered().find(|(_, write)| match write.action {
-        Action::Write(written) | Action::CompareAndSet { new: written, .. } => {
-            before(write) && shown::is_beginning(found, history.value(written))
-        }
-        _ => false,
-    });
-    let why = match failed {
-        None if let Some((write, _)) = cut_off => format!(
-            "which is only the beginning of what {} wrote",
-            history.describe(write)
-        ),
-        None => "which nothing wrote".to_owned(),
-        Some(failed) => format!(
-            "and the only write of it, {}, failed; if it only timed out, it may have taken effect: record it as info",
-            history.describe(failed)
-        ),
-    };
-    let value = shown::value(history.value(value));
-    format!("{} found {value}, {why}", history.describe(op))
-}
-
-/// The sentence for a value that was found again although another one had replaced it. Without an operation `before`
-/// that had found it or written it, it is the initial value.
-fn came_back(
-    history: &History,
-    before: Option<OpId>,
-    after: OpId,
-    [first, second]: [OpId; 2],
-) -> String {
-    let value = history.observed(after);
-    let found = format!("{} found {value}", history.describe(after));
-    let other = format!("{} another value", shown(history, first, second));
-    match before {
-        Some(before) => format!(
-            "{found}, which had been replaced: {other} after {}, and {value} was written only once",
-            history.describe(before)
-        ),
-        None => format!("{found}, as at the start, although it had been replaced: {other}"),
-    }
-}
-
-/// The sentence for evidence of which no order explains every answer.
-fn without_order(history: &History, violation: &Violation, op: OpId) -> String {
-    let start = match violation.finding.start {
-        Start::Initial => format!(
-            "beginning with {}",
-            shown::value(history.value(history.tables.initial))
-        ),
-        Start::Anything => "whatever the key held before".to_owned(),
-    };
-    format!(
-        "no order of these {} operations that respects real time gives each of them its answer, {start}; the first that fits into none is {}",
-        violation.evidence.len(),
-        history.describe(op)
-    )
-}
-
-/// The sentence for a finding that only claims below linearizability have.
-fn weaker_sentence(history: &History, finding: &Finding) -> String {
-    match finding {
-        Finding::Diverged {
-            reads: [first, second],
-        } => format!(
-            "after all had settled, {} found {}, but {} found {}",
-            history.describe_with_node(*first),
-            history.observed(*first),
-            history.describe_with_node(*second),
-            history.observed(*second)
-        ),
-        Finding::LostUpdate {
-            read,
-            write,
-            by,
-            shown_by,
-        } => {
-            let swaps = matches!(
-                history.operations[by.at()].action,
-                Action::CompareAndSet { .. }
-            );
-            let (start, known) = match (write, shown_by) {
-                (None, _) => (", as at the start", ""),
-                (Some(_), Some(_)) => ("", " at a node that had returned it"),
-                (Some(_), None) if swaps => ("", ""),
-                (Some(_), None) => ("", " at the node that had acknowledged it"),
-            };
-            format!(
-                "after all had settled, {} found {}{start}, although {} had replaced it{known}",
-                history.describe_with_node(*read),
-                history.observed(*read),
-                history.describe_with_node(*by)
-            )
-        }
-        Finding::TooOld {
-            op,
-            gone_by,
-            age,
-            most,
-        } => format!(
-            "{} found {}, which {} had replaced {} before, and its client accepts {}",
-            history.describe(*op),
-            history.observed(*op),
-            history.describe(*gone_by),
-            time(*age),
-            time(*most)
-        ),
-        _ => String::new(),
-    }
-}
-
-/// The sentence for the case that a single completed write contradicts a later operation.
-fn without_order_of_two(history: &History, violation: &Violation, op: OpId) -> Option<String> {
-    let [write, last] = violation.evidence[..] else {
-        return None;
-    };
-    let [earlier, later] = [write, last].map(|op| &history.operations[op.at()]);
-    let follows = last == op && precedes(history, write, op).is_some();
-    let certain = earlier.status == Status::Ok && !violation.finding.optional.contains(&write);
-    if let (Action::Read(Some(before)), Action::Read(Some(value))) = (earlier.action, later.action)
-        && follows
-        && before != value
-        && violation.finding.start == Start::Anything
-    {
-        // A write of the value that could come between them would be part of the evidence.
-        return Some(format!(
-            "{} found {value}, which had been replaced: {} had completed before, and no write of {value} can have come between them",
-            history.describe(op),
-            history.describe(write),
-            value = shown::value(history.value(value)),
-        ));
-    }
-    let (Action::Write(written)
-    | Action::CompareAndSet {
-        new: written,
-        swapped: true,
-        ..
-    }) = earlier.action
-    else {
-        return None;
-    };
-    if !follows || !certain {
-        return None;
-    }
-    let [subject, before] = [op, write].map(|op| history.describe(op));
-    let nothing = |value| {
-        let value = shown::value(history.value(value));
-        format!("{before} had completed before, and nothing between them wrote {value}")
-    };
-    match later.action {
-        Action::Read(Some(value)) if value != written => {
-            let returned = shown::value(history.value(value));
-            Some(format!(
-                "{subject} returned {returned}, but {}",
-                nothing(value)
-            ))
-        }
-        Action::CompareAndSet {
-            expected,
-            swapped: true,
-            ..
-        } if expected != written => Some(format!("{subject} succeeded, but {}", nothing(expected))),
-        Action::CompareAndSet {
-            expected,
-            swapped: false,
-            ..
-        } if expected == written => Some(format!(
-            "{subject} was refused, but {before} had completed before, and nothing between them replaced it"
-        )),
-        _ => None,
-    }
-}
-
-fn shown(history: &History, first: OpId, second: OpId) -> String {
-    if first == second {
-        format!("{} shows", history.describe(first))
-    } else {
-        format!(
-            "{} and {} show",
-            history.describe(first),
-            history.describe(second)
-        )
-    }
-}
-
 impl History {
     /// The value that an operation observed.
     pub(super) fn observed(&self, op: OpId) -> String {
@@ -457,38 +214,25 @@ impl History {
     }
 
     /// An operation as part of a sentence: `the read of 3 by c1 at 5 ns`.
-    fn describe(&self, op: OpId) -> String {
+    pub(super) fn describe(&self, op: OpId) -> String {
         let operation = &self.operations[op.at()];
-        let client = self.client_name(operation.client);
+        let client = shown::client(self.client_name(operation.client));
         let when = moment(self.tables.clock, operation.invoked);
-        format!("{} by {client} {when}", self.asked(operation))
+        format!("the {} by {client} {when}", self.request(operation))
     }
 
-    /// The same with the node that was asked: `the read of 3 by c1 at n2 at 5 ns`.
-    fn describe_with_node(&self, op: OpId) -> String {
-        let operation = &self.operations[op.at()];
-        let client = self.client_name(operation.client);
-        let node = self.nodes.get(operation.node as usize);
-        let node = node.map_or_else(String::new, |node| format!(" at {node}"));
-        let when = moment(self.tables.clock, operation.invoked);
-        format!("{} by {client}{node} {when}", self.asked(operation))
-    }
-
-    fn asked(&self, operation: &Operation) -> String {
+    /// `write of "a"`
+    pub(super) fn request(&self, operation: &Operation) -> String {
         let value = |id| shown::value(self.value(id));
         match operation.action {
-            Action::Read(None) => "the read".to_owned(),
-            Action::Read(Some(returned)) => format!("the read of {}", value(returned)),
-            Action::Write(written) if self.value(written).is_null() => "the delete".to_owned(),
-            Action::Write(written) => format!("the write of {}", value(written)),
+            Action::Read(None) => "read".to_owned(),
+            Action::Read(Some(returned)) => format!("read of {}", value(returned)),
+            Action::Write(written) if self.value(written).is_null() => "delete".to_owned(),
+            Action::Write(written) => format!("write of {}", value(written)),
             Action::CompareAndSet { expected, new, .. } => {
-                format!(
-                    "the compare-and-set from {} to {}",
-                    value(expected),
-                    value(new)
-                )
+                format!("compare-and-set from {} to {}", value(expected), value(new))
             }
-            Action::Append(added) => format!("the append of {}", value(added)),
+            Action::Append(added) => format!("append of {}", value(added)),
         }
     }
 

@@ -36,7 +36,9 @@ mod by_key;
 mod evidence;
 mod expected;
 mod explanation;
+mod findings;
 pub mod history;
+mod longest_order;
 mod observed;
 mod replaced;
 mod search;
@@ -50,6 +52,7 @@ mod zones;
 use std::collections::BTreeMap;
 
 pub use history::{History, HistoryFault};
+pub use longest_order::LongestOrder;
 pub use search::Budget;
 pub use verdict::{Verdict, Violation};
 

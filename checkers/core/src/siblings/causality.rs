@@ -1,4 +1,4 @@
-//! Causality: provenance → causal order → visible sets, for one key (docs/semantics.md, "The object"
+//! Causality: provenance → causal order → visible sets, for one key (docs/models/siblings.md, "The object"
 //! and "What a read saw").
 //!
 //! The ground truth is which answers each context was made of, never the clock inside it. `Past(p)`

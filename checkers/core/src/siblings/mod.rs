@@ -14,7 +14,7 @@ mod invariants;
 mod pending;
 pub(crate) mod provenance;
 mod ranks;
-mod report_order;
+pub(crate) mod report_order;
 mod same_answer;
 mod same_clock;
 mod scarcity;

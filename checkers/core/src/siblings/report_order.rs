@@ -74,3 +74,32 @@ pub(crate) fn rank(violation: &Violation, beside_versions: bool) -> (bool, Invar
     let invariant = violation.invariant;
     (invariant.is_of_clocks() && beside_versions, invariant)
 }
+
+/// The position of the violation that clients suffer from, if the first one is the wrong version that caused it.
+pub(crate) fn harm(violations: &[Violation]) -> Option<usize> {
+    let cause = violations
+        .first()
+        .filter(|first| first.invariant.is_of_clocks())?;
+    let harms = [
+        Invariant::NoLostUpdate,
+        Invariant::SiblingPreservation,
+        Invariant::Dominance,
+    ];
+    // On a key with several wrong versions, the first one need not be that of the affected write.
+    let follows = |harm: &Violation| {
+        let (Finding::UpdateLost { write, .. }
+        | Finding::SiblingDropped { write, .. }
+        | Finding::Dominated {
+            superseded: write, ..
+        }) = harm.finding
+        else {
+            return false;
+        };
+        cause.evidence.contains(&write)
+    };
+    harms.into_iter().find_map(|invariant| {
+        violations
+            .iter()
+            .position(|harm| harm.invariant == invariant && follows(harm))
+    })
+}

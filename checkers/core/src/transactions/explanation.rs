@@ -4,8 +4,11 @@ use super::{
     bank,
     finding::{Dependency, Edge, Local, Proof},
     history::{Effect, History, Step, Transaction},
+    level::{Isolation, Level},
 };
 use crate::{
+    claim::Claim,
+    explanation::{Explanation, FindingKind, kinds},
     history::{OpId, Status},
     shown,
     verdict::Violation,
@@ -13,9 +16,6 @@ use crate::{
 
 /// How many of a list's last elements are shown.
 const MAX_ELEMENTS: usize = 5;
-
-/// Ends the sentence of a violation that Maelstrom lets pass.
-const STRICTER: &str = " (Maelstrom does not check this)";
 
 /// How many micro-operations of a transaction are shown.
 const MAX_STEPS: usize = 12;
@@ -97,32 +97,30 @@ pub(super) fn name(violation: &Violation<Transaction>, op: OpId) -> String {
 }
 
 #[expect(clippy::too_many_lines, reason = "an arm for each anomaly")]
-pub(super) fn sentence(history: &History, violation: &Violation<Transaction>) -> String {
+pub(super) fn explain(history: &History, violation: &Violation<Transaction>) -> Explanation {
     let (kind, op, step, other, version) = match &violation.finding.0 {
         Proof::NoOrder {
             stuck,
             transactions,
         } => {
-            return format!(
+            return kinds::NOT_SERIALIZABLE.explain(format!(
                 "no order of these {} transactions explains what {} read",
                 transactions.len(),
                 name(violation, *stuck)
-            );
+            ));
         }
         Proof::Cycle {
             edges, forced_by, ..
         } => {
-            let names: Vec<_> = edges
+            let names = edges
                 .iter()
                 .chain(edges.first())
-                .map(|edge| name(violation, edge.from))
-                .collect();
-            let alias = common_name(edges).filter(|_| forced_by.is_none());
-            let alias = alias.map_or(String::new(), |alias| format!(" ({alias})"));
-            return format!(
-                "each transaction of the cycle {} must precede the next{alias}",
-                names.join(" → ")
-            );
+                .map(|edge| name(violation, edge.from));
+            let names = names.collect::<Vec<_>>().join(" → ");
+            let kind = forced_by.map_or_else(|| cycle_kind(edges), forced_kind);
+            return kind.explain(format!(
+                "the transactions {names} form a cycle in which each must precede the next"
+            ));
         }
         Proof::Local {
             kind,
@@ -141,12 +139,19 @@ pub(super) fn sentence(history: &History, violation: &Violation<Transaction>) ->
         });
     let that = other.map_or(String::new(), |other| name(violation, other));
     let value = version.map_or(String::new(), |version| history.tables.shown(version));
-    match kind {
-        Local::MismatchedResponse => {
-            format!("the response to {this} has other micro-operations than its request")
-        }
-        Local::GarbageRead => format!("{read}, but nobody wrote {value}"),
-        Local::DuplicateElements => format!("{read}, which has {value} twice"),
+    let (finding, summary) = match kind {
+        Local::MismatchedResponse => (
+            kinds::MISMATCHED_RESPONSE,
+            format!("the response to {this} has other micro-operations than its request"),
+        ),
+        Local::GarbageRead => (
+            kinds::GARBAGE_READ,
+            format!("{read}, but nobody wrote {value}"),
+        ),
+        Local::DuplicateElements => (
+            kinds::DUPLICATE_ELEMENT,
+            format!("{read}, which has {value} twice"),
+        ),
         Local::Divergence => {
             let theirs = other.and_then(|other| {
                 steps(history, other)
@@ -154,61 +159,150 @@ pub(super) fn sentence(history: &History, violation: &Violation<Transaction>) ->
                     .find(|step| step.key == violation.key)
             });
             let theirs = theirs.map_or(String::new(), |step| did(history, *step));
-            format!("in the end {read}, but {that} {theirs}{STRICTER}")
+            (
+                kinds::DIVERGENCE,
+                format!("after all faults had healed, {read}, but {that} {theirs}"),
+            )
         }
-        Local::LostWrite => {
-            format!("in the end {read}, although {that} had committed {value} to it{STRICTER}")
-        }
-        Local::DirtyUpdate => format!(
-            "{read}, in which the committed {value} follows an element of {that}, which aborted"
+        Local::LostWrite => (
+            kinds::LOST_WRITE,
+            format!("{that} committed {value}, but after all faults had healed, {read}"),
         ),
-        Local::AbortedRead => format!("{read}, but {that}, which wrote {value}, aborted"),
-        Local::IntermediateRead => format!("{read}, but {that} wrote the key again after {value}"),
-        Local::FutureRead => format!("{read} before it wrote {value} itself"),
-        Local::IncompatibleOrder if version.is_some() => {
-            format!("{read}, in which {value} does not follow the earlier append of {that}")
-        }
-        Local::IncompatibleOrder => {
-            format!("{read}, which is no prefix of the longest read of that list, by {that}")
-        }
-        Local::MissedOwnWrite => format!("{read} after its own write of {value}"),
-        Local::NonRepeatableRead => {
-            format!("{read}, although its earlier read of that key returned something else")
-        }
-        Local::LostUpdate => format!("{read}, {that} read the same, and both wrote that key"),
-        Local::WrongTotal => format!(
-            "{this} read a total of {}, and {that} one of {}",
-            total(op),
-            other.map_or(0, total)
+        Local::DirtyUpdate => (
+            kinds::ABORTED_READ,
+            format!(
+                "{read}, in which the committed {value} follows an element of the aborted {that}"
+            ),
         ),
-        Local::NegativeBalance => read,
-        Local::VersionReused => {
-            format!("{read} with the version number that {that} read with another value")
-        }
-        Local::VersionRegression => format!(
-            "{read} with a version number no greater than the one that its writer {that} had read"
+        Local::AbortedRead => (
+            kinds::ABORTED_READ,
+            format!("{read}, although {that}, which wrote {value}, aborted"),
         ),
-        Local::StaleVersion => format!(
-            "{read}, although {that} had shown the value {value}, whose timestamp is later and not above the read's"
+        Local::IntermediateRead => (
+            kinds::INTERMEDIATE_READ,
+            format!("{read}, but {that} wrote that key again after {value}"),
         ),
-        Local::FutureVersion => format!("{read}, which {that} wrote at a later timestamp or time"),
-        Local::RegionGap => format!("the regions that {this} listed leave keys out"),
-        Local::RegionOverlap => format!("the regions that {this} listed overlap"),
-        Local::WrongRegion if other.is_some() => {
-            format!("{read} in a region that did not hold this key when {that} listed it")
-        }
-        Local::WrongRegion => format!("{read} in a region whose range does not hold this key"),
-    }
+        Local::FutureRead => (
+            kinds::FUTURE_READ,
+            format!("{read} before it wrote {value} itself"),
+        ),
+        Local::IncompatibleOrder if version.is_some() => (
+            kinds::INCOMPATIBLE_ORDER,
+            format!("{read}, in which {value} does not follow the earlier append of {that}"),
+        ),
+        Local::IncompatibleOrder => (
+            kinds::INCOMPATIBLE_ORDER,
+            format!("{read}, which is not a prefix of what {that} read"),
+        ),
+        Local::MissedOwnWrite => (
+            kinds::INTERNAL_INCONSISTENCY,
+            format!("{read} after its own write of {value}"),
+        ),
+        Local::NonRepeatableRead => (
+            kinds::INTERNAL_INCONSISTENCY,
+            format!("{read}, although its earlier read of that key returned something else"),
+        ),
+        Local::LostUpdate => (
+            kinds::LOST_UPDATE,
+            format!("{read}, {that} read the same, and both then wrote that key"),
+        ),
+        Local::WrongTotal => (
+            kinds::READ_SKEW,
+            format!(
+                "{this} read balances with a total of {}, and {that} with a total of {}",
+                total(op),
+                other.map_or(0, total)
+            ),
+        ),
+        Local::NegativeBalance => (
+            kinds::NEGATIVE_BALANCE,
+            format!("{read}, but no balance may be negative"),
+        ),
+        Local::VersionReused => (
+            kinds::REUSED_VERSION,
+            format!("{read} with the version number that {that} got for another value"),
+        ),
+        Local::VersionRegression => (
+            kinds::VERSION_REGRESSION,
+            format!(
+                "{read} with a version number no greater than the one that its writer {that} had read"
+            ),
+        ),
+        Local::StaleVersion => (
+            kinds::WRONG_VERSION,
+            format!(
+                "{read}, although {value} of {that} is a later version up to the read's timestamp"
+            ),
+        ),
+        Local::FutureVersion => (
+            kinds::WRONG_VERSION,
+            format!("{read}, which {that} wrote at a later timestamp or time"),
+        ),
+        Local::RegionGap => (
+            kinds::BROKEN_REGION_MAP,
+            format!("the regions that {this} listed do not cover all keys"),
+        ),
+        Local::RegionOverlap => (
+            kinds::BROKEN_REGION_MAP,
+            format!("the regions that {this} listed overlap"),
+        ),
+        Local::WrongRegion if other.is_some() => (
+            kinds::BROKEN_REGION_MAP,
+            format!("{read} in a region that did not hold this key when {that} listed it"),
+        ),
+        Local::WrongRegion => (
+            kinds::BROKEN_REGION_MAP,
+            format!("{read} in a region whose range does not hold this key"),
+        ),
+    };
+    // Maelstrom has no workloads whose transactions carry details.
+    let needs_final_reads = matches!(kind, Local::Divergence | Local::LostWrite);
+    finding
+        .explain(summary)
+        .stricter_than_maelstrom(needs_final_reads && history.tables.details.is_empty())
 }
 
 /// The name by which a shape of cycle is usually known.
-fn common_name(edges: &[Edge]) -> Option<&'static str> {
-    use Dependency::{Rw, Wr};
-    match edges.iter().map(|edge| edge.dependency).collect::<Vec<_>>()[..] {
-        [Rw, Rw] => Some("write skew"),
-        [Wr, Rw] | [Rw, Wr] => Some("fractured read"),
-        [Wr, Rw, Wr, Rw] | [Rw, Wr, Rw, Wr] => Some("long fork"),
-        _ => None,
+fn cycle_kind(edges: &[Edge]) -> FindingKind {
+    use Dependency::{Process, Realtime, Rw, Wr, Ww};
+    let all = edges.iter().map(|edge| edge.dependency);
+    let data: Vec<_> = all
+        .filter(|edge| !matches!(edge, Process | Realtime))
+        .collect();
+    let has_order = data.len() < edges.len();
+    let count = |wanted| data.iter().filter(|edge| **edge == wanted).count();
+    match data[..] {
+        [Rw] => kinds::STALE_READ,
+        [Wr] => kinds::FUTURE_READ,
+        [Rw, Rw] if !has_order => kinds::WRITE_SKEW,
+        [Wr, Rw] | [Rw, Wr]
+            if edges.iter().all(|edge| {
+                edge.key.is_none() || edge.key == edges.iter().find_map(|edge| edge.key)
+            }) && has_order =>
+        {
+            kinds::NON_MONOTONIC_READ
+        }
+        [Wr, Rw] | [Rw, Wr] => kinds::FRACTURED_READ,
+        [Wr, Rw, Wr, Rw] | [Rw, Wr, Rw, Wr] => kinds::LONG_FORK,
+        _ if count(Ww) == data.len() => kinds::WRITE_CYCLE,
+        _ => match count(Rw) {
+            0 => kinds::CIRCULAR_INFORMATION_FLOW,
+            1 => kinds::READ_SKEW,
+            _ => kinds::NOT_SERIALIZABLE,
+        },
+    }
+}
+
+/// The name of a cycle with an edge that the rule of this level forced.
+fn forced_kind(level: Level) -> FindingKind {
+    match (level.guarantees, level.isolation) {
+        (Some(Claim::ReadYourWrites), _) => kinds::STALE_READ,
+        (Some(Claim::MonotonicWrites), _) => kinds::REORDERED_WRITES,
+        (Some(Claim::MonotonicReads), _) | (None, Isolation::MonotonicReadCommitted) => {
+            kinds::NON_MONOTONIC_READ
+        }
+        (None, Isolation::ReadAtomic) => kinds::FRACTURED_READ,
+        _ => kinds::CAUSALITY_VIOLATION,
     }
 }
 
@@ -257,7 +351,7 @@ pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> St
                     format!("; in the end {}", read(reader, Some(edge.to)))
                 });
                 format!(
-                    "{}, and later {}{stayed}",
+                    "{}, and over that {}{stayed}",
                     last_write(edge.from),
                     first_write(edge.to)
                 )
@@ -272,7 +366,7 @@ pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> St
                 read(edge.from, None),
                 first_write(edge.to)
             ),
-            Dependency::Process => "one client made them in this order".to_owned(),
+            Dependency::Process => "one client ran them in this order".to_owned(),
             Dependency::Realtime => format!("{from} completed before {to} began"),
             Dependency::Forced => {
                 let read = read(edge.reader.unwrap_or(edge.to), Some(edge.to));

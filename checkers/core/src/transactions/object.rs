@@ -14,6 +14,7 @@ use crate::{
     anomaly::Anomaly,
     calls::{ANSWERED, ELSEWHERE, RETURNED},
     claim::{Claim, Promise},
+    explanation::Explanation,
     history::{Clock, OpId, Status},
     invariant::{Invariant, Outcome},
     object::{Numbers, Object},
@@ -65,7 +66,11 @@ impl Object for Transaction {
     }
 
     fn sentence(history: &History, violation: &Violation<Self>) -> String {
-        explanation::sentence(history, violation)
+        Self::explain(history, violation).to_string()
+    }
+
+    fn explain(history: &History, violation: &Violation<Self>) -> Explanation {
+        explanation::explain(history, violation)
     }
 
     fn label(violation: &Violation<Self>, op: OpId) -> Option<String> {

@@ -307,7 +307,7 @@ impl Prober {
             "it answers the read of no dialect that is known here",
             &format!(
                 "give --dialect NAME if it speaks one of them all the same, or describe its own in a \
-                 file (docs/custom-dialects.md) and give --dialect FILE. What came of each:{list}"
+                 file (docs/reference/dialect-files.md) and give --dialect FILE. What came of each:{list}"
             ),
         ))
     }

@@ -1,6 +1,6 @@
 //! Dialects that a file describes, for programs that implement one of the objects with their own message format.
 //!
-//! `docs/custom-dialects.md` explains how to write one. Each key alone is checked when it is parsed, so that errors
+//! `docs/reference/dialect-files.md` explains how to write one. Each key alone is checked when it is parsed, so that errors
 //! name its line. This module checks that the keys are consistent with each other, and with the object.
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};

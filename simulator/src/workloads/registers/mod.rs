@@ -71,8 +71,12 @@ impl Workload for Registers {
     }
 
     /// Maelstrom's values are whole numbers.
-    fn plain_value(at: usize, _for_program: bool) -> Json {
-        (at + 1).into()
+    fn plain_value(at: usize, for_program: bool) -> Json {
+        if for_program {
+            (at + 1).into()
+        } else {
+            super::values::letters(at).into()
+        }
     }
 
     fn wanted(schema: Option<&Schema>, nodes: u32) -> Vec<(&'static str, &'static str)> {

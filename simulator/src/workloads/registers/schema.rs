@@ -11,7 +11,7 @@ use crate::{
     },
     workloads::{
         self, DialectError, Field, MembershipSchema,
-        glossary::{exchange, response_field, response_type},
+        glossary::{KEY, exchange, response_field, response_type},
     },
 };
 
@@ -275,6 +275,12 @@ impl workloads::Schema<Act> for Schema {
             let meaning = "the number of the write: later ones have larger numbers";
             let index = response_field(write.index.as_ref(), "integer", meaning);
             messages.extend(exchange(&write.request, index));
+        }
+        if self.keys == KeyForm::Numbers {
+            let fields = messages.iter_mut().flat_map(|(_, fields)| fields);
+            fields
+                .filter(|(.., meaning)| meaning == KEY)
+                .for_each(|(_, form, _)| *form = "integer");
         }
         messages
     }

@@ -68,7 +68,7 @@ impl Workload for Siblings {
         if for_program {
             format!("v{}", at + 1).into()
         } else {
-            (at + 1).into()
+            super::values::letters(at).into()
         }
     }
 

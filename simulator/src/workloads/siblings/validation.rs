@@ -1,6 +1,6 @@
 //! Validates sibling dialects that a TOML file describes.
 //!
-//! `docs/custom-dialects.md` explains how to write one. Each key alone is checked when it is parsed, so that errors
+//! `docs/reference/dialect-files.md` explains how to write one. Each key alone is checked when it is parsed, so that errors
 //! name its line. This module checks that the keys are consistent with each other.
 
 use super::{Contexts, ReadSchema, Schema, WriteSchema};

@@ -271,6 +271,25 @@ impl StoreNode for RegionNode {
         all
     }
 
+    fn message_type(message: &Envelope) -> Option<&'static str> {
+        message.type_name()
+    }
+
+    fn describe_state(&self) -> Vec<(String, String)> {
+        if self.groups.len() == 1 {
+            let parts = ["group", "log"].map(str::to_owned);
+            return parts
+                .into_iter()
+                .zip(self.first_group().describe())
+                .collect();
+        }
+        let role = |(id, group): (&GroupId, &Group<State>)| {
+            let [role, _] = group.describe();
+            (format!("group {id}"), format!("r{id} {role}"))
+        };
+        self.groups.iter().map(role).collect()
+    }
+
     fn load(&self) -> Load {
         let mut all = Load::default();
         self.groups

@@ -42,7 +42,7 @@
 //! a read of `["b"]` is possible only if a blind write of `b` superseded its client's earlier `a`,
 //! and a later read of `["a", "b"]` only if it did not: that is not reported. Evidence is a
 //! shortest reason for the first conflict. No search is needed because a read determines what it
-//! saw (docs/semantics.md, "What a read saw" and "Linearizability"). Sources: Herlihy & Wing 1990;
+//! saw (docs/models/siblings.md, "What a read saw" and "Linearizability"). Sources: Herlihy & Wing 1990;
 //! Burckhardt et al. 2014.
 
 mod graph;

@@ -1,0 +1,299 @@
+//! Explains the findings about echoes, ids, sets, counters, queues and logs.
+
+use super::{Action, Call, Finding, History, Model, Violation, transactions};
+use crate::{
+    explanation::{Explanation, kinds, moment},
+    history::{Data, OpId, Status},
+    shown,
+    verdict::Invariant,
+};
+
+/// Explains a violation.
+pub(super) fn explain(history: &History, violation: &Violation) -> Explanation {
+    let is_set = matches!(history.tables.model, Model::Broadcast | Model::GSet);
+    let is_stricter = match violation.invariant {
+        Invariant::NoRepeatedElement | Invariant::NoThinAir => is_set,
+        invariant => invariant == Invariant::CommittedOffsets,
+    };
+    Explainer(history)
+        .explain(&violation.finding)
+        .stricter_than_maelstrom(is_stricter)
+}
+
+struct Explainer<'h>(&'h History);
+
+impl Explainer<'_> {
+    fn explain(&self, finding: &Finding) -> Explanation {
+        let (name, returned, sent) = (
+            |op| self.name(op),
+            |op| self.returned(op),
+            |op| self.request(op),
+        );
+        let times = |sent| if sent == 1 { "once" } else { "less often" };
+        match *finding {
+            Finding::Altered { op } => kinds::ALTERED_ECHO.explain(format!(
+                "the {} came back as {}",
+                sent(op),
+                returned(op)
+            )),
+            Finding::GivenTwice {
+                ops: [first, second],
+            } => kinds::DUPLICATE_ID.explain(format!(
+                "{} and {} both got the id {}",
+                name(first),
+                name(second),
+                returned(first)
+            )),
+            Finding::FromNowhere {
+                op,
+                ref element,
+                sent,
+            } => self.unexplained(op, element, sent),
+            Finding::Repeated {
+                op,
+                write,
+                sent: count,
+            } => kinds::DUPLICATE_ELEMENT.explain(format!(
+                "{} shows the {} several times, although it was sent {}",
+                name(op),
+                sent(write),
+                times(count)
+            )),
+            Finding::TakenAgain {
+                op, earlier, sent, ..
+            } => kinds::DUPLICATE_ELEMENT
+                .explain(format!(
+                    "{} got {} again, although it was enqueued {}",
+                    name(op),
+                    returned(op),
+                    times(sent)
+                ))
+                .with(format!(
+                    "It had already gone to {}",
+                    describe(self.0, earlier)
+                )),
+            Finding::Missing {
+                read,
+                write,
+                seen_by,
+            } => self.missing(read, write, seen_by),
+            Finding::Vanished {
+                earlier,
+                read,
+                write,
+            } => kinds::NON_MONOTONIC_READ
+                .explain(format!(
+                    "{} lacks the {}, which the same node had returned before",
+                    name(read),
+                    sent(write)
+                ))
+                .with(format!(
+                    "The earlier response is that of {}",
+                    describe(self.0, earlier)
+                )),
+            Finding::WrongSum { read, ref possible } => self.wrong_sum(read, possible),
+            Finding::CountedTwice { read, write } => kinds::WRONG_SUM.explain(format!(
+                "{} returned {}, which counts the {} twice",
+                name(read),
+                returned(read),
+                sent(write)
+            )),
+            Finding::Shrank { earlier, read } => kinds::NON_MONOTONIC_READ.explain(format!(
+                "{} returned {} after the same node had returned {}",
+                name(read),
+                returned(read),
+                returned(earlier)
+            )),
+            Finding::TwoMessages {
+                ops: [first, second],
+                offset,
+            } => kinds::OFFSET_CONFLICT.explain(format!(
+                "{} and {} have different messages at offset {offset}",
+                name(first),
+                name(second)
+            )),
+            Finding::WentBack { poll, offset } => kinds::OFFSETS_OUT_OF_ORDER.explain(format!(
+                "{} returned offset {offset} after a later one, or below the requested one",
+                name(poll)
+            )),
+            Finding::OutOfOrder { earlier, later } => kinds::OFFSETS_OUT_OF_ORDER.explain(format!(
+                "{} got offset {} after offset {} had been acknowledged",
+                name(later),
+                returned(later),
+                returned(earlier)
+            )),
+            Finding::Skipped {
+                poll,
+                offset,
+                shown_by,
+            } => kinds::SKIPPED_MESSAGE
+                .explain(format!(
+                    "{} returned later messages but not the one at offset {offset}",
+                    name(poll)
+                ))
+                .with(format!(
+                    "That message exists, as {} shows",
+                    describe(self.0, shown_by)
+                )),
+            Finding::NotCommitted { op, offset } => kinds::UNCOMMITTED_OFFSET.explain(format!(
+                "{} returned offset {offset}, which nobody had committed",
+                name(op)
+            )),
+            Finding::HalfSeen {
+                read,
+                write,
+                ref seen,
+                ref missed,
+            } => kinds::FRACTURED_READ.explain(format!(
+                "{} saw what {} wrote to key {}, but not to key {}",
+                name(read),
+                name(write),
+                shown::key(seen),
+                shown::key(missed)
+            )),
+            Finding::NoOrder {
+                stuck,
+                transactions: 1,
+            } => kinds::INTERNAL_INCONSISTENCY.explain(format!(
+                "{} returned {}, which contradicts its own operations",
+                name(stuck),
+                returned(stuck)
+            )),
+            Finding::NoOrder {
+                stuck,
+                transactions,
+            } => kinds::NOT_SERIALIZABLE.explain(format!(
+                "no order of these {transactions} transactions explains that {} returned {}",
+                name(stuck),
+                returned(stuck)
+            )),
+        }
+    }
+
+    /// An element that was returned although nobody had sent it by then.
+    fn unexplained(&self, op: OpId, element: &Data, sent: Option<OpId>) -> Explanation {
+        let returned = format!("{} returned {}", self.name(op), shown::value(element));
+        let Some(sent) = sent else {
+            return kinds::GARBAGE_READ.explain(format!("{returned}, which nobody had sent"));
+        };
+        let (sending, name) = (&self.0.operations[sent.at()], self.name(sent));
+        if sending.status == Status::Fail {
+            kinds::ABORTED_READ.explain(format!("{returned}, although {name} was refused"))
+        } else if Some(sending.invoked) <= self.0.operations[op.at()].completed {
+            kinds::GARBAGE_READ.explain(format!("{returned}, but {name} left another value there"))
+        } else {
+            kinds::FUTURE_READ.explain(format!("{returned} before {name} sent it"))
+        }
+    }
+
+    /// A read that lacks what had been acknowledged, or returned by another read.
+    fn missing(&self, read: OpId, write: OpId, seen_by: Option<OpId>) -> Explanation {
+        let request = self.request(write);
+        if self.0.tables.model == Model::Queue && seen_by.is_none() {
+            return kinds::LOST_WRITE.explain(format!(
+                "the {request} was acknowledged, but the queue was drained without it"
+            ));
+        }
+        let kind = if self.0.operations[read.at()].action.last {
+            kinds::LOST_WRITE
+        } else {
+            kinds::STALE_READ
+        };
+        let how = if seen_by.is_some() {
+            "had been read"
+        } else {
+            "was acknowledged"
+        };
+        kind.explain(format!(
+            "the {request} {how}, but {} lacks it",
+            self.name(read)
+        ))
+        .with_all(seen_by.map(|earlier| {
+            format!(
+                "It took effect, since {} returned it",
+                describe(self.0, earlier)
+            )
+        }))
+    }
+
+    fn wrong_sum(&self, read: OpId, [least, most]: &[String; 2]) -> Explanation {
+        let returned = self.returned(read);
+        let [sum, from, to] = [&returned, least, most].map(|text| text.parse::<i128>().ok());
+        let possible = if least == most {
+            format!("the sum was {least}")
+        } else if (from..=to).contains(&sum) {
+            "no possible combination of the adds has that sum".to_owned()
+        } else {
+            format!("the sum was between {least} and {most}")
+        };
+        kinds::WRONG_SUM.explain(format!(
+            "{} returned {returned}, but {possible}",
+            self.name(read)
+        ))
+    }
+
+    /// `c1's poll at n2` or `the final read at n2`
+    fn name(&self, op: OpId) -> String {
+        let operation = &self.0.operations[op.at()];
+        let call = match operation.action.call {
+            Call::TxnExecute | Call::TxnRead => "transaction",
+            call => call.name(),
+        };
+        let node = self.0.nodes.get(operation.node as usize);
+        let node = node.map_or(String::new(), |node| format!(" at {node}"));
+        if operation.action.last && !operation.action.call.is_write() {
+            format!("the final {call}{node}")
+        } else {
+            format!(
+                "{}'s {call}{node}",
+                shown::client(self.0.client_name(operation.client))
+            )
+        }
+    }
+
+    /// `broadcast of 7`
+    fn request(&self, op: OpId) -> String {
+        let action = &self.0.operations[op.at()].action;
+        match action.call {
+            Call::TxnExecute | Call::TxnRead => {
+                format!("transaction ({})", transactions::in_words(&action.asked))
+            }
+            call => format!("{call} of {}", shown::value(&action.asked)),
+        }
+    }
+
+    fn returned(&self, op: OpId) -> String {
+        shown::value(&self.0.operations[op.at()].action.answered)
+    }
+}
+
+/// An operation as part of a sentence: `the add of 3 by c1 at 5 ns`.
+pub(super) fn describe(history: &History, op: OpId) -> String {
+    let operation = &history.operations[op.at()];
+    let Action { call, asked, .. } = &operation.action;
+    let (call, of) = match call {
+        Call::TxnExecute | Call::TxnRead => {
+            let of = format!(" ({})", transactions::in_words(asked));
+            ("transaction", of)
+        }
+        // Other tools do not always record where a poll was to begin.
+        Call::Poll if super::fields(asked).next().is_none() => (call.name(), String::new()),
+        _ if asked.is_null() => (call.name(), String::new()),
+        _ => (call.name(), format!(" of {}", shown::value(asked))),
+    };
+    let client = shown::client(history.client_name(operation.client));
+    let node = history.nodes.get(operation.node as usize);
+    let node = node.map_or(String::new(), |node| format!(" at {node}"));
+    let when = moment(history.tables.clock, operation.invoked);
+    let last = final_prefix(&operation.action);
+    format!("the {last}{call}{of} by {client}{node} {when}")
+}
+
+/// The word that marks a final read, with a space after it; empty for other operations.
+pub(super) fn final_prefix(action: &Action) -> &'static str {
+    if action.last && !action.call.is_write() {
+        "final "
+    } else {
+        ""
+    }
+}

@@ -1,0 +1,569 @@
+//! Explains the findings of the sibling checker.
+
+use super::{Explanation, Teller, counted, kinds, time};
+use crate::{
+    history::{Action, OpId, Status},
+    object_model::ObjectModel,
+    shown,
+    verdict::{Difference, Finding, ThinAir},
+};
+
+impl Teller<'_> {
+    /// Explains a finding about this key.
+    #[expect(clippy::too_many_lines, reason = "an arm for each finding")]
+    pub(super) fn explain(&self, finding: &Finding, key: &str) -> Explanation {
+        let value = |op| self.value(op);
+        let reader = |op| self.reader(op);
+        match *finding {
+            Finding::ThinAir {
+                read,
+                sibling,
+                origin,
+            } => self.thin_air(read, sibling, origin, key),
+            Finding::Duplicate {
+                read,
+                siblings: [first, _],
+            } => kinds::DUPLICATE_SIBLING.explain(format!(
+                "{} returned {} twice for key {key}, although it was written once",
+                reader(read),
+                self.sibling(read, first)
+            )),
+            Finding::Dominated {
+                read,
+                superseded,
+                by,
+            } => {
+                let (old, new) = (value(superseded), value(by));
+                kinds::SUPERSEDED_SIBLING
+                    .explain(format!(
+                        "{} returned {old} for key {key} together with {new}, which supersedes it",
+                        reader(read)
+                    ))
+                    .with(format!(
+                        "The context of {} covers {old}",
+                        self.described_write(by)
+                    ))
+            }
+            Finding::TooManySiblings { read, chains } => {
+                let returned = self.answered(read).map_or(0, |read| read.siblings.len());
+                kinds::SIBLING_EXPLOSION
+                    .explain(format!("{} returned {} for key {key}, but at most {chains} can be concurrent", reader(read), counted(returned)))
+                    .with("Every other write is covered by the context of its own client's next write")
+            }
+            Finding::SiblingDropped {
+                read,
+                write,
+                seen_by,
+                beside,
+            } => {
+                let (lost, kept) = (value(write), value(beside));
+                let only = if self
+                    .answered(read)
+                    .is_some_and(|read| read.siblings.len() == 1)
+                {
+                    format!("returns only {kept}")
+                } else {
+                    format!("lacks {lost}")
+                };
+                kinds::DROPPED_SIBLING
+                    .explain(format!(
+                        "{lost} and {kept} were written concurrently to key {key}, but {} {only}",
+                        reader(read)
+                    ))
+                    .with("Neither write had seen the other, so neither may replace the other")
+                    .with_all(self.took_effect(write, seen_by))
+            }
+            Finding::UpdateLost {
+                read,
+                write,
+                seen_by,
+                ignored,
+            } => {
+                let how = if seen_by.is_some() {
+                    "had been read"
+                } else {
+                    "was acknowledged"
+                };
+                let lacks = if self.is_delete(write) {
+                    "ignores"
+                } else {
+                    "lacks"
+                };
+                kinds::LOST_WRITE
+                    .explain(format!(
+                        "{} {how}, but {} of key {key} {lacks} it",
+                        value(write),
+                        self.read_of(read)
+                    ))
+                    .with(self.not_superseded(read, write, ignored))
+                    .with_all(self.took_effect(write, seen_by))
+            }
+            Finding::Resurrected {
+                read,
+                write,
+                by,
+                seen_by,
+            } => kinds::RESURRECTED_VALUE
+                .explain(format!(
+                    "{} returned {} for key {key} after {} had superseded it",
+                    reader(read),
+                    value(write),
+                    value(by)
+                ))
+                .with(format!("It was already gone in {}", self.read(seen_by))),
+            Finding::Diverged {
+                reads,
+                ref difference,
+            } => self.diverged(reads, difference, key),
+            Finding::ClockNotAbove {
+                lower,
+                through,
+                upper,
+            } => {
+                let (old, new) = (value(lower), value(upper));
+                kinds::FALSE_CONCURRENCY
+                    .explain(format!("{new} supersedes {old} on key {key}, but its version does not dominate that of {old}"))
+                    .with(format!("{new} has {}, and {old} has {}", self.version(upper), self.version(lower)))
+                    .with(format!("{new} was written with the context of {}, which covers {old}", self.source(through)))
+            }
+            Finding::FalseDominance { lower, upper } => {
+                let (old, new) = (value(lower), value(upper));
+                let why = match self.0.header.model {
+                    ObjectModel::Context => format!(
+                        "Nothing that {} had seen by then covers {old}",
+                        self.client(upper)
+                    ),
+                    ObjectModel::Replica => self.completed_before(upper, lower),
+                };
+                kinds::FALSE_DOMINANCE
+                    .explain(format!("the version of {new} dominates that of {old} on key {key}, although its writer had not seen {old}"))
+                    .with(format!("{new} has {}, and {old} has {}", self.version(upper), self.version(lower)))
+                    .with(why)
+            }
+            Finding::NotAdvanced { write } => kinds::CLOCK_NOT_ADVANCED
+                .explain(format!(
+                    "{} got a version on key {key} that does not dominate the context of its write",
+                    value(write)
+                ))
+                .with(format!(
+                    "The context was {}, and the write got {}",
+                    self.context(write),
+                    self.version(write)
+                )),
+            Finding::SharedVersion {
+                writes: [first, second],
+            } => kinds::REUSED_VERSION.explain(format!(
+                "{} and {} on key {key} both got {}",
+                value(first),
+                value(second),
+                self.version(first)
+            )),
+            Finding::VersionChanged {
+                write,
+                known_from,
+                read,
+            } => {
+                let source = if known_from == write {
+                    "its acknowledgement".to_owned()
+                } else {
+                    self.read(known_from)
+                };
+                kinds::CHANGED_VERSION
+                    .explain(format!(
+                        "{} returned {} for key {key} with another version than before",
+                        reader(read),
+                        value(write)
+                    ))
+                    .with(format!(
+                        "It has {} now, and had {} in {source}",
+                        self.version_in(read, write),
+                        self.version_in(known_from, write)
+                    ))
+            }
+            Finding::OrderedAnswer {
+                read,
+                siblings: [low, high],
+            } => kinds::ORDERED_SIBLINGS
+                .explain(format!(
+                    "{} returned {} and {} for key {key}, whose versions are not concurrent",
+                    reader(read),
+                    self.sibling(read, low),
+                    self.sibling(read, high)
+                ))
+                .with(format!(
+                    "They have {} and {}",
+                    self.sibling_version(read, low),
+                    self.sibling_version(read, high)
+                )),
+            Finding::ContextOmitsDot { read, sibling } => kinds::INCOMPLETE_CONTEXT
+                .explain(format!(
+                    "{} returned {} for key {key} with a context that does not cover it",
+                    reader(read),
+                    self.sibling(read, sibling)
+                ))
+                .with(format!(
+                    "The context {} lacks {}",
+                    self.context(read),
+                    self.sibling_version(read, sibling)
+                )),
+            Finding::ContextShrank { earlier, read } => kinds::INCOMPLETE_CONTEXT
+                .explain(format!(
+                    "{} returned a context for key {key} that lacks part of an earlier one",
+                    reader(read)
+                ))
+                .with(format!(
+                    "It is {}, and {} had returned {}",
+                    self.context(read),
+                    self.read(earlier),
+                    self.context(earlier)
+                )),
+            Finding::DotInOwnPast { write } => kinds::DOT_IN_OWN_PAST
+                .explain(format!(
+                    "the version of {} on key {key} supersedes itself",
+                    value(write)
+                ))
+                .with(format!("It has {}", self.version(write))),
+            Finding::CounterNotGrown { earlier, later } => {
+                let (old, new) = (value(earlier), value(later));
+                kinds::VERSION_REGRESSION
+                    .explain(format!("{new} was written to key {key} after {old}, but its dot has no larger counter"))
+                    .with(format!("{new} has {}, and {old} has {}", self.version(later), self.version(earlier)))
+            }
+            Finding::ReadsCross {
+                reads: [first, second],
+                writes: [one, other],
+            } => {
+                let (one, other) = (value(one), value(other));
+                kinds::CROSSED_READS
+                    .explain(format!("one read of key {key} saw {one} without {other}, and another saw {other} without {one}"))
+                    .with(format!("Whichever of {} and {} came second must see both", self.read(first), self.read(second)))
+            }
+            Finding::WriteMissed {
+                read,
+                write,
+                ignored,
+            } => {
+                let own = if self.op(read).client == self.op(write).client {
+                    "its own"
+                } else {
+                    "the"
+                };
+                let what = if self.is_delete(write) {
+                    "delete".to_owned()
+                } else {
+                    format!("write of {}", value(write))
+                };
+                kinds::STALE_READ
+                    .explain(format!(
+                        "{} read {} for key {key} after {own} {what} was acknowledged",
+                        self.client(read),
+                        self.result(read)
+                    ))
+                    .with(self.not_superseded(read, write, ignored))
+            }
+            Finding::ReadWentBack {
+                earlier,
+                read,
+                write,
+                ignored,
+            } => kinds::NON_MONOTONIC_READ
+                .explain(format!(
+                    "{} does not see {} on key {key}, which an earlier read had returned",
+                    reader(read),
+                    value(write)
+                ))
+                .with(format!("The earlier one is {}", self.read(earlier)))
+                .with(self.not_superseded(read, write, ignored)),
+            Finding::WritesReordered {
+                read,
+                missed,
+                saw,
+                ignored,
+            } => kinds::REORDERED_WRITES
+                .explain(format!(
+                    "{} saw {} but not the earlier {} on key {key}",
+                    self.client(read),
+                    value(saw),
+                    value(missed)
+                ))
+                .with(self.completed_before(missed, saw))
+                .with_all(ignored.map(|_| self.not_superseded(read, missed, ignored))),
+            Finding::ReadNotFollowed {
+                read,
+                missed,
+                seen_by,
+                saw,
+                ignored,
+            } => {
+                let (cause, effect) = (value(missed), value(saw));
+                kinds::CAUSALITY_VIOLATION
+                    .explain(format!(
+                        "{} saw {effect} but not {cause} on key {key}, which its writer had read",
+                        self.client(read)
+                    ))
+                    .with(format!(
+                        "Before {} wrote {effect}, {} had returned {cause}",
+                        self.client(saw),
+                        self.read(seen_by)
+                    ))
+                    .with(self.not_superseded(read, missed, ignored))
+            }
+            Finding::CauseMissed {
+                read,
+                ref chain,
+                ignored,
+            } => {
+                let write = chain.first().copied().unwrap_or(read);
+                kinds::CAUSALITY_VIOLATION
+                    .explain(format!(
+                        "{} does not see {} on key {key}, which happened before it",
+                        reader(read),
+                        value(write)
+                    ))
+                    .with(self.chain(chain))
+                    .with(self.not_superseded(read, write, ignored))
+            }
+            Finding::CausalCycle { read, ref chain } => {
+                let write = chain.last().copied().unwrap_or(read);
+                kinds::FUTURE_READ
+                    .explain(format!(
+                        "{} returned {} for key {key}, whose write depends on that read",
+                        reader(read),
+                        value(write)
+                    ))
+                    .with(self.chain(chain))
+            }
+            Finding::RegisterSplit { read } => kinds::UNEXPECTED_SIBLINGS.explain(format!(
+                "{} returned {} for key {key}, but an atomic register holds one value",
+                reader(read),
+                self.result(read)
+            )),
+            Finding::RegisterWentBack {
+                read,
+                first_done,
+                replaced_by,
+                begun,
+                done,
+            } => kinds::STALE_READ
+                .explain(format!(
+                    "{} read {} for key {key} after {} had replaced that",
+                    self.client(read),
+                    self.result(read),
+                    value(replaced_by)
+                ))
+                .with_all(first_done.map(|first| self.completed_before(first, begun)))
+                .with(self.completed_before(done, read)),
+            Finding::RegisterCircle { ref steps } => kinds::NOT_LINEARIZABLE
+                .explain(format!(
+                    "no order of the writes to key {key} explains all reads"
+                ))
+                .with_all(
+                    steps
+                        .iter()
+                        .map(|[done, begun]| self.completed_before(*done, *begun)),
+                ),
+        }
+    }
+
+    /// A returned value that no write explains.
+    fn thin_air(&self, read: OpId, sibling: usize, origin: ThinAir, key: &str) -> Explanation {
+        let returned = format!(
+            "{} returned {} for key {key}",
+            self.reader(read),
+            self.sibling(read, sibling)
+        );
+        match origin {
+            ThinAir::NeverWritten => kinds::GARBAGE_READ
+                .explain(format!("{returned}, which nobody wrote"))
+                .with_all(self.truncated_write(read, sibling).map(|write| {
+                    format!("It is only the beginning of what {} wrote", self.who(write))
+                })),
+            ThinAir::OtherKey { write } => kinds::GARBAGE_READ.explain(format!(
+                "{returned}, but {} wrote it to key {}",
+                self.client(write),
+                self.key(write)
+            )),
+            ThinAir::Altered { write } => kinds::GARBAGE_READ.explain(format!(
+                "{returned}, but {} wrote it as {}",
+                self.client(write),
+                self.value(write)
+            )),
+            ThinAir::Failed { write } => kinds::ABORTED_READ.explain(format!(
+                "{returned}, although its write by {} was refused",
+                self.client(write)
+            )),
+            ThinAir::NotYetWritten { write } => kinds::FUTURE_READ
+                .explain(format!("{returned} before it was written"))
+                .with(format!(
+                    "{} invoked the write at {}",
+                    self.client(write),
+                    time(self.op(write).invoked)
+                )),
+        }
+    }
+
+    /// The write of a text of which a returned value is only the beginning. O(operations).
+    fn truncated_write(&self, read: OpId, sibling: usize) -> Option<OpId> {
+        let found = self
+            .answered(read)?
+            .siblings
+            .get(sibling)?
+            .value
+            .data
+            .to_json();
+        let read = self.op(read);
+        let mut operations = self.0.numbered();
+        let whole = operations.find(|(_, operation)| {
+            let Action::Write(write) = &operation.action else {
+                return false;
+            };
+            operation.key == read.key
+                && read
+                    .completed
+                    .is_none_or(|ended| operation.invoked <= ended)
+                && shown::is_beginning(&found, &write.value.data.to_json())
+        });
+        whole.map(|(op, _)| op)
+    }
+
+    /// Two final reads that disagree.
+    fn diverged(
+        &self,
+        [first, second]: [OpId; 2],
+        difference: &Difference,
+        key: &str,
+    ) -> Explanation {
+        let (what, [one, other]) = match *difference {
+            Difference::Siblings { .. } => (
+                format!("the siblings of key {key}"),
+                [first, second].map(|read| self.result(read)),
+            ),
+            Difference::Version { write } => (
+                format!("the version of {} on key {key}", self.value(write)),
+                [first, second].map(|read| self.version_in(read, write)),
+            ),
+            Difference::Contexts => (
+                format!("the context of key {key}"),
+                [first, second].map(|read| self.context(read)),
+            ),
+        };
+        kinds::DIVERGENCE
+            .explain(format!(
+                "final reads disagree on {what} after all faults have healed"
+            ))
+            .with(format!(
+                "{} got {one}, and {} got {other}",
+                self.who(first),
+                self.who(second)
+            ))
+    }
+
+    /// `the final read at n2` or `c1's read at n2`
+    fn reader(&self, read: OpId) -> String {
+        match self.0.nodes.get(self.op(read).node as usize) {
+            Some(node) => format!("{} at {node}", self.read_of(read)),
+            None => self.read_of(read),
+        }
+    }
+
+    /// `the final read` or `c1's read`
+    fn read_of(&self, read: OpId) -> String {
+        if self.answered(read).is_some_and(|read| read.last) {
+            "the final read".to_owned()
+        } else {
+            format!("{}'s read", self.client(read))
+        }
+    }
+
+    /// `no value` or `["a", "b"]`
+    fn result(&self, read: OpId) -> String {
+        match self.siblings(read) {
+            siblings if siblings.is_empty() => "no value".to_owned(),
+            siblings => format!("[{siblings}]"),
+        }
+    }
+
+    /// The proof that a write was applied, if its acknowledgement is not.
+    fn took_effect(&self, write: OpId, seen_by: Option<OpId>) -> Option<String> {
+        Some(format!(
+            "{} took effect, since {} returned it",
+            self.value(write),
+            self.read(seen_by?)
+        ))
+    }
+
+    /// Why nothing in a response can have superseded a write that it lacks.
+    fn not_superseded(&self, read: OpId, write: OpId, ignored: Option<OpId>) -> String {
+        let (missing, result) = (self.value(write), self.result(read));
+        let response = self.answered(read).filter(|read| !read.siblings.is_empty());
+        match (ignored, response, self.0.header.model) {
+            (Some(sibling), ..) => format!(
+                "The read returned {}, which {missing} supersedes",
+                self.value(sibling)
+            ),
+            (None, None, _) => "The read returned no value".to_owned(),
+            (None, Some(_), ObjectModel::Context) => {
+                format!(
+                    "The read returned {result}, none of which was written with a context that covers {missing}"
+                )
+            }
+            (None, Some(response), ObjectModel::Replica) => {
+                let returned = self
+                    .0
+                    .numbered()
+                    .filter(|(id, _)| self.returned_as(read, response, *id).is_some());
+                let reasons = returned.map(|(sibling, op)| {
+                    let completed = op.completed.filter(|_| op.status != Status::Info);
+                    if completed.is_some_and(|at| at < self.op(write).invoked) {
+                        format!("{} is older", self.value(sibling))
+                    } else {
+                        format!(
+                            "{} of {} does not dominate {}",
+                            self.version(sibling),
+                            self.value(sibling),
+                            self.version(write)
+                        )
+                    }
+                });
+                let reasons = reasons
+                    .take(super::SIBLINGS)
+                    .collect::<Vec<_>>()
+                    .join(", and ");
+                format!("The read returned {result}, which cannot supersede {missing}: {reasons}")
+            }
+        }
+    }
+
+    fn completed_before(&self, first: OpId, second: OpId) -> String {
+        format!(
+            "By {}, {} had completed; {} began later",
+            self.completed(first),
+            self.source(first),
+            self.source(second)
+        )
+    }
+
+    /// `c1 wrote "a" to x, then wrote "b" to y; c2 read "b" from y, then read x`
+    fn chain(&self, chain: &[OpId]) -> String {
+        let steps = chain.iter().enumerate().map(|(at, op)| {
+            let act = self.act(*op);
+            let same = at > 0 && self.op(chain[at - 1]).client == self.op(*op).client;
+            match (at, same) {
+                (_, true) => format!(", then {act}"),
+                (0, false) => format!("{} {act}", self.client(*op)),
+                (_, false) => format!("; {} {act}", self.client(*op)),
+            }
+        });
+        steps.collect()
+    }
+
+    fn act(&self, op: OpId) -> String {
+        let key = self.key(op);
+        match &self.op(op).action {
+            Action::Write(write) if write.tombstone => format!("deleted {key}"),
+            Action::Write(_) => format!("wrote {} to {key}", self.value(op)),
+            Action::Read(read) if read.siblings.is_empty() => format!("read nothing from {key}"),
+            Action::Read(_) => format!("read {} from {key}", self.siblings(op)),
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! The short report of a check that has passed.
+
+use std::fmt::{self, Write};
+
+use sibcheck_checkers::outside::Outside;
+use sibcheck_simulator::{plans::Time, simulation::FaultName};
+
+use super::{
+    check::{notes_on_time, write_headline},
+    figures::{write_efficiency, write_saved_first},
+    text::{count, first_lines, height, row},
+};
+use crate::{Checked, ProgramFigures, Report, caveats::caveats, levels::Levels};
+
+/// The lines that the report should fit in. Only results that were asked for, and warnings, may add more.
+const MAX_LINES: usize = 6;
+
+/// Writes a line for each subject, more for a single one, and the command that repeats the check.
+pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> fmt::Result {
+    for checked in &report.checked {
+        let mut text = String::new();
+        write_headline(&mut text, checked, report)?;
+        text.pop();
+        if let Some(program) = &checked.program {
+            write!(text, ", dialect {}", program.dialect)?;
+        }
+        let (runs, nodes) = (checked.tally.outcomes.values().sum(), checked.shape.nodes);
+        writeln!(
+            text,
+            ", {} on {}",
+            count(runs, "run"),
+            count(nodes.into(), "node")
+        )?;
+        let mut add = |name: &str, value: &str| writeln!(text, "{}", row(name, value, width));
+        write_saved_first(checked, &mut add)?;
+        let levels = Levels::of_runs(&checked.tally);
+        for (label, levels) in levels.iter().flat_map(Levels::outcomes) {
+            add(label, &levels)?;
+        }
+        if report.checked.len() == 1 && levels.is_none() {
+            add("faults", &faults(checked))?;
+        }
+        if !checked.limits.are_none() || checked.shape.conditions.rate.is_some() {
+            write_efficiency(checked, &mut add)?;
+        }
+        let mut warnings = caveats(checked);
+        if levels.is_some() {
+            warnings.insert(
+                0,
+                "no level was required; require one with --claim LEVEL".to_owned(),
+            );
+        }
+        let because = checked
+            .program
+            .as_ref()
+            .and_then(|program| program.nodes_because.as_ref());
+        warnings.splice(
+            ..0,
+            because
+                .filter(|_| nodes == 1)
+                .map(|because| format!("nodes: {because}")),
+        );
+        warnings.extend(checked.program.iter().flat_map(program_warnings));
+        if !warnings.is_empty() {
+            let room = MAX_LINES.saturating_sub(height(&text, width) + 1).max(2);
+            writeln!(
+                text,
+                "{}",
+                first_lines(&row("warning", &warnings.join("; "), width), room, width)
+            )?;
+        }
+        out.push_str(&text);
+    }
+    writeln!(out, "for details: {} --verbose", Outside(&report.command))
+}
+
+/// The kinds of faults that had an effect.
+fn faults(checked: &Checked) -> String {
+    let had_effect = |name: &FaultName| {
+        checked
+            .tally
+            .faults
+            .get(name)
+            .is_some_and(|faults| faults.exercised > 0)
+    };
+    let names: Vec<&str> = FaultName::ALL
+        .into_iter()
+        .filter(had_effect)
+        .map(FaultName::name)
+        .collect();
+    if names.is_empty() {
+        "none".to_owned()
+    } else {
+        names.join(", ")
+    }
+}
+
+/// What limited the check of a program, and what it did wrong without failing.
+fn program_warnings(program: &ProgramFigures) -> Vec<String> {
+    let mut warnings = Vec::new();
+    warnings.extend(
+        program
+            .unknown_request
+            .iter()
+            .map(|unknown| format!("unsupported request: {}", Outside(&unknown.request))),
+    );
+    if !program.not_taken.is_empty() {
+        let kinds: Vec<String> = program
+            .not_taken
+            .iter()
+            .map(|unsupported| unsupported.kind.to_string())
+            .collect();
+        warnings.push(format!("unsupported: {}", kinds.join(", ")));
+    }
+    warnings.extend(
+        program
+            .tolerated
+            .iter()
+            .map(|oddity| format!("tolerated: {}", oddity.deviation.name())),
+    );
+    if program.time == Time::Real && program.real_time_because.is_some() {
+        warnings.push("ran in real time, not virtual".to_owned());
+    }
+    warnings.extend(notes_on_time(program));
+    warnings
+}

@@ -1,0 +1,104 @@
+//! The states of replicas, which the traces of built-in stores record where they change.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Deserialize;
+use sibcheck_checkers::{AnyJudged, history::TimeNs, shown};
+
+use super::{steps::Steps, trace::MOST_LINES};
+
+/// The part of a Raft node's state that is dropped first, since it changes with every write.
+const LOG: &str = "log";
+
+/// A new state of one part of a replica: a key, a role or a log.
+#[derive(Clone, Debug, Deserialize)]
+struct Change {
+    ns: TimeNs,
+    node: String,
+    part: String,
+    state: String,
+}
+
+/// All state changes of a run, in order.
+#[derive(Debug, Default)]
+pub(crate) struct States(Vec<Change>);
+
+/// What changed, a line for each part, by time and node.
+pub(super) type Changes = BTreeMap<(TimeNs, u32), Vec<String>>;
+
+impl States {
+    /// Reads the state changes of a trace. O(length).
+    pub(crate) fn read(trace: &str) -> Self {
+        let lines = trace
+            .lines()
+            .take(MOST_LINES)
+            .filter(|line| line.contains(r#""event":"state""#));
+        Self(
+            lines
+                .filter_map(|line| serde_json::from_str(line).ok())
+                .collect(),
+        )
+    }
+
+    /// The last `max` changes in a span of time that concern the steps. Earlier states count as changes at its start.
+    pub(super) fn during(
+        &self,
+        judged: &dyn AnyJudged,
+        steps: &Steps,
+        (begin, end): (TimeNs, TimeNs),
+        max: usize,
+    ) -> Changes {
+        let keys: BTreeSet<&str> = judged.keys().iter().map(|key| key.as_str()).collect();
+        let drawn = steps
+            .shown
+            .iter()
+            .filter_map(|op| judged.keys().get(judged.operation(*op).key as usize));
+        let drawn: BTreeSet<&str> = drawn.map(|key| key.as_str()).collect();
+        let collect = |with_logs: bool| {
+            let mut latest = BTreeMap::new();
+            for change in self.0.iter().take_while(|change| change.ns <= end) {
+                let part = change.part.as_str();
+                let is_key = keys.contains(part) && change.state.starts_with('[');
+                let is_wanted = if is_key {
+                    drawn.contains(part)
+                } else {
+                    with_logs || part != LOG
+                };
+                let node = (0..)
+                    .zip(judged.nodes())
+                    .find(|(_, name)| name.as_str() == change.node);
+                if let Some((node, _)) = node.filter(|_| is_wanted) {
+                    // Logs matter only once there are operations.
+                    let from = if part == LOG {
+                        steps.span.0.saturating_sub(1).max(begin)
+                    } else {
+                        begin
+                    };
+                    let key =
+                        (is_key && drawn.len() > 1).then(|| format!("{}: ", shown::key(part)));
+                    let line: &mut String =
+                        latest.entry((change.ns.max(from), node, part)).or_default();
+                    // A value that is overwritten in the instant in which it is written must still show.
+                    *line = if is_key && change.ns >= from && !line.is_empty() {
+                        format!("{line} → {}", change.state)
+                    } else {
+                        key.unwrap_or_default() + &change.state
+                    };
+                }
+            }
+            let mut changes = Changes::new();
+            for ((at, node, _), line) in latest {
+                changes.entry((at, node)).or_default().push(line);
+            }
+            changes
+        };
+        let mut changes = collect(true);
+        if changes.len() > max {
+            changes = collect(false);
+        }
+        while changes.len() > max {
+            changes.pop_first();
+        }
+        changes
+    }
+}

@@ -1,0 +1,96 @@
+//! The trace of a run as it is saved: one JSON object per line.
+
+use std::fmt::Write;
+
+use serde_json::Value as Json;
+use sibcheck_checkers_core::history::Name;
+
+use crate::{
+    nodes::{Nodes, StateChange},
+    simulation::{Address, Happening, Traced},
+    workloads::Workload,
+};
+
+/// A trace of all messages, and of all starts and stops of nodes.
+#[derive(Clone, Debug)]
+pub struct Trace<M>(pub(super) Vec<Traced<M>>);
+
+impl<M: Clone> Trace<M> {
+    /// Formats the trace as one JSON object per line. The names and the nodes must be those of the run.
+    pub fn text<W: Workload>(
+        &self,
+        (clients, names): (&[Name], &[Name]),
+        nodes: &impl Nodes<W, Message = M>,
+    ) -> String {
+        let name = |address: Address| {
+            let name = match address {
+                Address::Client(identity) => &clients[identity as usize],
+                Address::Node(node) => &names[node as usize],
+            };
+            Json::from(name.as_str())
+        };
+        let mut text = String::new();
+        let mut changes = nodes.state_changes().iter().peekable();
+        let write_change = |text: &mut String,
+                            StateChange {
+                                at,
+                                node,
+                                part,
+                                state,
+                            }: &StateChange| {
+            let (part, state) = (Json::from(part.as_str()), Json::from(state.as_str()));
+            let node = name(Address::Node(*node));
+            let _ = writeln!(
+                text,
+                r#"{{"ns":{},"event":"state","node":{node},"part":{part},"state":{state}}}"#,
+                at.0
+            );
+        };
+        for Traced { at, what } in &self.0 {
+            while let Some(change) = changes.next_if(|change| change.at < *at) {
+                write_change(&mut text, change);
+            }
+            let (event, node) = match what {
+                Happening::Message {
+                    fate,
+                    number,
+                    from,
+                    to,
+                    message,
+                } => {
+                    let how = fate.how();
+                    let how = how.map_or(String::new(), |how| format!(r#","how":"{how}""#));
+                    let number =
+                        number.map_or(String::new(), |number| format!(r#","number":{number}"#));
+                    let kind = nodes.message_type(message);
+                    let kind = kind.map_or(String::new(), |kind| {
+                        format!(r#","type":{}"#, Json::from(kind))
+                    });
+                    // Writing to a string cannot fail.
+                    let _ = writeln!(
+                        text,
+                        r#"{{"ns":{},"event":"{}"{how},"from":{},"to":{}{number}{kind},"message":{}}}"#,
+                        at.0,
+                        fate.name(),
+                        name(*from),
+                        name(*to),
+                        nodes.shown(message)
+                    );
+                    continue;
+                }
+                Happening::Death(node, death) => (death.name().name(), node),
+                Happening::Stop(node) => ("stop", node),
+                Happening::Restart(node) => ("restart", node),
+                Happening::Pause(node) => ("pause", node),
+                Happening::Resume(node) => ("resume", node),
+                Happening::Clock(node) => ("clock", node),
+                Happening::Leave(node) => ("leave", node),
+                Happening::Join(node) => ("join", node),
+            };
+            let node = name(Address::Node(*node));
+            let _ = writeln!(text, r#"{{"ns":{},"event":"{event}","node":{node}}}"#, at.0);
+        }
+        changes.for_each(|change| write_change(&mut text, change));
+        text
+    }
+}

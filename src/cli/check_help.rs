@@ -1,0 +1,93 @@
+//! Arranges the options of `sibcheck check` in its help: `-h` shows the common ones, `--help` all under headings.
+
+use clap::Command;
+
+/// The options of `-h`, each with a description that fits one line.
+const COMMON: [(&str, &str); 10] = [
+    ("bin", "The node program to check, with its arguments"),
+    ("store", "A built-in store to check (see `sibcheck stores`)"),
+    (
+        "dialect",
+        "The program's message schema [default: detected]",
+    ),
+    ("nodes", "The number of nodes"),
+    (
+        "faults",
+        "Faults to inject, as in partition,crash; or all, none",
+    ),
+    ("claim", "The consistency model, as in linearizable"),
+    ("duration", "How long to check, as in 30s or 10m"),
+    ("seed", "The seed of the first run [default: random]"),
+    ("format", "The report format"),
+    ("verbose", "Show all statistics and full proofs"),
+];
+
+/// The other options by heading.
+const GROUPS: [(&str, &[&str]); 6] = [
+    ("Runs", &["runs", "ops", "jobs", "shard", "shrink_for"]),
+    (
+        "Workload",
+        &[
+            "clients",
+            "keys",
+            "groups",
+            "rate",
+            "for_time",
+            "balanced",
+            "max_txn_length",
+            "leave_out",
+            "big_values",
+            "mix_contexts",
+            "steady_for",
+            "writes_per_key",
+        ],
+    ),
+    (
+        "Network and faults",
+        &[
+            "latency",
+            "latency_dist",
+            "topology",
+            "fault_interval",
+            "bursts",
+            "no_ladder",
+        ],
+    ),
+    (
+        "Further requirements",
+        &["replica_monotonic", "limits", "strict"],
+    ),
+    (
+        "The program's time and start",
+        &[
+            "time",
+            "period",
+            "recovery",
+            "agrees_first",
+            "patience_ms",
+            "start_patience",
+            "node_names",
+        ],
+    ),
+    ("Output", &["output", "diagram", "results", "save_first"]),
+];
+
+/// Sorts the options of a command that has those of `check`.
+pub(super) fn arrange(mut command: Command) -> Command {
+    for (order, (id, short)) in COMMON.into_iter().enumerate() {
+        command = command.mut_arg(id, |arg| {
+            let long = arg.get_help().cloned().unwrap_or_default();
+            arg.help(short).long_help(long).display_order(order)
+        });
+    }
+    for (heading, ids) in GROUPS {
+        for (order, id) in ids.iter().enumerate() {
+            command = command.mut_arg(id, |arg| {
+                arg.help_heading(heading)
+                    .display_order(order)
+                    .hide_short_help(true)
+            });
+        }
+    }
+    command
+}
