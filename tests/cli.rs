@@ -136,7 +136,7 @@ fn a_violation_is_explained_saved_and_replayed() {
     );
     let folder_replay = sibcheck(&folder, &["replay", saved]);
     assert_eq!(code(&folder_replay), 1);
-    assert!(stdout(&folder_replay).ends_with("3 cases checked, 0 as expected\n"));
+    assert!(stdout(&folder_replay).contains("3 cases checked, 0 as expected\nhint: "));
     let verify = sibcheck(&folder, &["verify", &format!("{saved}/history.jsonl")]);
     assert_eq!(code(&verify), 1);
     let told = stdout(&verify);
@@ -376,7 +376,7 @@ fn wrong_usage_is_told_with_a_remedy_and_exits_with_2() {
     for (arguments, words) in [
         (
             &["check", "--store", "riak"][..],
-            &["no store \"riak\"", "versioned", "faulty:"][..],
+            &["no store \"riak\"", "sibcheck stores"][..],
         ),
         (
             &["check", "--claim", "strong"],

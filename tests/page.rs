@@ -72,7 +72,7 @@ const SHOWN: [Shown; 5] = [
         cause: "n3 was cut off from the others, did not hear of the write of 1, and still answered with the old value",
         shows: &[
             "partition",
-            "→ ok null",
+            "→ ok, no value",
             "✗ should find &quot;a&quot;",
             "LEADER, term 2",
             "request-vote",

@@ -17,7 +17,7 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
     if tally.outcome() != Outcome::Valid {
         return Vec::new();
     }
-    let mut caveats = few_runs(checked);
+    let mut caveats = Vec::from_iter(few_runs(checked));
     if checked
         .program
         .as_ref()
@@ -74,26 +74,27 @@ fn lower_rungs(checked: &Checked, program: &ProgramFigures) -> usize {
 }
 
 /// Says if there were too few runs to cover every stratum.
-fn few_runs(checked: &Checked) -> Vec<String> {
-    let few = |runs: u64| (1..fewest_runs(checked.shape.groups)).contains(&runs);
-    match &checked.program {
+fn few_runs(checked: &Checked) -> Option<String> {
+    let enough = fewest_runs(checked.shape.groups);
+    let few = |runs: u64| (1..enough).contains(&runs);
+    let few = match &checked.program {
         None => {
             let runs = checked.tally.outcomes.values().sum();
-            let told = few(runs).then(|| format!("only {}", count(runs, "run")));
-            told.into_iter().collect()
+            few(runs).then(|| count(runs, "run"))?
         }
-        Some(program) => program
-            .rungs
-            .iter()
-            .skip(lower_rungs(checked, program))
-            .filter(|rung| few(rung.held))
-            .map(|rung| {
-                format!(
-                    "only {} at the fault level {}",
-                    count(rung.held, "run"),
-                    rung.name
-                )
-            })
-            .collect(),
-    }
+        Some(program) => {
+            let levels = program.rungs.iter().skip(lower_rungs(checked, program));
+            let fewest = levels
+                .filter(|level| few(level.held))
+                .min_by_key(|level| level.held)?;
+            format!(
+                "{} passed at the fault level \"{}\"",
+                count(fewest.held, "run"),
+                fewest.name
+            )
+        }
+    };
+    Some(format!(
+        "only {few}; {enough} are needed to vary the workload: raise --runs or --for"
+    ))
 }

@@ -348,9 +348,21 @@ impl Proof {
     pub fn is_of_a_failure(&self) -> bool {
         self.failure.is_some() && self.judged.told.outcome() != Outcome::Violated
     }
-}
 
-impl Proof {
+    /// The command that runs the shrunk plan again, if it was saved.
+    pub(super) fn replay_command(&self, program: Option<&ProgramFigures>) -> Option<String> {
+        let plan = self.saved.as_ref().ok()?.join("plan.json");
+        let bin = program.map_or_else(String::new, |program| {
+            let bin = shell_words::quote(&program.command_line);
+            format!(" --bin {bin}{}", program.names_flag)
+        });
+        let plan = plan.to_string_lossy();
+        Some(format!(
+            "sibcheck replay{bin} {}",
+            shell_words::quote(&plan)
+        ))
+    }
+
     /// Whether a node failed only because it needs a service that does not exist here.
     pub(super) fn lacks_a_service(&self) -> bool {
         let failure = self.failure.as_ref();

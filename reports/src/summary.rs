@@ -10,7 +10,7 @@ use sibcheck_checkers::{
 use crate::exit::Exit;
 
 use super::{
-    Checked, Found, Replayed, Report, Verified, conform, human, levels::Levels,
+    Checked, Found, Replayed, Report, Verified, caveats::caveats, conform, human, levels::Levels,
     writer::ReportContent,
 };
 
@@ -155,10 +155,17 @@ fn check(checked: &Checked, report: &Report) -> Item {
             "it costs too much".to_owned(),
             reasons.join("\n"),
         ),
-        _ => (End::Judged(checked.outcome()), held, reasons.join("\n")),
+        _ => {
+            let warnings = caveats(checked).into_iter();
+            let line = warnings.fold(held, |line, warning| format!("{line}; warning: {warning}"));
+            (End::Judged(checked.outcome()), line, reasons.join("\n"))
+        }
     };
     if !details.is_empty() && !details.ends_with('\n') {
         details.push('\n');
+    }
+    if let Some(replay) = proof.and_then(|proof| proof.replay_command(program)) {
+        details = format!("{details}replay with: {}\n", Outside(replay));
     }
     details += &repeat;
     Item {

@@ -156,6 +156,10 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "DIR")]
     results: Option<String>,
 
+    /// Show all statistics, every violation, and proofs in full
+    #[arg(long)]
+    verbose: bool,
+
     /// How long a finding is shrunk at most, such as 30s; 0s keeps it as it was found
     #[arg(long, value_name = "TIME")]
     shrink_for: Option<humantime::Duration>,
@@ -440,7 +444,7 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
         arguments.logging(),
         &listen()?,
     )?;
-    let exit = tell(&report, &arguments.format, false)?;
+    let exit = tell(&report, &arguments.format, arguments.verbose)?;
     if let Some(checked) = report
         .checked
         .first()
@@ -476,7 +480,7 @@ const COUNTERPARTS: [(&str, &str); 15] = [
     ("-w", "--dialect NAME"),
     ("--workload", "--dialect NAME"),
     ("--node-count", "--nodes N"),
-    ("--node", "--node-names NAMES"),
+    ("--node", "--nodes N, or --node-names NAMES"),
     ("--concurrency", "--clients N"),
     (
         "--time-limit",

@@ -159,7 +159,7 @@ fn arguments() -> Result<Arguments, Exit> {
             .map(|word| Outside(word.to_string_lossy()).to_string())
             .collect();
         if let Err(harmless) = Arguments::try_parse_from(&words) {
-            return refuse(&harmless, &words);
+            return refuse(harmless, &words);
         }
         // The escaped command line is valid, so only a control character was wrong.
         let message = Outside(error.render()).to_string();
@@ -210,7 +210,7 @@ pub fn main() -> Exit {
 }
 
 /// Prints the help text that was asked for, or reports what is wrong with the command line.
-fn refuse(error: &clap::Error, words: &[String]) -> Exit {
+fn refuse(mut error: clap::Error, words: &[String]) -> Exit {
     if !error.use_stderr() {
         let _ = output::print(&error.render().ansi().to_string());
         return Exit::Holds;
@@ -220,6 +220,10 @@ fn refuse(error: &clap::Error, words: &[String]) -> Exit {
         _ => "",
     };
     let hint = maelstrom::hint(words).or_else(|| bin::hint(words, unexpected));
+    if hint.is_some() {
+        // Clap suggests the option with the most similar name, which would contradict the hint.
+        error.remove(ContextKind::SuggestedArg);
+    }
     let hint = hint.map_or_else(String::new, |hint| format!("\nhint: {hint}"));
     tell_failure(words, &Failure::usage(error.render().to_string() + &hint));
     output::tell((error.render().ansi().to_string() + &hint).trim_end());

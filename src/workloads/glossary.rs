@@ -76,17 +76,17 @@ fn exchange(case: &str) -> Vec<(char, &str)> {
         let lines = case.lines().filter_map(move |line| line.strip_prefix(word));
         lines.map(str::trim).skip(1)
     };
-    let id = |line: &str, field: &str| {
+    let id = |line: &str, client: &str, field: &str| {
         let message: Json = serde_json::from_str(line).unwrap_or_default();
-        message["body"][field].as_u64()
+        (message[client].clone(), message["body"][field].as_u64())
     };
     let mut all = Vec::new();
     for request in lines("IN ") {
         all.push(('→', request));
-        let asked = id(request, "msg_id");
+        let asked = id(request, "src", "msg_id");
         all.extend(
             lines("OUT ")
-                .filter(|answer| id(answer, "in_reply_to") == asked)
+                .filter(|answer| id(answer, "dest", "in_reply_to") == asked)
                 .map(|answer| ('←', answer)),
         );
     }

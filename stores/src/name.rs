@@ -291,11 +291,17 @@ impl fmt::Display for UnknownStore {
             Self::Quorums(unknown) => return unknown.fmt(f),
             Self::Reads(unknown) => return unknown.fmt(f),
         };
-        write!(f, "there is no store {name:?}; the stores are")?;
-        for (index, store) in Store::all().enumerate() {
-            write!(f, "{} {store}", if index == 0 { "" } else { "," })?;
+        write!(f, "there is no store {name:?}")?;
+        let similarity = |known: &String| {
+            let bug = known.trim_start_matches("faulty:");
+            strsim::jaro(name.trim_start_matches("faulty:"), bug)
+        };
+        let known = Store::all().map(|store| store.to_string());
+        let closest = known.max_by(|a, b| similarity(a).total_cmp(&similarity(b)));
+        if let Some(closest) = closest.filter(|closest| similarity(closest) > 0.7) {
+            write!(f, " (did you mean {closest}?)")?;
         }
-        Ok(())
+        write!(f, "; `sibcheck stores` lists them")
     }
 }
 
@@ -342,6 +348,11 @@ mod tests {
         let error = "raft:follower".parse::<StoreName>().unwrap_err();
         assert!(error.to_string().contains("raft:lease"), "{error}");
         let error = "riak".parse::<StoreName>().unwrap_err().to_string();
-        assert!(error.contains("\"riak\"") && error.contains("faulty:last-writer-wins"));
+        assert!(error.contains("\"riak\"") && error.contains("sibcheck stores"));
+        let error = "stale-leader".parse::<StoreName>().unwrap_err().to_string();
+        assert!(
+            error.contains("did you mean faulty:stale-leader?"),
+            "{error}"
+        );
     }
 }

@@ -404,7 +404,7 @@ fn findings_name_their_causes() {
             "counter seq-kv",
             "--runs 20 --faults none",
             1,
-            &["the final read by", "seq-kv returned an old value"],
+            &["the final read at", "seq-kv returned an old value"],
         ),
         (
             "broadcast duplicates",
@@ -537,7 +537,7 @@ fn maelstroms_options_have_their_meaning() {
         ),
         (
             "kafka slow",
-            "-w kafka --nodes n1 --rate 100 --time-limit 5".to_owned(),
+            "-w kafka --nodes n1 --rate 100 --time-limit 5 --verbose".to_owned(),
             0,
             &["3 operations"],
         ),

@@ -85,7 +85,7 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
         let check = [&check[..], &brief].concat();
         let (code, told) = said(&folder, &check);
         assert_eq!(code, Some(1), "{told}");
-        assert!(told.contains("violations linearizability"), "{told}");
+        assert!(told.contains("violations  linearizability"), "{told}");
         let results = fs::read_dir(folder.join("sibcheck-results")).unwrap();
         let found = results.last().unwrap().unwrap().file_name();
         let saved = format!("sibcheck-results/{}", found.display());
@@ -124,12 +124,12 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
             "violations linearizability",
             "satisfies a weaker claim: eventual",
         ),
-        ("", "eventual", "VALID (claim eventual)", "for 3 invariants"),
+        ("", "eventual", "VALID (claim eventual)", "no lost update"),
         (
             " --no-stamps",
             "convergent",
             "violations convergence",
-            "after all had settled",
+            "after all faults have healed",
         ),
         (
             " --larger",
@@ -155,6 +155,7 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
             "3",
             "--ops",
             "100",
+            "--verbose",
             "--leave-out",
             "all",
             "--shrink-for",
@@ -228,7 +229,7 @@ request = { type = "write", key = "${key}", value = "${value}" }
     let dialect = dialect.to_str().unwrap();
     for (flag, expected, code) in [
         ("", "VALID (claim bounded-staleness)", 0),
-        (" --stale", "violations bounded staleness", 1),
+        (" --stale", "violations  bounded staleness", 1),
     ] {
         let node = format!("{}{flag}", bin(PYTHON));
         let check = ["check", "--bin", &node, "--nodes", "3", "--seed", "1"];

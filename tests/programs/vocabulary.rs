@@ -187,7 +187,7 @@ fn what_a_program_does_not_take_is_told_and_not_drawn() {
     let output = check(
         "values",
         "--normalise-values",
-        &["--seed", "1", "--runs", "3"],
+        &["--seed", "1", "--runs", "3", "--verbose"],
     );
     let text = unwrapped(&output);
     let told = "unicode texts (returned \"cafe\\u0301\" as \"café\")";

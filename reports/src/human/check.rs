@@ -395,7 +395,7 @@ fn rung_result(rung: &FaultLevel) -> String {
         ));
     }
     if results.is_empty() {
-        return "not reached".to_owned();
+        return "not tested".to_owned();
     }
     results.join(", ")
 }

@@ -377,9 +377,8 @@ impl<'p> Drawing<'p> {
     fn alone(&self, place: usize, arrow: &Arrow) -> Vec<Row> {
         let ended = arrow.ended.unwrap_or(arrow.sent);
         let labelled = |mut row: Row| {
-            row.text = format!("{} {}", Outside(&self.labels[place]), row.text)
-                .trim()
-                .to_owned();
+            let text = format!("{} {}", Outside(&self.labels[place]), row.text);
+            text.trim().clone_into(&mut row.text);
             row
         };
         if self.is_busy(arrow.to, arrow.sent, ended, place) && arrow.ended.is_some() {

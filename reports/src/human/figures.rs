@@ -238,7 +238,7 @@ fn faults(tally: &Tally) -> String {
             if faults.exercised == faults.planned {
                 format!("{exercised} {name}")
             } else {
-                format!("{exercised}/{} {name}", thousands(faults.planned))
+                format!("{exercised} of {} {name}", thousands(faults.planned))
             }
         })
         .collect();

@@ -149,8 +149,8 @@ impl Others {
         others: &[Violated<'_>],
         width: usize,
     ) -> fmt::Result {
-        let named = if self == Self::Names { others } else { &[] };
-        let names: Vec<String> = [lead].into_iter().chain(named).map(invariant).collect();
+        let listed = if self == Self::Names { others } else { &[] };
+        let names: Vec<String> = [lead].into_iter().chain(listed).map(invariant).collect();
         writeln!(
             out,
             "{}",

@@ -43,7 +43,7 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         if !checked.limits.are_none() || checked.shape.conditions.rate.is_some() {
             write_efficiency(checked, &mut add)?;
         }
-        let mut warnings = caveats(checked);
+        let mut warnings = Vec::from_iter(checked.program.iter().flat_map(program_warnings));
         if levels.is_some() {
             warnings.insert(
                 0,
@@ -60,7 +60,7 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
                 .filter(|_| nodes == 1)
                 .map(|because| format!("nodes: {because}")),
         );
-        warnings.extend(checked.program.iter().flat_map(program_warnings));
+        warnings.extend(caveats(checked));
         if !warnings.is_empty() {
             let room = MAX_LINES.saturating_sub(height(&text, width) + 1).max(2);
             writeln!(

@@ -129,15 +129,7 @@ fn write_origin(
         Ok(folder) => {
             let saved = outside::path(folder);
             writeln!(out, "  report      {saved}/report.html")?;
-            let bin = program.map_or_else(String::new, |program| {
-                let bin = shell_words::quote(&program.command_line);
-                format!(" --bin {bin}{}", program.names_flag)
-            });
-            let plan = folder.join("plan.json");
-            let command = format!(
-                "sibcheck replay{bin} {}",
-                shell_words::quote(&plan.to_string_lossy())
-            );
+            let command = proof.replay_command(program).unwrap_or_default();
             writeln!(out, "  replay      {}", Outside(command))
         }
         Err(why) => writeln!(out, "  not saved: {}", Outside(why)),

@@ -8,7 +8,7 @@ use sibcheck_checkers::{
 };
 
 use crate::{
-    cases::{CaseFile, Judged},
+    cases::{CaseFile, Judged, Kind},
     writer::Canvas,
 };
 
@@ -63,6 +63,18 @@ pub(super) fn write_replay(
         .iter()
         .filter(|(_, judged)| judged.as_expected)
         .count();
+    let has_recorded_failure = cases.iter().any(|(case, judged)| {
+        case.kind == Kind::History
+            && judged.expected.is_none()
+            && judged.outcome == Outcome::Violated
+    }) && cases.iter().any(|(case, _)| case.kind == Kind::Plan);
     let cases = count(cases.len() as u64, "case");
-    writeln!(out, "{cases} checked, {good} as expected")
+    writeln!(out, "{cases} checked, {good} as expected")?;
+    if has_recorded_failure {
+        writeln!(
+            out,
+            "hint: a history is a recording and is not run again; to test a fix, replay only plan.json"
+        )?;
+    }
+    Ok(())
 }

@@ -39,7 +39,13 @@ pub(super) fn write_claims<A: Object>(
 ) -> fmt::Result {
     let holding = verdicts.holding();
     if holding.is_empty() {
-        writeln!(out, "no claim holds")?;
+        let all_fail = verdicts.undecided().is_empty();
+        let how = if all_fail {
+            "holds"
+        } else {
+            "is known to hold"
+        };
+        writeln!(out, "no claim {how}")?;
     }
     for verdict in holding {
         writeln!(
@@ -59,9 +65,15 @@ pub(super) fn write_claims<A: Object>(
         let judged = judged(history, what_it_adds(verdict));
         write_violations(out, &judged, Others::Sentences, width)?;
     }
+    let mut previous = String::new();
     for verdict in verdicts.undecided() {
         writeln!(out, "undecided: {}", verdict.claim)?;
-        write_unknown(out, &judged(history, verdict.clone()), width)?;
+        let mut reasons = String::new();
+        write_unknown(&mut reasons, &judged(history, verdict.clone()), width)?;
+        if reasons != previous {
+            out.push_str(&reasons);
+        }
+        previous = reasons;
     }
     Ok(())
 }

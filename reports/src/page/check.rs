@@ -42,13 +42,13 @@ pub(super) fn checked(checked: &Checked, at: usize) -> Part {
         title,
         outcome: Some(outcome),
         content: html! {
-            @if let Some(proof) = proof { (found(proof, at)) }
+            @if let Some(proof) = proof { (found(checked, proof, at)) }
             (whole(checked))
         },
     }
 }
 
-fn found(proof: &Proof, at: usize) -> Markup {
+fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
     html! {
         @if let Some(failure) = &proof.failure { (text(&failure.to_string())) }
         (proof::judged(&*proof.judged.told, &proof.trace, at))
@@ -58,12 +58,19 @@ fn found(proof: &Proof, at: usize) -> Markup {
             (count(proof.shrunk.tries, "run")) "."
             @if let Some(repeats) = proof.repeats { " Reproduced in " (repeats.failed) " of " (repeats.runs) " replays." }
         }
+        @if let Some(replay) = proof.replay_command(checked.program.as_ref()) {
+            p { "Run the shrunk plan:" }
+            p.command { code { (Outside(replay)) } }
+        }
+        p { "Repeat the run that found it:" }
         p.command { code { (Outside(&proof.command)) } }
         @match &proof.saved {
             Ok(folder) => p { "Plan, history, trace and verdict are in " code { (outside::path(folder)) } "." },
             Err(why) => p { "It was not saved: " (Outside(why)) },
         }
-        @for note in &proof.notes { (text(note)) }
+        @for note in &proof.notes {
+            @if note.contains('\n') { (text(note)) } @else { p { (Outside(note)) } }
+        }
     }
 }
 

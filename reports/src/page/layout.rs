@@ -204,9 +204,9 @@ impl Layout {
         for label in &mut labels {
             label.y += heights[&label.event];
         }
-        let placed =
+        let span =
             |(begin, end): (Event, Option<Event>)| (heights[&begin], end.map(|end| heights[&end]));
-        let bars = bars.into_iter().map(placed).zip(&texts);
+        let bars = bars.into_iter().map(span).zip(&texts);
         let bars: Vec<_> = bars
             .map(|((top, end), text)| (top, end.unwrap_or(top).max(top + text.height() - 4)))
             .collect();
@@ -220,8 +220,8 @@ impl Layout {
             lanes,
             texts,
             bars,
-            arrows: arrows.into_iter().map(placed).collect(),
-            spans: spans.into_iter().map(placed).collect(),
+            arrows: arrows.into_iter().map(span).collect(),
+            spans: spans.into_iter().map(span).collect(),
             labels,
             tracks: arrivals(relations, &tracks, &steps),
             steps,

@@ -94,7 +94,7 @@ pub(super) fn answers(by_power: &BTreeMap<u32, u64>) -> Markup {
     let answers = by_power.values().sum::<u64>();
     html! {
         @if answers >= FEWEST {
-            (powers(by_power, &format!("How long {} took, at least", count(answers, "answer"))))
+            (powers(by_power, &format!("Latency of {} (lower bounds)", count(answers, "response"))))
         }
     }
 }
@@ -132,7 +132,7 @@ pub(super) fn delays(delays: &BTreeMap<u64, u64>) -> Markup {
     }
     html! {
         @if !by_power.is_empty() {
-            (powers(&by_power, "How long acknowledged values could still be missing somewhere, at least"))
+            (powers(&by_power, "Replication lag of acknowledged values (lower bounds)"))
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
-use sibcheck_checkers::{AnyJudged, history::TimeNs, shown};
+use sibcheck_checkers::{AnyJudged, history::Name, history::TimeNs, shown};
 
 use super::{steps::Steps, trace::MOST_LINES};
 
@@ -48,12 +48,12 @@ impl States {
         (begin, end): (TimeNs, TimeNs),
         max: usize,
     ) -> Changes {
-        let keys: BTreeSet<&str> = judged.keys().iter().map(|key| key.as_str()).collect();
+        let keys: BTreeSet<&str> = judged.keys().iter().map(Name::as_str).collect();
         let drawn = steps
             .shown
             .iter()
             .filter_map(|op| judged.keys().get(judged.operation(*op).key as usize));
-        let drawn: BTreeSet<&str> = drawn.map(|key| key.as_str()).collect();
+        let drawn: BTreeSet<&str> = drawn.map(Name::as_str).collect();
         let collect = |with_logs: bool| {
             let mut latest = BTreeMap::new();
             for change in self.0.iter().take_while(|change| change.ns <= end) {

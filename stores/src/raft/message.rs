@@ -240,6 +240,31 @@ impl Message {
     }
 }
 
+impl<A, R, S> Message<A, R, S> {
+    /// Its type, by the usual name.
+    pub(crate) fn type_name(&self) -> &'static str {
+        match self {
+            Self::Consensus { body, .. } => match body {
+                RequestVote { .. } => "request-vote",
+                RequestVoteResponse { .. } => "vote",
+                PreVote { .. } => "pre-vote",
+                PreVoteGranted => "pre-vote-ok",
+                TransferLeadership { .. } => "transfer-leader",
+                TimeoutNow { .. } => "timeout-now",
+                AppendEntries { entries, .. } if entries.is_empty() => "heartbeat",
+                AppendEntries { .. } => "append",
+                InstallSnapshot { .. } => "snapshot",
+                AppendAccepted { .. } => "append-ok",
+                AppendRejected { .. } => "append-rejected",
+            },
+            Forward { .. } => "forward",
+            ForwardResponse { .. } => "forward-ok",
+            ChangeMembership { .. } | RemoveServer { .. } => "membership",
+            FirstDiskQuery { .. } | FirstDiskResponse { .. } => "disk-check",
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -263,30 +288,5 @@ mod tests {
             panic!("{snapshot:?}");
         };
         assert_eq!(snapshot.members, Members::default());
-    }
-}
-
-impl<A, R, S> Message<A, R, S> {
-    /// Its type, by the usual name.
-    pub(crate) fn type_name(&self) -> &'static str {
-        match self {
-            Self::Consensus { body, .. } => match body {
-                RequestVote { .. } => "request-vote",
-                RequestVoteResponse { .. } => "vote",
-                PreVote { .. } => "pre-vote",
-                PreVoteGranted => "pre-vote-ok",
-                TransferLeadership { .. } => "transfer-leader",
-                TimeoutNow { .. } => "timeout-now",
-                AppendEntries { entries, .. } if entries.is_empty() => "heartbeat",
-                AppendEntries { .. } => "append",
-                InstallSnapshot { .. } => "snapshot",
-                AppendAccepted { .. } => "append-ok",
-                AppendRejected { .. } => "append-rejected",
-            },
-            Forward { .. } => "forward",
-            ForwardResponse { .. } => "forward-ok",
-            ChangeMembership { .. } | RemoveServer { .. } => "membership",
-            FirstDiskQuery { .. } | FirstDiskResponse { .. } => "disk-check",
-        }
     }
 }

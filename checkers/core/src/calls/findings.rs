@@ -23,6 +23,7 @@ pub(super) fn explain(history: &History, violation: &Violation) -> Explanation {
 struct Explainer<'h>(&'h History);
 
 impl Explainer<'_> {
+    #[expect(clippy::too_many_lines, reason = "an arm for each finding")]
     fn explain(&self, finding: &Finding) -> Explanation {
         let (name, returned, sent) = (
             |op| self.name(op),

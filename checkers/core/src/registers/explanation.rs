@@ -134,7 +134,7 @@ impl Object for Action {
         let zones = (figures.keys_by_zones > 0).then(|| {
             let count = figures.keys_by_zones;
             format!(
-                "{count} register{} by zones, as values are unique",
+                "{count} register{} without a search, as values are unique",
                 many(count)
             )
         });
@@ -250,6 +250,9 @@ impl History {
             Action::Append(added) => format!("append {}", value(added)),
         };
         let answered = match (operation.status, operation.action) {
+            (Status::Ok, Action::Read(Some(returned))) if self.value(returned).is_null() => {
+                "ok, no value".to_owned()
+            }
             (Status::Ok, Action::Read(Some(returned))) => format!("ok {}", value(returned)),
             (Status::Ok, Action::CompareAndSet { swapped: false, .. }) => "ok, refused".to_owned(),
             (Status::Ok, _) => "ok".to_owned(),

@@ -28,6 +28,7 @@ struct Explainer<'a> {
 }
 
 impl Explainer<'_> {
+    #[expect(clippy::too_many_lines, reason = "an arm for each finding")]
     fn explain(&self) -> Explanation {
         let key = self.key;
         let describe = |op| self.history.describe(op);
