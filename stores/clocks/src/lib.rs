@@ -18,6 +18,7 @@
 //! Checkers that judge a store do not use this crate to decide causality: otherwise a wrong merge could hide
 //! its own errors.
 
+pub mod contract;
 mod dot;
 mod dotted;
 mod dvv_set;
