@@ -453,7 +453,11 @@ fn circles_are_found_however_they_are_written() {
 }
 
 /// The files that may be longer than [`LONGEST`], with the reason.
-const LONG: [(&str, &str); 6] = [
+const LONG: [(&str, &str); 7] = [
+    (
+        "stores/src/registry/bugs.rs",
+        "one table, whose order is released",
+    ),
     (
         "programs/process/src/running.rs",
         "one state: a running process, its pipes and its end",

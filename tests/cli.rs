@@ -141,7 +141,7 @@ fn a_violation_is_explained_saved_and_replayed() {
     assert_eq!(code(&verify), 1);
     let told = stdout(&verify);
     assert!(told.starts_with("VIOLATED (claim eventual)\n"), "{told}");
-    assert!(told.contains("\n  sibling preservation"), "{told}");
+    assert!(told.contains("violations  sibling preservation"), "{told}");
     let verdict = fs::read(folder.join(saved).join("verdict.json")).unwrap();
     let verdict: Json = serde_json::from_slice(&verdict).unwrap();
     assert_eq!(verdict["outcome"], "violated");
@@ -439,8 +439,8 @@ fn bad_files_are_told_with_their_place() {
         ),
         (
             "plan.json",
-            "{\"sibcheck_plan\": 4}".to_owned(),
-            "version 4",
+            "{\"sibcheck_plan\": 5}".to_owned(),
+            "version 5",
         ),
         (
             "cut.json",

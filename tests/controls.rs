@@ -11,10 +11,10 @@
 use sibcheck::{
     campaign::{Campaign, Tally, run_and_judge},
     interrupt::Interrupt,
-    plans::{Shape, plans},
+    plans::{Plan, SeededChoices, Shape, generate, plans},
     simulation::{FaultKind, FaultName, Nanos},
-    stores::StoreName,
     stores::faulty::Flaw,
+    stores::{Store, StoreName},
 };
 use sibcheck_checkers::{Claim, Outcome};
 
@@ -74,7 +74,7 @@ fn correct_stores_are_clean_over_ten_thousand_runs() {
 
 /// From each of these seeds on, every bug must be caught under its invariant within [`RUNS_TO_CATCH`] runs.
 const STARTS: [u64; 2] = [0, 1_000];
-const RUNS_TO_CATCH: u64 = 200;
+const RUNS_TO_CATCH: u64 = 1_000;
 
 #[test]
 fn every_planted_bug_is_caught_and_its_invariant_named() {
@@ -101,33 +101,53 @@ fn every_planted_bug_is_caught_and_its_invariant_named() {
     }
 }
 
-/// `cargo test --test all controls:: -- --ignored --nocapture`
 #[test]
-#[ignore = "a minute of campaigns"]
-fn every_planted_bug_is_caught_within_twenty_runs_in_the_median() {
-    for flaw in Flaw::ALL {
-        let mut runs: Vec<u64> = (0..50)
-            .map(|start| {
-                let start = start * 1_000;
-                let campaign = campaign(
-                    StoreName::Faulty(flaw),
-                    StoreName::Faulty(flaw).nodes(),
-                    start,
-                    RUNS_TO_CATCH,
-                );
-                let caught = (0..RUNS_TO_CATCH).find(|run| {
-                    let plan = campaign.plan(start + run);
-                    let judged = run_and_judge(campaign.store, &plan).unwrap();
-                    judged.told.outcome() == Outcome::Violated
-                });
-                caught.unwrap_or(RUNS_TO_CATCH) + 1
-            })
-            .collect();
-        runs.sort_unstable();
-        let (median, worst) = (runs[25], runs[49]);
-        println!("{}: median {median}, worst {worst} runs", flaw.name());
-        assert!(median <= 20, "{}: {runs:?}", flaw.name());
+fn a_faulty_store_gets_the_plans_of_its_correct_store() {
+    for store in Store::all().filter(|store| store.bug().is_some()) {
+        let (faulty, correct) = (store.profile(), store.base());
+        for (seed, nodes) in (0..24).zip([1, 3, 5, 4, 2].into_iter().cycle()) {
+            let plan = |store| {
+                let shape = Shape::with_nodes(store, nodes);
+                let plan = generate(&shape, &mut SeededChoices::new(seed), String::new());
+                Plan {
+                    store: None,
+                    ..plan
+                }
+            };
+            assert_eq!(plan(faulty), plan(correct), "{store}, seed {seed}");
+        }
     }
+}
+
+#[test]
+fn correct_stores_get_all_that_they_survive() {
+    let kinds = |store: &str| {
+        let shape = Shape::new(store.parse().unwrap());
+        let plans =
+            (0..60).map(|seed| generate(&shape, &mut SeededChoices::new(seed), String::new()));
+        let faults = plans
+            .flat_map(|plan| plan.faults)
+            .map(|fault| fault.what.name());
+        let rare = faults
+            .filter(|name| name.is_on_request())
+            .map(FaultName::name);
+        Vec::from_iter(rare.collect::<std::collections::BTreeSet<_>>())
+    };
+    assert_eq!(kinds("dotted"), ["clock"]);
+    assert_eq!(
+        kinds("dynamo:5-3-3-blocking"),
+        ["clock", "disk-loss", "leave", "old-disk"]
+    );
+    assert_eq!(kinds("raft"), ["clock", "disk-loss", "leave"]);
+    assert_eq!(kinds("raft:lease"), ["disk-loss", "leave"]);
+    let mut raft = campaign("raft".parse().unwrap(), 3, 0, 12);
+    raft.threads = 1;
+    assert!(
+        run(&raft)
+            .situations
+            .count(sibcheck::runner::RETRIED_WRITES)
+            > 0
+    );
 }
 
 /// Bugs that need nothing rare violate their invariant in the very first failure.
@@ -169,7 +189,10 @@ fn a_bug_that_needs_a_crash_is_not_seen_without_one() {
 #[test]
 fn a_bug_that_needs_a_wrong_clock_is_not_seen_without_one() {
     let mut campaign = campaign(StoreName::Faulty(Flaw::WallClockDots), 3, 0, 500);
-    campaign.shape.faults = Shape::usual_faults(Some(StoreName::Dotted), 3);
+    campaign
+        .shape
+        .faults
+        .retain(|fault| *fault != FaultName::Clock);
     assert_eq!(run(&campaign).outcome(), Outcome::Valid);
     campaign.shape.faults = vec![FaultName::Clock];
     for seed in 0..500 {

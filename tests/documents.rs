@@ -207,11 +207,15 @@ fn the_tables_of_claims_and_planted_bugs_are_up_to_date() {
     compare(&path, "register claims", &claims, same);
 
     let mut flaws =
-        "| `--store` | changes | what it does | breaks |\n| --- | --- | --- | --- |\n".to_owned();
+        "| `--store` | changes | what it does | breaks | source |\n| --- | --- | --- | --- | --- |\n".to_owned();
     for (store, bug) in Store::all().filter_map(|store| Some((store, store.bug()?))) {
         let basis = format!("{:?}", store.base().basis()).to_lowercase();
-        let (summary, breaks) = (bug.summary, bug.breaks);
-        writeln!(flaws, "| `{store}` | `{basis}` | {summary} | {breaks} |").unwrap();
+        let (summary, breaks, source) = (bug.summary, bug.breaks, bug.source);
+        writeln!(
+            flaws,
+            "| `{store}` | `{basis}` | {summary} | {breaks} | {source} |"
+        )
+        .unwrap();
     }
     let path = root().join("docs/stores/planted-bugs.md");
     compare(&path, "flaws", &flaws, same);

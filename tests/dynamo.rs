@@ -33,10 +33,8 @@ const CONFIGURATIONS: [(&str, u32, Claim); 14] = [
 fn keeps_its_claims(runs: u64) {
     for (number, (name, nodes, claim)) in (0u64..).zip(CONFIGURATIONS) {
         let store: StoreName = name.parse().unwrap();
-        let mut shape = Shape::with_nodes(store, nodes);
+        let shape = Shape::with_nodes(store, nodes);
         assert_eq!(shape.claim, claim, "{name} on {nodes} nodes");
-        // This store reads no clock, so wrong clocks must not matter.
-        shape.faults.push(FaultName::Clock);
         let tally = keeps(store, shape, 1_000_000 * (number + 1), runs);
         for (mechanism, _) in store.mechanisms(nodes) {
             let times = tally.situations.count(mechanism);
@@ -84,6 +82,7 @@ fn keeps_what_lost_disks_leave(fault: FaultName, runs: u64) {
     ] {
         let store: StoreName = name.parse().unwrap();
         let mut shape = Shape::with_nodes(store, nodes);
+        shape.faults.retain(|other| !other.loses_disks());
         shape.faults.push(fault);
         shape.claim = Claim::Eventual;
         let tally = keeps(store, shape, 50_000_000, runs);

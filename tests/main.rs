@@ -14,6 +14,7 @@ mod documents;
 mod durable;
 mod dynamo;
 mod findings;
+mod fuzz;
 mod guide;
 mod node;
 mod page;

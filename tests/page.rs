@@ -248,8 +248,11 @@ fn no_label_covers_another_for_any_planted_bug() {
     let folder = folder("page-geometry");
     let bugs = Store::all().filter(|store| store.bug().is_some());
     let mut commands: Vec<String> = bugs
+        // It takes thousands of runs; its saved plan is drawn below.
+        .filter(|store| store.to_string() != "faulty:late-heartbeat")
         .map(|store| format!("check --store {store} --seed 1 --shrink-for 200ms"))
         .collect();
+    commands.push("replay corpora/plans/late-heartbeat-confirms-a-stale-read.json".to_owned());
     commands.extend(SHOWN.map(|shown| shown.command.to_owned()));
     commands.push("verify corpora/histories/register-read-goes-back.jsonl".to_owned());
     let mut files = Vec::new();

@@ -15,17 +15,19 @@ use sibcheck_checkers::{
     verdict::{Exercised, Judgeable},
 };
 
-use crate::support::{Said, empty_folder, sibcheck};
+use crate::support::{Said, empty_folder, of_each, sibcheck};
 
 #[test]
 fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
     let later: Vec<_> = Store::all()
         .filter(|store| store.released().is_none() && store.bug().is_some())
+        // It takes thousands of runs: see `fuzz.rs`.
+        .filter(|store| store.to_string() != "faulty:late-heartbeat")
         .collect();
     assert!(!later.is_empty());
-    for store in later {
+    of_each(&later, |store| {
         let (name, breaks) = (store.to_string(), store.bug().unwrap().breaks.name());
-        let folder = empty_folder("registry");
+        let folder = empty_folder(&format!("registry-{}", name.replace(':', "-")));
         let run = |words: &[&str]| Said::by(&mut sibcheck(&folder, words));
         let check = ["check", "--store", &name, "--seed", "1", "--runs", "200"];
         // Findings about transactions go by the names of their anomalies.
@@ -44,7 +46,10 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         let is_its_own = |other: &Store| {
             (other.profile(), other.dialect()) == (store.profile(), store.dialect())
         };
-        let correct = Store::all().find(is_its_own).unwrap();
+        let correct = Store::all()
+            .filter(|store| store.bug().is_none())
+            .find(is_its_own);
+        let correct = correct.unwrap_or_else(|| store.base().into());
         let refused = read_plan(&text).unwrap_err().to_string();
         assert!(refused.contains("PlanFile"), "{refused}");
         fs::write(&plan, text.replace(&name, &correct.to_string())).unwrap();
@@ -60,7 +65,7 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         let merged: Json =
             serde_json::from_str(&run(&["merge", "1.json", "2.json"]).stdout).unwrap();
         assert_eq!(merged["stores"][0]["store"], name);
-    }
+    });
 }
 
 /// An object whose checker finds a long fork in every history.

@@ -39,6 +39,13 @@ pub enum Purpose {
     Services = 11,
 }
 
+/// A hash of a text that is the same on every machine and in every release (FNV-1a).
+pub fn stable_hash(text: &str) -> u64 {
+    text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
+    })
+}
+
 /// A stream of random numbers for one purpose.
 #[derive(Debug)]
 pub struct Random(ChaCha8Rng);

@@ -83,7 +83,9 @@ fn few_runs(checked: &Checked) -> Option<String> {
             few(runs).then(|| count(runs, "run"))?
         }
         Some(program) => {
+            // A level has all faults of those below it.
             let levels = program.rungs.iter().skip(lower_rungs(checked, program));
+            let levels = levels.rev().take_while(|level| level.held < enough);
             let fewest = levels
                 .filter(|level| few(level.held))
                 .min_by_key(|level| level.held)?;

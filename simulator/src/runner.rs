@@ -10,8 +10,10 @@
 #[cfg(feature = "stores")]
 pub use crate::compat::runner::*;
 
+mod behaviours;
 mod trace;
 
+pub use behaviours::Behaviours;
 pub use trace::Trace;
 
 use std::collections::BTreeMap;
@@ -93,13 +95,23 @@ pub fn drive<W: Workload, N: Nodes<W>>(plan: &Plan, nodes: &mut N) -> Recorded<W
 /// Traces of longer plans have no states of nodes, since each event costs the size of a node's state.
 const MAX_OPERATIONS_WITH_STATES: usize = 300;
 
+/// The nodes of a built-in store. Unlike those of users, they are known to deduplicate retries.
+fn built_in<W: Workload, N: Serves<W>>(store: Store, plan: &Plan) -> InProcess<W, N> {
+    let nodes = InProcess::of_store(store, plan);
+    if plan.has_retries() {
+        nodes.asked_again()
+    } else {
+        nodes
+    }
+}
+
 /// Runs a plan on nodes of type `N`, configured for a built-in store. The trace is empty unless `traced`.
 pub fn drive_store<W: Workload, N: Serves<W>>(
     store: Store,
     plan: &Plan,
     traced: bool,
 ) -> (Recorded<W::Object>, String) {
-    let nodes = &mut InProcess::<W, N>::of_store(store, plan);
+    let nodes = &mut built_in::<W, N>(store, plan);
     if traced {
         if plan.operations() <= MAX_OPERATIONS_WITH_STATES {
             nodes.record_states();
@@ -108,6 +120,16 @@ pub fn drive_store<W: Workload, N: Serves<W>>(
     } else {
         (drive(plan, nodes), String::new())
     }
+}
+
+/// Like [`drive_store`], but returns the behaviours of the run in place of its trace.
+pub fn explore_store<W: Workload, N: Serves<W>>(
+    store: Store,
+    plan: &Plan,
+) -> (Recorded<W::Object>, Behaviours) {
+    let nodes = &mut built_in::<W, N>(store, plan);
+    let (recorded, trace) = drive_recorded(plan, nodes);
+    (recorded, trace.behaviours(plan.nodes, nodes))
 }
 
 /// Runs a plan on the given nodes up to the time `until` and leaves them in that state: all events until then have

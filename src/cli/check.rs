@@ -34,7 +34,7 @@ pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
 
 /// The stores of [`DEFAULT_STORES`] that the options apply to. The fully replicated ones are always checked; the others
 /// make other promises, and cannot take every cluster size or fault.
-fn default_stores(arguments: &Arguments) -> Vec<Store> {
+pub(super) fn default_stores(arguments: &Arguments) -> Vec<Store> {
     let has_claim = arguments.claim.is_some() || arguments.replica_monotonic;
     let all = DEFAULT_STORES
         .into_iter()
@@ -98,7 +98,7 @@ fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
         if let Some(why) = conducted.refused {
             return Err(Failure::machine(why));
         }
-        let checked = conducted.checked(campaign, arguments, None);
+        let checked = conducted.checked(campaign, arguments);
         all.push(if arguments.duration.is_some() {
             checked.runs
         } else {

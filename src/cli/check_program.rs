@@ -11,6 +11,7 @@ use super::{
     Failure,
     check_flags::{self, Arguments},
     conduct::conduct,
+    inference::Depth,
     preparation::{Prepared, detect, folder_of_nodes, options_fit, prepare},
     results::can_save,
     runs,
@@ -75,7 +76,12 @@ pub(super) fn check_program(
     };
     let mut commands = Vec::new();
     for dialect in &dialects {
-        let prepared = prepare(arguments, command_line, (&mut detected, dialect), logging)?;
+        let prepared = prepare(
+            arguments,
+            command_line,
+            (&mut detected, dialect),
+            (logging, Depth::Check),
+        )?;
         let remaining = dialects[report.checked.len()..].iter();
         let remaining = remaining.filter(|dialect| dialect.has_shared_state());
         let allowance = TimeBudget::of_check(began, dialects.len(), remaining.count());
@@ -90,11 +96,18 @@ pub(super) fn check_program(
             break;
         }
     }
-    let checked = &dialects[..report.checked.len()];
-    let unchecked = detected
-        .dialects
-        .iter()
-        .filter(|dialect| !checked.contains(dialect));
+    list_unchecked(&mut report, &detected.dialects);
+    report.command = commands.join(" && ");
+    report.interrupted = listening.interrupt.signal();
+    Ok(report)
+}
+
+/// Adds the dialects that a program speaks, and that have no results, to what the report calls not exercised.
+pub(super) fn list_unchecked(report: &mut Report, spoken: &[Dialect]) {
+    let mut unchecked = spoken.to_vec();
+    for figures in report.checked.iter().flat_map(|checked| &checked.program) {
+        unchecked.retain(|dialect| *dialect != figures.dialect);
+    }
     if let Some(figures) = report
         .checked
         .last_mut()
@@ -103,11 +116,10 @@ pub(super) fn check_program(
         let line = |dialect| {
             format!("{dialect} (--dialect {dialect}): the program answers these requests, too")
         };
-        figures.not_exercised.splice(..0, unchecked.map(line));
+        figures
+            .not_exercised
+            .splice(..0, unchecked.iter().map(line));
     }
-    report.command = commands.join(" && ");
-    report.interrupted = listening.interrupt.signal();
-    Ok(report)
 }
 
 /// The dialects to which the options apply. A claim is meant for dialects that promise what the first of them does.
@@ -115,7 +127,10 @@ pub(super) fn check_program(
 /// # Errors
 ///
 /// When they apply to none.
-fn fitting(arguments: &Arguments, dialects: &[Dialect]) -> Result<Vec<Dialect>, Failure> {
+pub(super) fn fitting(
+    arguments: &Arguments,
+    dialects: &[Dialect],
+) -> Result<Vec<Dialect>, Failure> {
     let mut fitting = dialects.to_vec();
     fitting.retain(|dialect| options_fit(arguments, dialect).is_ok());
     let promise = |dialect: &Dialect| Shape::of_program(dialect.clone(), Shape::NODES).claim;
@@ -132,56 +147,64 @@ fn fitting(arguments: &Arguments, dialects: &[Dialect]) -> Result<Vec<Dialect>, 
 /// Runs the campaign of one dialect, in its share of the time. Also returns the command line that repeats it.
 fn check_dialect(
     arguments: &Arguments,
-    prepared: Prepared,
+    mut prepared: Prepared,
     (seed, allowance): (u64, TimeBudget),
     listening: &Listening,
 ) -> Result<(Checked, String), Failure> {
     let Prepared {
         subject,
-        mut cluster,
         shape,
-        faults,
         rungs,
-        vocabulary,
-        clock_refused,
-        nodes_because,
-    } = prepared;
-    let mut campaign = ProgramCampaign::new(&subject, shape, rungs, seed);
+        ..
+    } = &prepared;
+    let mut campaign = ProgramCampaign::new(subject, shape.clone(), rungs.clone(), seed);
     let all = set_effort(&mut campaign, arguments, allowance)?;
     let name = Outside(subject.command_line()).to_string();
     let mut conducted = conduct(&mut campaign, (&name, allowance), arguments, listening);
     let all = all.unwrap_or_else(|| campaign.rungs.iter().map(|rung| rung.planned).collect());
-    let command = whole_command(&campaign, arguments, (seed, all), &faults);
+    let command = whole_command(&campaign, arguments, (seed, all), &prepared.faults);
+    let mut figures = figures(&prepared, &campaign);
     let usual = arguments.nodes.is_none() && arguments.claim.is_none();
     let on_one_node = usual && campaign.shape.nodes == 1 && subject.dialect().has_shared_state();
-    let replicates = conducted.held && on_one_node && cluster.talk_to_each_other();
-    let names_flag = cluster.names().flag();
-    drop(cluster);
-    let figures = ProgramFigures {
+    figures.refused = conducted.refused.take();
+    let may_replicate = conducted.held && on_one_node;
+    let mut checked = conducted.checked(campaign, arguments);
+    figures.replicates = may_replicate && prepared.cluster.talk_to_each_other();
+    checked.program = Some(figures);
+    if let Some(proof) = &mut checked.proof {
+        prepared.inferred.annotate(proof);
+    }
+    Ok((checked, command))
+}
+
+/// What the runs of a campaign have shown of a program.
+pub(super) fn figures(prepared: &Prepared, campaign: &ProgramCampaign<'_>) -> ProgramFigures {
+    let Prepared {
+        subject,
+        vocabulary,
+        ..
+    } = prepared;
+    ProgramFigures {
         command_line: subject.command_line().to_owned(),
-        names_flag,
+        names_flag: prepared.cluster.names().flag(),
         dialect: subject.dialect().clone(),
         time: campaign.shape.time,
-        clock_refused,
+        clock_refused: prepared.clock_refused.clone(),
         leaks: subject.leaks(),
         real_time_because: subject.real_time_because(),
         rungs: campaign.rungs.clone(),
-        nodes_because,
+        nodes_because: prepared.nodes_because.clone(),
         messages: subject.delivered(),
         sent: subject.sent(),
         first_error: subject.first_error(),
-        not_taken: vocabulary.not_taken,
+        not_taken: vocabulary.not_taken.clone(),
         links: subject.has_links(),
-        unknown_request: vocabulary.unknown,
-        replicates,
+        unknown_request: vocabulary.unknown.clone(),
+        replicates: false,
         not_exercised: subject.not_exercised(campaign.shape.nodes),
-        tolerated: oddities(&subject),
-        refused: conducted.refused.take(),
-    };
-    Ok((
-        conducted.checked(campaign, arguments, Some(figures)),
-        command,
-    ))
+        tolerated: oddities(subject),
+        refused: None,
+    }
 }
 
 /// The deviations from the protocol that were tolerated.

@@ -4,7 +4,7 @@ use std::{path::PathBuf, time::Duration};
 
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::{CampaignOn, Effort, Purpose, RunError, Subject, TimeBudget};
-use sibcheck_reports::{Checked, ProgramFigures, Proof};
+use sibcheck_reports::{Checked, Proof};
 
 use super::{
     check_flags::Arguments,
@@ -89,12 +89,11 @@ fn save_first<S: Subject>(
 }
 
 impl Conducted {
-    /// The results for the report. A program has figures of its own, a store in this process a name.
+    /// The results for the report, without the figures of a program.
     pub(super) fn checked<S: Subject>(
         self,
         campaign: CampaignOn<'_, S>,
         arguments: &Arguments,
-        program: Option<ProgramFigures>,
     ) -> Checked {
         let runs = campaign.rungs.iter().map(|rung| rung.planned).sum();
         let store = campaign.subject.built_in();
@@ -106,7 +105,7 @@ impl Conducted {
             tally: campaign.tally,
             elapsed: self.elapsed,
             saved_first: self.saved_first,
-            program,
+            program: None,
             proof: self.proof,
             // The rungs of a program tell which of its faults had no effect.
             asked: asked.unwrap_or_default(),

@@ -48,6 +48,10 @@ Examples:
   sibcheck test -w lin-kv --bin python3 --concurrency 2n -- raft.py
   sibcheck test -w txn-rw-register --bin ./node --consistency-models serializable"
 )]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each is a flag of the command line"
+)]
 pub(super) struct Arguments {
     /// The workload
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv")]

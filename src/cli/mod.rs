@@ -14,10 +14,12 @@ mod dialect;
 mod dialects;
 mod faults;
 mod format;
+mod fuzz;
 mod generate;
 mod generate_register;
 mod generate_siblings;
 mod generate_transactions;
+mod inference;
 mod lists;
 mod maelstrom;
 mod man;
@@ -56,11 +58,13 @@ pub use sibcheck_reports::exit::{Exit, Failure};
 #[derive(Debug, Parser)]
 #[command(version, propagate_version = true, max_term_width = 100)]
 #[command(mut_subcommand("check", check_help::arrange))]
+#[command(mut_subcommand("fuzz", |command| fuzz::adapt(check_help::arrange(command))))]
 #[command(after_help = "\
 Examples:
   sibcheck check                               check the reference stores
   sibcheck check --store faulty:stale-leader   watch a planted bug being caught
   sibcheck check --bin ./my-node --nodes 3     check your own program
+  sibcheck fuzz --bin ./my-node --nodes 3      search it until Ctrl-C
   sibcheck test -w broadcast --bin ./my-node   the same with Maelstrom's options
   sibcheck verify history.edn                  check a recorded history
   sibcheck replay corpora/                     rerun saved cases
@@ -86,6 +90,7 @@ struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     Check(Box<check_flags::Arguments>),
+    Fuzz(Box<fuzz::Arguments>),
     Test(Box<maelstrom::Arguments>),
     Conform(conform::Arguments),
     Dialects(dialects::Arguments),
@@ -106,6 +111,7 @@ impl Command {
     fn format(&self) -> Option<GivenFormat> {
         match self {
             Self::Check(arguments) => Some(arguments.format.clone()),
+            Self::Fuzz(arguments) => Some(arguments.check.format.clone()),
             Self::Test(arguments) => Some(arguments.format.clone()),
             Self::Conform(arguments) => Some(arguments.format.clone()),
             Self::Verify(arguments) => Some(arguments.format.clone()),
@@ -185,6 +191,7 @@ pub fn main() -> Exit {
     let format = arguments.command.format();
     let done = match arguments.command {
         Command::Check(arguments) => check::check(&arguments),
+        Command::Fuzz(arguments) => fuzz::fuzz(&arguments),
         Command::Test(arguments) => maelstrom::test(&arguments),
         Command::Conform(arguments) => conform::conform(&arguments),
         Command::Dialects(arguments) => dialects::dialects(&arguments),

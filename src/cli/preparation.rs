@@ -19,6 +19,7 @@ use super::{
     Failure, bin,
     check_flags::{Arguments, nodes_because, shape, shape_for},
     faults::{asked_by_name, refuse_leaving},
+    inference::{Depth, Inferred, Storage, infer},
     runs,
     tasks::with_tasks,
 };
@@ -28,6 +29,7 @@ pub(super) struct Detected {
     /// Its dialect and its names are those under which it was detected.
     program: Program,
     probes: Prober,
+    storage: Storage,
     pub(super) dialects: Vec<Dialect>,
 }
 
@@ -42,6 +44,7 @@ pub(super) struct Prepared {
     pub(super) faults: Vec<String>,
     pub(super) rungs: Vec<FaultLevel>,
     pub(super) vocabulary: Vocabulary,
+    pub(super) inferred: Inferred,
     /// Why its clock could not be taken over, if that was tried.
     pub(super) clock_refused: Option<String>,
     /// Why it has this number of nodes, if that is not obvious.
@@ -87,6 +90,7 @@ pub(super) fn detect(
     Ok(Detected {
         program,
         probes,
+        storage: Storage::default(),
         dialects,
     })
 }
@@ -112,7 +116,7 @@ pub(super) fn prepare(
     arguments: &Arguments,
     command_line: &str,
     (detected, dialect): (&mut Detected, &Dialect),
-    logging: Option<Logging>,
+    (logging, depth): (Option<Logging>, Depth),
 ) -> Result<Prepared, Failure> {
     let probes = &mut detected.probes;
     let mut program = Program {
@@ -128,20 +132,27 @@ pub(super) fn prepare(
     // The rest is measured, by requests and runs within the bounds so far.
     let vocabulary = vocabulary(arguments, probes, &mut shape, &program);
     let (restless, clock_refused) = choose_time(arguments, probes, &mut program, &mut shape)?;
-    let faults = faults(arguments, &program, &shape);
-    let rungs = rungs(arguments, &faults, &shape);
     let cluster = Prober::new(&program, Shape::NODES);
     let named = arguments
         .dialect
         .as_ref()
         .map_or_else(|| dialect.to_string(), ToString::to_string);
-    let mut subject = ProgramUnderTest::named(program, command_line.to_owned(), named);
+    let mut subject = ProgramUnderTest::named(program.clone(), command_line.to_owned(), named);
     subject.configure(arguments.schedule(), logging);
     if restless {
         subject.expect_real_time();
     } else if !arguments.names_a_size() {
         size_runs(&subject, &mut shape);
     }
+    let inferred = infer(
+        arguments,
+        depth,
+        (&subject, &program),
+        &mut detected.storage,
+        &mut shape,
+    );
+    let faults = inferred.fault_names(arguments, &shape);
+    let rungs = rungs(arguments, &faults, &shape);
     let surveyed = replicated.map(|replicated| {
         if replicated {
             "3, as they share their registers; for another number: --nodes"
@@ -157,6 +168,7 @@ pub(super) fn prepare(
         faults,
         rungs,
         vocabulary,
+        inferred,
         clock_refused,
     })
 }
@@ -203,28 +215,6 @@ fn refuse_unsteady_faults(arguments: &Arguments) -> Result<(), Failure> {
         ))),
         None => Ok(()),
     }
-}
-
-/// The faults on the command line. If there are none, two kinds may be added to the usual ones: crashes, if killed nodes
-/// turn out to keep what they had, and lost requests, if clients retry them.
-fn faults(arguments: &Arguments, program: &Program, shape: &Shape) -> Vec<String> {
-    if !arguments.faults.is_empty()
-        || arguments.no_ladder
-        || arguments.runs.len() > 1
-        || arguments.steady_for.is_some()
-    {
-        return arguments.faults.clone();
-    }
-    let is_durable =
-        shape.recovery.is_some() && Prober::new(program, shape.nodes).survives_crashes();
-    let retries = program.dialect.retries_writes();
-    if !is_durable && !retries {
-        return Vec::new();
-    }
-    let mut faults = WantedFaults::Usual.of(&shape.faults);
-    faults.extend(is_durable.then_some(FaultName::Crash));
-    faults.extend(retries.then_some(FaultName::ClientLoss));
-    faults.iter().map(|fault| fault.name().to_owned()).collect()
 }
 
 /// The rungs of the ladder, with the faults that may occur on each.

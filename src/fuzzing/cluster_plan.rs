@@ -1,87 +1,101 @@
 //! Runs a simulated cluster from bytes and judges it: a correct store must never violate its claim.
 
-use sibcheck_built_in::{AnyRecorded, run_store};
-use sibcheck_checkers::{Claim, Outcome, judge};
+use std::sync::LazyLock;
+
+use sibcheck_campaign::{Purpose, Subject};
+use sibcheck_checkers::judged::Violated;
 use sibcheck_simulator::{
-    plans::{
-        ByteChoices, Choices, Conditions, Kinds, Plan, Shape, Time, generate, read_plan, write_plan,
-    },
-    simulation::{FaultName, Purpose},
+    plans::{ByteChoices, Choices, Plan, PlanFile, Shape, generate},
+    simulation,
 };
-use sibcheck_stores::StoreName;
+use sibcheck_stores::{Store, StoreName};
 
-/// The most operations of one run. That is enough for every situation, and still allows thousands
-/// of runs a second.
-const MOST_OPERATIONS: u64 = 40;
+/// The most operations of one run. That is enough for every situation, and keeps runs short.
+const MOST_OPERATIONS: u64 = 60;
 
-/// Decodes the bytes into a correct store and a plan for it.
+/// Configurations that have no row in the registry.
+const VARIANTS: [&str; 6] = [
+    "dynamo:3-2-2-sloppy",
+    "dynamo:1-1-1-sloppy",
+    "dynamo:3-2-2-blocking",
+    "dynamo:3-1-1-background",
+    "raft:log",
+    "raft:lease",
+];
+
+/// All correct stores, or the one that `SIBCHECK_FUZZ_STORE` names, which may have a planted bug.
+static STORES: LazyLock<Vec<Store>> = LazyLock::new(|| {
+    let parse = |name: &str| name.parse().unwrap_or_else(|error| panic!("{error}"));
+    if let Ok(name) = std::env::var("SIBCHECK_FUZZ_STORE") {
+        return vec![parse(&name)];
+    }
+    let correct = Store::all().filter(|store| store.bug().is_none() && store.isolation().is_none());
+    correct.chain(VARIANTS.map(parse)).collect()
+});
+
+/// Decodes the bytes into a store and a plan for it. The plan names the dialect, if the store has one.
 pub fn decode(data: &[u8]) -> (StoreName, Plan) {
+    let (store, plan) = decode_among(&STORES, data);
+    (store.profile(), plan)
+}
+
+fn decode_among(stores: &[Store], data: &[u8]) -> (Store, Plan) {
     let mut choices = ByteChoices::new(data);
-    let store = StoreName::CORRECT[usize::from(choices.percent(Purpose::Shape, 50))];
-    let mut below = |bound| u32::try_from(choices.below(Purpose::Shape, bound)).unwrap_or(0);
-    let nodes = 1 + below(5);
-    let shape = Shape {
-        time: Time::Lockstep,
-        period: None,
-        recovery: None,
-        agrees_first: false,
-        replica_monotonic: false,
-        nodes,
-        clients: 1 + below(6),
-        keys: 1 + below(3),
-        operations: 1 + below(MOST_OPERATIONS),
-        groups: 1,
-        claim: if nodes == 1 {
-            Claim::Linearizable
-        } else {
-            Claim::Eventual
-        },
-        faults: FaultName::ALL
-            .into_iter()
-            .filter(|fault| !fault.is_of_programs())
-            .collect(),
-        program: None,
-        bursts: false,
-        left_out: Kinds::NONE,
-        conditions: Conditions::default(),
-        store: Some(store),
+    let store = *choices
+        .pick(simulation::Purpose::Shape, stores)
+        .expect("there are stores");
+    // Zeros give the default sizes, at which most can happen.
+    let mut down_from =
+        |max: u64| u32::try_from(max - choices.below(simulation::Purpose::Shape, max)).unwrap_or(1);
+    let mut shape = Shape {
+        program: store.dialect().and_then(|name| name.parse().ok()),
+        ..Shape::with_nodes(store.profile(), down_from(5))
     };
-    let plan = generate(&shape, &mut choices, "bytes of a fuzzer".to_owned());
-    (store, plan)
+    (shape.clients, shape.keys, shape.operations) =
+        (down_from(6), down_from(3), down_from(MOST_OPERATIONS));
+    shape.claim = shape.usual_claim();
+    (
+        store,
+        generate(&shape, &mut choices, "bytes of a fuzzer".to_owned()),
+    )
 }
 
 /// Runs the plan that the bytes encode.
 ///
 /// # Panics
 ///
-/// When a correct store violates its claim, when the same plan gives two different histories, or
-/// when saving and reading changes the plan.
+/// When a store violates its claim, when the same plan gives two different histories, or when saving and reading changes
+/// the plan.
 pub fn run(data: &[u8]) {
-    let (store, plan) = decode(data);
-    let record = || match run_store(store.into(), &plan, false).0 {
-        AnyRecorded::Siblings(recorded) => recorded,
-        other => panic!("{store} keeps siblings, but recorded {other:?}"),
+    run_among(&STORES, data);
+}
+
+/// Like [`run`], for one of these stores.
+pub(super) fn run_among(stores: &[Store], data: &[u8]) {
+    let (store, plan) = decode_among(stores, data);
+    let history = || {
+        let observed = store
+            .run(&plan, Purpose::Shrink)
+            .expect("its history makes sense");
+        let judged = observed.judged.told;
+        let first = judged.violations().first().map(Violated::sentence);
+        assert!(first.is_none(), "{store}: {}", first.unwrap_or_default());
+        let mut text = Vec::new();
+        judged.write_history(&mut text).expect("memory takes it");
+        text
     };
-    let run = record();
-    let verdict = match judge(&run.history, plan.promise()) {
-        Ok(verdict) => verdict,
-        Err(fault) => panic!("the harness recorded a history that makes no sense: {fault}"),
-    };
-    assert!(
-        verdict.outcome != Outcome::Violated,
-        "{store} is correct, but: {}",
-        verdict.violations[0].sentence(&run.history)
-    );
-    assert!(run == record(), "the same plan gave two different runs");
-    let mut saved = Vec::new();
-    let written = write_plan(&plan, &mut saved).map_err(|error| error.to_string());
-    let read = written.and_then(|()| {
-        read_plan(&String::from_utf8_lossy(&saved)).map_err(|error| error.to_string())
-    });
-    assert!(
-        read.as_ref() == Ok(&plan),
-        "the plan was saved as another one: {read:?}"
-    );
+    let first = history();
+    // These checks cost as much as the run.
+    if data.len().is_multiple_of(4) {
+        assert!(first == history(), "the same plan gave two different runs");
+        let (file, mut saved) = (PlanFile::new(plan, Some(store)), Vec::new());
+        file.write(&mut saved).expect("memory takes it");
+        let read = PlanFile::read(&String::from_utf8_lossy(&saved));
+        assert!(
+            read.as_ref().ok() == Some(&file),
+            "the plan was saved as another one: {read:?}"
+        );
+    }
 }
 
 #[cfg(test)]

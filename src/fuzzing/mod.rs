@@ -15,6 +15,7 @@ pub mod dynamo_messages;
 pub mod histories;
 pub mod importers;
 pub mod protocol_decode;
+pub mod raft_messages;
 pub mod regions;
 pub mod reports;
 pub mod transactions;
@@ -25,13 +26,14 @@ pub use sibcheck_clocks::laws as clock_merge;
 pub type Target = fn(&[u8]);
 
 /// Every target by the name it has under `fuzz/fuzz_targets/` and `corpora/fuzz/`.
-pub const TARGETS: [(&str, Target); 9] = [
+pub const TARGETS: [(&str, Target); 10] = [
     ("clock_merge", clock_merge::run),
     ("cluster_plan", cluster_plan::run),
     ("dynamo_messages", dynamo_messages::run),
     ("histories", histories::run),
     ("importers", importers::run),
     ("protocol_decode", protocol_decode::run),
+    ("raft_messages", raft_messages::run),
     ("regions", regions::run),
     ("reports", reports::run),
     ("transactions", transactions::run),

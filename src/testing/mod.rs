@@ -221,7 +221,11 @@ impl Check {
             test: test().unwrap_or_default(),
             nodes: PhantomData,
         };
-        let shape = Shape::with_nodes(like, self.nodes.unwrap_or(Shape::NODES));
+        let mut shape = Shape::with_nodes(like, self.nodes.unwrap_or(Shape::NODES));
+        // The built-in store survives these, but a user's nodes need not.
+        shape
+            .faults
+            .retain(|fault| *fault != FaultName::Clock && !fault.loses_disks());
         let shape = self.within(shape);
         let rungs = single_level(shape.faults.clone(), false);
         self.campaign(CampaignOn::new(&subject, shape, rungs, 1), USUAL_RUNS)

@@ -26,6 +26,7 @@ samples! {
     "vc": "vc-write-read", "vc-read-missing";
     "vv": "vv-write-read", "vv-read-missing";
     "dvv": "dvv-update", "dvv-update-update-get";
+    "dvv-full": "dvv-full-put-delete-get";
     "kv": "kv-concurrent-puts";
     "mv": "mv-merge-keeps-both";
     "lin-kv": "lin-kv-write-read-cas", "lin-kv-missing-key";

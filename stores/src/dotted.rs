@@ -73,7 +73,7 @@ impl WallCounter {
 }
 
 /// A version whose dot is beyond all that `node` has made for the key, with the context as its past.
-fn advance<V>(
+pub(super) fn advance<V>(
     node: &Actor,
     context: &VectorClock,
     present: &Dotted<V>,

@@ -1,15 +1,19 @@
 //! How a planted bug changes a correct store. The bugs themselves are rows of the registry.
 
+mod clocks;
+mod dots;
 mod steps;
 
 #[doc(hidden)]
 pub use crate::compat::Flaw;
 
-use sibcheck_clocks::DvvSet;
+use sibcheck_clocks::{DvvSet, VectorClock};
 
 use super::{
-    DotCounter, DottedRules, ReplicaRules, Sibling, VersionedRules, dotted::dot_after,
-    dynamo::Rules, safeguards::Safeguard,
+    DotCounter, DottedRules, ReplicaRules, Sibling, Siblings, Stamp, Version, VersionedRules,
+    dotted::{advance, dot_after},
+    dynamo::{Names, Rules},
+    safeguards::Safeguard,
 };
 use steps::{
     advance_first_parent, advance_server_entry, append, keep_the_arrival, one_of_each_value, union,
@@ -36,7 +40,7 @@ pub(crate) enum Mutation {
     Replace(Step),
     /// Changes the rules of a Dynamo-style node.
     Reconfigure(fn(&mut Rules<()>)),
-    /// Omits a safeguard of Raft.
+    /// Omits a safeguard.
     Omit(Safeguard),
 }
 
@@ -52,9 +56,38 @@ pub(crate) enum Step {
     OverwriteOnMerge,
     MergeEqualValues,
     AckBeforeDurable,
+    SloppyQuorums,
+    BlindWriteDropped,
+    CounterRestarts,
+    SharedClientId,
+    ClockPruned,
+    PruningHidesConflict,
+    AdvanceOnReplication,
+    ResolverKeepsDominated,
+    OneSidedComparison,
+    EqualDominates,
+    SiblingExplosion,
+    ExplosionOnReplication,
+    SkewedDots,
+    SharedActor,
+    ConflictEmptiesKey,
+    MergeKeepsRemoved,
+    BlindPutReplaces,
+    SiblingsCapped,
+    StaleWriteDropped,
+    DuplicateSibling,
+    CounterWraps,
+    ValueOfOtherKey,
+    ContextOmitsDot,
+    ContextCoversUnseen,
 }
 
 impl Mutation {
+    /// Whether it replaces this step.
+    pub(crate) fn is(self, step: Step) -> bool {
+        self.step() == Some(step)
+    }
+
     const fn step(self) -> Option<Step> {
         match self {
             Self::Replace(step) => Some(step),
@@ -62,7 +95,7 @@ impl Mutation {
         }
     }
 
-    /// The safeguard that a Raft node omits.
+    /// The safeguard that a node omits.
     pub(crate) const fn omitted(self) -> Option<Safeguard> {
         match self {
             Self::Omit(safeguard) => Some(safeguard),
@@ -75,6 +108,9 @@ impl Mutation {
         let mut rules = Rules::default();
         if let Self::Reconfigure(change) = self {
             change(&mut rules);
+        }
+        if self.omitted() == Some(Safeguard::NewNameAfterReaping) {
+            rules.names = Names::Kept;
         }
         let Rules {
             enough,
@@ -126,6 +162,45 @@ impl Mutation {
                 advance: advance_first_parent,
                 ..correct
             },
+            Some(Step::BlindWriteDropped) => VersionedRules {
+                advance: clocks::advance_from_context,
+                admit: |present, value, stamp| {
+                    present.merge(&vec![Sibling { value, stamp }].into())
+                },
+                ..correct
+            },
+            Some(Step::CounterRestarts) => VersionedRules {
+                advance: clocks::advance_from_context,
+                ..correct
+            },
+            Some(Step::SharedClientId) => VersionedRules {
+                advance: clocks::advance_shared_id,
+                ..correct
+            },
+            Some(Step::ClockPruned) => VersionedRules {
+                advance: clocks::advance_and_prune,
+                ..correct
+            },
+            Some(Step::PruningHidesConflict) => VersionedRules {
+                merge: clocks::merge_pruned,
+                ..correct
+            },
+            Some(Step::AdvanceOnReplication) => VersionedRules {
+                merge: clocks::merge_and_advance,
+                ..correct
+            },
+            Some(Step::ResolverKeepsDominated) => VersionedRules {
+                merge: union,
+                ..correct
+            },
+            Some(Step::OneSidedComparison) => VersionedRules {
+                admit: clocks::admit_one_sided,
+                ..correct
+            },
+            Some(Step::EqualDominates) => VersionedRules {
+                merge: clocks::merge_dropping_equal,
+                ..correct
+            },
             _ => correct,
         }
     }
@@ -151,6 +226,76 @@ impl Mutation {
                 merge: |present, arrived| one_of_each_value(&present.merge(arrived)),
                 ..correct
             },
+            Some(Step::SiblingExplosion) => DottedRules {
+                advance: dots::advance_with_own_entry,
+                ..correct
+            },
+            Some(Step::ExplosionOnReplication) => DottedRules {
+                merge: dots::merge_without_pasts,
+                ..correct
+            },
+            Some(Step::SkewedDots) => DottedRules {
+                merge: dots::merge_dropping_skewed,
+                ..Self::Replace(Step::DotFromContext).dotted()
+            },
+            Some(Step::SharedActor) => DottedRules {
+                advance: |_, context, present| advance(&"node".into(), context, present),
+                ..correct
+            },
+            Some(Step::ConflictEmptiesKey) => DottedRules {
+                merge: |present, arrived| match present.merge(arrived) {
+                    merged if merged.len() > present.len().max(1) => Siblings::default(),
+                    merged => merged,
+                },
+                ..correct
+            },
+            Some(Step::MergeKeepsRemoved) => DottedRules {
+                merge: union,
+                ..correct
+            },
+            Some(Step::BlindPutReplaces) => DottedRules {
+                admit: dots::admit_blind_alone,
+                ..correct
+            },
+            Some(Step::SiblingsCapped) => DottedRules {
+                admit: |present, value, stamp| dots::capped(present.with(value, stamp)),
+                merge: |present, arrived| dots::capped(present.merge(arrived)),
+                ..correct
+            },
+            Some(Step::StaleWriteDropped) => DottedRules {
+                admit: dots::admit_unless_stale,
+                ..correct
+            },
+            Some(Step::DuplicateSibling) => DottedRules {
+                merge: dots::merge_with_duplicate,
+                ..correct
+            },
+            Some(Step::CounterWraps) => DottedRules {
+                advance: dots::advance_and_wrap,
+                ..correct
+            },
+            _ => correct,
+        }
+    }
+
+    /// The context that a replica returns with these siblings.
+    pub(crate) fn context<V, S: Stamp>(
+        self,
+        siblings: &Siblings<V, S>,
+        correct: VectorClock,
+    ) -> VectorClock {
+        let last = siblings.last().map(|sibling| sibling.stamp.version());
+        match (self.step(), last) {
+            (Some(Step::ContextOmitsDot), Some(Version::Dotted(last))) if siblings.len() > 1 => {
+                let others = correct
+                    .iter()
+                    .filter(|(actor, _)| *actor != last.dot().actor());
+                VectorClock::from_entries(others.map(|(actor, count)| (actor.clone(), count)))
+                    .unwrap_or(correct)
+            }
+            (Some(Step::ContextCoversUnseen), Some(Version::Dotted(last))) => {
+                correct.increment(last.dot().actor()).unwrap_or(correct)
+            }
             _ => correct,
         }
     }
@@ -158,7 +303,7 @@ impl Mutation {
     /// The rules of a replica.
     pub(crate) fn replica(self) -> ReplicaRules {
         ReplicaRules {
-            sync_before_answer: self.step() != Some(Step::AckBeforeDurable),
+            sync_before_answer: !self.is(Step::AckBeforeDurable),
         }
     }
 }

@@ -7,7 +7,7 @@ use sibcheck_base::{claim::Claim, fault_name::FaultName, time::Nanos};
 use super::{
     Store,
     dynamo::{Quorums, UnknownQuorums},
-    faulty::{Basis, Flaw},
+    faulty::{Basis, Flaw, Step},
     raft::{self, Reads, UnknownReads},
 };
 
@@ -80,7 +80,10 @@ impl StoreName {
     /// Its quorums. The default ones for a store without quorums.
     pub fn quorums(self) -> Quorums {
         match self.base() {
-            Self::Dynamo(quorums) => quorums,
+            Self::Dynamo(quorums) => Quorums {
+                sloppy: quorums.sloppy || Store::from(self).mutation().is(Step::SloppyQuorums),
+                ..quorums
+            },
             _ => Quorums::default(),
         }
     }
@@ -110,17 +113,28 @@ impl StoreName {
         matches!(self.basis(), Basis::Dynamo | Basis::Raft)
     }
 
-    /// Whether its plans have this optional kind of fault by default.
+    /// Whether its plans may have this optional kind of fault by default.
     #[doc(hidden)]
     pub fn draws_by_default(self, fault: FaultName) -> bool {
-        self.flaw().and_then(Flaw::needs) == Some(fault)
-            || fault == FaultName::Leave && self.members_change()
+        self.survives(fault, self.nodes())
     }
 
-    /// Whether its clients retry a request that got no response.
+    /// Whether a correct cluster of this size is designed for an optional kind of fault.
+    #[doc(hidden)]
+    pub fn survives(self, fault: FaultName, nodes: u32) -> bool {
+        match fault {
+            FaultName::Leave => self.members_change(),
+            FaultName::Clock => self.reads() != Reads::Lease,
+            FaultName::DiskLoss => self.spare_disks(nodes) > 0,
+            FaultName::OldDisk => self.spare_disks(nodes) > 0 && self.notices_old_disks(),
+            _ => false,
+        }
+    }
+
+    /// Whether its clients retried in every plan of version 1 or 2. Later plans say it themselves.
     #[doc(hidden)]
     pub fn clients_retry(self) -> bool {
-        self.flaw().is_some_and(Flaw::needs_retries)
+        self.flaw().is_some_and(Flaw::implied_retries)
     }
 
     /// What a cluster of this size promises.
@@ -129,10 +143,7 @@ impl StoreName {
             _ if nodes <= 1 => Claim::Linearizable,
             Basis::Raft => Claim::Linearizable,
             Basis::Versioned | Basis::Dotted => Claim::Eventual,
-            Basis::Dynamo => self.flaw().map_or_else(
-                || self.quorums().claim(nodes as usize),
-                |flaw| flaw.claim(nodes as usize),
-            ),
+            Basis::Dynamo => self.base().quorums().claim(nodes as usize),
         }
     }
 
@@ -153,7 +164,7 @@ impl StoreName {
     pub fn mechanisms(self, nodes: u32) -> Vec<(&'static str, &'static str)> {
         match self.basis() {
             Basis::Versioned | Basis::Dotted => Vec::new(),
-            Basis::Dynamo => self.quorums().mechanisms(nodes as usize),
+            Basis::Dynamo => self.base().quorums().mechanisms(nodes as usize),
             Basis::Raft => raft::mechanisms(self.reads(), nodes),
         }
     }
@@ -222,11 +233,6 @@ impl StoreName {
     /// The default number of operations: more if nodes also act by timers, since the timers must fire between
     /// the operations.
     pub const fn operations(self) -> u32 {
-        if let Self::Faulty(flaw) = self
-            && flaw.needs_long_runs()
-        {
-            return 200;
-        }
         match self.basis() {
             Basis::Versioned | Basis::Dotted | Basis::Raft => 100,
             Basis::Dynamo => 200,

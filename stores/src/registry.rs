@@ -3,15 +3,16 @@
 //! Plans are drawn for a row's *base*, a correct configuration. The row's name is what the command line takes, and what
 //! reports and saved plans show.
 
+mod bugs;
+
+pub(crate) use bugs::BUGS;
+
 use sibcheck_base::invariant::Invariant;
 
 use crate::{
     StoreName::{self, Dotted, Dynamo, Raft, RaftTransactions, Versioned},
-    dynamo::{Detector, Disks, Durable, Hints, Names, Quorums, Reaping, Trees, Views},
-    faulty::{
-        Mutation::{self, Nothing, Omit, Reconfigure, Replace},
-        Step,
-    },
+    dynamo::{Detector, Quorums},
+    faulty::Mutation::{self, Omit},
     raft::Reads,
     safeguards::Safeguard,
 };
@@ -50,6 +51,8 @@ pub struct PlantedBug {
     pub summary: &'static str,
     /// The invariant that must be among those reported as violated.
     pub breaks: Invariant,
+    /// Where the bug was reported or described. Empty for a mistake that is common knowledge.
+    pub source: &'static str,
     pub(crate) mutation: Mutation,
 }
 
@@ -118,11 +121,20 @@ impl Row {
             bug: Some(PlantedBug {
                 summary,
                 breaks,
+                source: "",
                 mutation,
             }),
             isolation: None,
             dialect: None,
         }
+    }
+
+    /// Names the source of its bug.
+    const fn source(mut self, source: &'static str) -> Self {
+        if let Some(bug) = &mut self.bug {
+            bug.source = source;
+        }
+        self
     }
 }
 
@@ -138,18 +150,6 @@ const fn quorums(owners: u8, reads: u8, writes: u8) -> Quorums {
         detector: Detector::Requests,
     }
 }
-
-/// With a single owner, the node that stands in for it has the only copy.
-const STAND_IN: Quorums = Quorums {
-    sloppy: true,
-    ..quorums(1, 1, 1)
-};
-
-/// All five nodes own every key, so each uses its own dots, and two disks can be lost.
-const TWO_SPARE_DISKS: Quorums = Quorums {
-    blocking: true,
-    ..quorums(5, 3, 3)
-};
 
 pub(crate) const OCC: Row = Row::speaking(
     "raft:occ",
@@ -206,334 +206,5 @@ pub(crate) static CORRECT: &[Row] = &[
         "txn:serializable",
         Isolation::Serializable,
         "one node, serializable",
-    ),
-];
-
-/// The planted bugs. Add new ones at the end: the first rows correspond to the variants of the released `Flaw`.
-pub(crate) static BUGS: &[Row] = &[
-    Row::bug(
-        "faulty:last-writer-wins",
-        Versioned,
-        Replace(Step::LastWriterWins),
-        Invariant::SiblingPreservation,
-        "the version that arrives last replaces all others",
-    ),
-    // Every write advances the coordinator's entry, even a blind one. So the new clock dominates a
-    // concurrent sibling that was written through the same node, which is then dropped (Preguiça et al.
-    // 2010, §3).
-    Row::bug(
-        "faulty:server-id-clock",
-        Versioned,
-        Replace(Step::ServerIdClock),
-        Invariant::NoLostUpdate,
-        "a blind write advances the node's entry and dominates a concurrent sibling",
-    ),
-    Row::bug(
-        "faulty:never-supersede",
-        Versioned,
-        Replace(Step::NeverSupersede),
-        Invariant::Dominance,
-        "superseded versions are never removed",
-    ),
-    // The new dot comes from the client's context instead of the coordinator's counter: two
-    // writes from one context get the same dot, and merging keeps only one of them.
-    Row::bug(
-        "faulty:dot-from-context",
-        Dotted,
-        Replace(Step::DotFromContext),
-        Invariant::ClockIdentity,
-        "a new dot is taken from the context, not from the counter",
-    ),
-    Row::bug(
-        "faulty:reconcile-one-parent",
-        Versioned,
-        Replace(Step::ReconcileOneParent),
-        Invariant::Dominance,
-        "resolving siblings keeps only one parent's clock",
-    ),
-    Row::bug(
-        "faulty:ack-before-durable",
-        Dotted,
-        Replace(Step::AckBeforeDurable),
-        Invariant::NoLostUpdate,
-        "writes are acknowledged before they are durable",
-    ),
-    Row::bug(
-        "faulty:overwrite-on-replication",
-        Dotted,
-        Replace(Step::OverwriteOnMerge),
-        Invariant::NoLostUpdate,
-        "replication overwrites the local siblings instead of merging",
-    ),
-    Row::bug(
-        "faulty:merge-equal-values",
-        Dotted,
-        Replace(Step::MergeEqualValues),
-        Invariant::SiblingPreservation,
-        "siblings with equal values are merged into one",
-    ),
-    Row::bug(
-        "faulty:wall-clock-dots",
-        Dotted,
-        Replace(Step::WallClockDots),
-        Invariant::ClockIdentity,
-        "dots are counted by the node's wall clock, which may jump back",
-    ),
-    Row::bug(
-        "faulty:write-quorum-short",
-        Dynamo(quorums(3, 2, 2)),
-        Reconfigure(|rules| rules.enough = |wanted| wanted.saturating_sub(1)),
-        Invariant::RegularReads,
-        "writes are acknowledged after W - 1 replicas",
-    ),
-    // Quorums are sloppy (nodes other than a key's owners count), but the store promises that every read
-    // sees every acknowledged write.
-    Row::bug(
-        "faulty:sloppy-quorum-strict",
-        Dynamo(Quorums {
-            sloppy: true,
-            ..quorums(3, 2, 2)
-        }),
-        Nothing,
-        Invariant::RegularReads,
-        "quorums count fallback nodes, although the store claims strict quorums",
-    ),
-    // Reads ask one node only, so the other owners do not hide what it lost.
-    Row::bug(
-        "faulty:repair-overwrites",
-        Dynamo(quorums(3, 1, 1)),
-        Replace(Step::OverwriteOnMerge),
-        Invariant::NoLostUpdate,
-        "read repair and replication overwrite instead of merging",
-    ),
-    Row::bug(
-        "faulty:hint-in-memory",
-        Dynamo(STAND_IN),
-        Reconfigure(|rules| rules.hints = Hints::InMemory),
-        Invariant::NoLostUpdate,
-        "hints are not durable, so a crash loses them",
-    ),
-    Row::bug(
-        "faulty:hint-written-anew",
-        Dynamo(STAND_IN),
-        Reconfigure(|rules| rules.hints = Hints::WrittenAnew),
-        Invariant::NoDuplicateSibling,
-        "hinted handoff gives a write a second dot",
-    ),
-    Row::bug(
-        "faulty:actor-reused",
-        Dynamo(STAND_IN),
-        Reconfigure(|rules| {
-            rules.hints = Hints::SameName;
-            rules.names = Names::Kept;
-        }),
-        Invariant::ClockIdentity,
-        "a node that gets a key back reuses its actor id and its dots",
-    ),
-    Row::bug(
-        "faulty:counter-lost",
-        Dynamo(quorums(3, 2, 2)),
-        Reconfigure(|rules| {
-            rules.durable = Durable::Later;
-            rules.names = Names::Kept;
-        }),
-        Invariant::ClockIdentity,
-        "a dot is replicated before its counter is durable",
-    ),
-    // With a single owner, nodes with different members read and write different copies.
-    Row::bug(
-        "faulty:views-disagree",
-        Dynamo(quorums(1, 1, 1)),
-        Reconfigure(|rules| rules.views = Views::Disagreeing),
-        Invariant::RegularReads,
-        "during a membership change, nodes use different rings",
-    ),
-    Row::bug(
-        "faulty:reaped-early",
-        Dynamo(quorums(3, 2, 2)),
-        Reconfigure(|rules| rules.reaping = Reaping::Early),
-        Invariant::RegularReads,
-        "tombstones are reaped before all replicas have them",
-    ),
-    Row::bug(
-        "faulty:disk-forgotten",
-        Dynamo(TWO_SPARE_DISKS),
-        Reconfigure(|rules| {
-            rules.disks = Disks::TakenForOne;
-            rules.names = Names::Kept;
-        }),
-        Invariant::ClockIdentity,
-        "a node that has lost its disk reuses its dots",
-    ),
-    Row::bug(
-        "faulty:old-disk-trusted",
-        Dynamo(TWO_SPARE_DISKS),
-        Reconfigure(|rules| rules.names = Names::Kept),
-        Invariant::ClockIdentity,
-        "a node that is restored from a backup reuses its dots",
-    ),
-    // All five nodes own every key, and each answers reads alone.
-    Row::bug(
-        "faulty:tree-without-deletes",
-        Dynamo(Quorums {
-            background: true,
-            ..quorums(5, 1, 1)
-        }),
-        Reconfigure(|rules| rules.trees = Trees::WithoutTombstones),
-        Invariant::Convergence,
-        "deletes do not update the Merkle tree, so anti-entropy misses them",
-    ),
-    Row::bug(
-        "faulty:stale-leader",
-        Raft(Reads::Index),
-        Omit(Safeguard::ReadIndex),
-        Invariant::Linearizability,
-        "the leader serves reads without confirming that it still leads",
-    ),
-    Row::bug(
-        "faulty:ack-before-commit",
-        Raft(Reads::Index),
-        Omit(Safeguard::CommitBeforeResponse),
-        Invariant::Linearizability,
-        "a write is acknowledged before a majority has it",
-    ),
-    Row::bug(
-        "faulty:entries-unsynced",
-        Raft(Reads::Index),
-        Omit(Safeguard::SyncBeforeSend),
-        Invariant::Linearizability,
-        "votes and entries are acknowledged before they are synced",
-    ),
-    Row::bug(
-        "faulty:term-without-entry",
-        Raft(Reads::Index),
-        Omit(Safeguard::NoOpAtTermStart),
-        Invariant::Linearizability,
-        "a new leader serves reads before it has committed an entry of its term",
-    ),
-    Row::bug(
-        "faulty:copy-carried-out",
-        Raft(Reads::Index),
-        Omit(Safeguard::DeduplicateRequests),
-        Invariant::Linearizability,
-        "a duplicated request is applied twice",
-    ),
-    Row::bug(
-        "faulty:double-vote",
-        Raft(Reads::Index),
-        Omit(Safeguard::NewDiskRejoins),
-        Invariant::Linearizability,
-        "a node that has lost its disk votes and counts at once",
-    ),
-    // A leader takes an entry of an earlier term for committed as soon as a majority has it (figure 8 of the Raft paper).
-    Row::bug(
-        "faulty:old-terms-counted",
-        Raft(Reads::Index),
-        Omit(Safeguard::CommitCurrentTermOnly),
-        Invariant::Linearizability,
-        "entries of earlier terms are committed as soon as a majority has them",
-    ),
-    Row::bug(
-        "faulty:snapshot-without-answers",
-        Raft(Reads::Index),
-        Omit(Safeguard::SessionsInSnapshots),
-        Invariant::Linearizability,
-        "snapshots omit the deduplication table, so retried requests run twice",
-    ),
-    Row::bug(
-        "faulty:retry-carried-out",
-        Raft(Reads::Index),
-        Omit(Safeguard::DeduplicateRetries),
-        Invariant::Linearizability,
-        "a write that is retried at another node is applied twice",
-    ),
-    Row::bug(
-        "faulty:long-lease",
-        Raft(Reads::Lease),
-        Omit(Safeguard::ShortLease),
-        Invariant::Linearizability,
-        "the leader's lease is longer than the election timeout",
-    ),
-    Row::bug(
-        "faulty:follower-reads",
-        Raft(Reads::Index),
-        Omit(Safeguard::LeaderOnlyReads),
-        Invariant::Linearizability,
-        "followers serve reads from their own state",
-    ),
-    Row::bug(
-        "faulty:half-transaction",
-        RaftTransactions,
-        Omit(Safeguard::AtomicTransactions),
-        Invariant::StrictSerializability,
-        "the operations of a transaction are not applied atomically",
-    ),
-    // The election restriction is section 5.4.1 of the Raft paper.
-    Row::bug(
-        "faulty:stale-log-elected",
-        Raft(Reads::Index),
-        Omit(Safeguard::ElectionRestriction),
-        Invariant::Linearizability,
-        "nodes vote for a candidate whose log is behind their own",
-    ),
-    Row::without(
-        "faulty:validate-then-write",
-        &OCC,
-        Safeguard::AtomicValidation,
-        "a commit checks versions in one step and writes in another",
-    ),
-    Row::without(
-        "faulty:reads-not-validated",
-        &OCC,
-        Safeguard::ValidateReads,
-        "a commit checks only the keys that it writes",
-    ),
-    Row::without(
-        "faulty:snapshot-reads-latest",
-        &SNAPSHOTS,
-        Safeguard::SnapshotReads,
-        "a snapshot read returns what was committed after the snapshot",
-    ),
-    Row::without(
-        "faulty:last-committer-wins",
-        &SNAPSHOTS,
-        Safeguard::FirstCommitterWins,
-        "concurrent transactions that write one key both commit",
-    ),
-    Row::without(
-        "faulty:gc-past-reader",
-        &SNAPSHOTS,
-        Safeguard::SafePoint,
-        "garbage collection discards versions that a running transaction then reads",
-    ),
-    Row::without(
-        "faulty:border-key-twice",
-        &REGIONS,
-        Safeguard::ExclusiveEnd,
-        "both halves of a split serve the key between them",
-    ),
-    Row::without(
-        "faulty:stale-epoch-write",
-        &REGIONS,
-        Safeguard::EpochCheck,
-        "a region accepts a write of a key that it has split off",
-    ),
-    Row::without(
-        "faulty:secondary-first",
-        &TWO_PHASES,
-        Safeguard::PrimaryFirst,
-        "secondary keys are committed before the primary one",
-    ),
-    Row::without(
-        "faulty:rollback-after-commit",
-        &TWO_PHASES,
-        Safeguard::AskPrimary,
-        "an old lock is rolled back although its primary key has committed",
-    ),
-    Row::without(
-        "faulty:oracle-goes-back",
-        &SNAPSHOTS,
-        Safeguard::ReplicatedOracle,
-        "a new leader hands out timestamps again",
     ),
 ];

@@ -15,6 +15,7 @@ use super::{
     ActorScheme, DottedStore, Effect, EffectsOf, Key, ReadContext, RequestId, Setting,
     SiblingAnswer, SiblingRequest, SiblingStore, Siblings, Store, StoreError, StoreName, StoreNode,
     VersionedStore,
+    faulty::{Mutation, Step},
 };
 
 /// The steps of [`Replica`] that a planted bug may replace.
@@ -60,6 +61,7 @@ pub struct Replica<T> {
     peers: Vec<u32>,
     anti_entropy: Nanos,
     rules: ReplicaRules,
+    mutation: Mutation,
     /// How many rounds of anti-entropy there were. Decides which peer is next.
     rounds: usize,
 }
@@ -122,6 +124,7 @@ impl<T: MakeStore> StoreNode for Replica<T> {
             peers: setting.peers(),
             anti_entropy: setting.anti_entropy,
             rules: store.mutation().replica(),
+            mutation: store.mutation(),
             rounds: 0,
         }
     }
@@ -149,9 +152,12 @@ impl<T: MakeStore> StoreNode for Replica<T> {
         let answer = match request {
             _ if request.quorum().is_some() => SiblingAnswer::Refused(StoreError::NoQuorums),
             SiblingRequest::Get { key, .. } => {
-                let siblings = self.store.get(&key);
+                let siblings = self.lookup(&key);
                 let (context, told) = match T::read_context(&siblings) {
-                    ReadContext::OfKey(clock) => (vec![clock.clone()], Some(clock)),
+                    ReadContext::OfKey(clock) => {
+                        let clock = self.mutation.context(&siblings, clock);
+                        (vec![clock.clone()], Some(clock))
+                    }
                     ReadContext::OfSiblings(clocks) => (clocks, None),
                 };
                 SiblingAnswer::Siblings {
@@ -238,6 +244,16 @@ impl<T: MakeStore> Replica<T> {
     /// The underlying store.
     pub const fn store(&self) -> &T {
         &self.store
+    }
+
+    /// The siblings that a read of a key returns.
+    fn lookup(&self, key: &Key) -> SiblingsOf<T> {
+        if self.mutation.is(Step::ValueOfOtherKey)
+            && let Some(next) = self.store.keys().find(|stored| *stored >= key)
+        {
+            return self.store.get(next);
+        }
+        self.store.get(key)
     }
 
     /// Makes the siblings of a key durable, and sends them to every peer.

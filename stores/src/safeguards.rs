@@ -1,4 +1,4 @@
-//! The parts of Raft, and of the store on top of it, that planted bugs omit.
+//! The parts of the stores `raft` and `dynamo` that planted bugs omit.
 
 /// A part of the algorithm that a planted bug may omit. A correct node has them all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,7 +19,7 @@ pub(crate) enum Safeguard {
     LeaderOnlyReads,
     /// A leader's lease ends before another leader can be elected.
     ShortLease,
-    /// A forwarded request that is in the log twice is applied once.
+    /// A forwarded request that arrives twice is applied once.
     DeduplicateRequests,
     /// A write that its client retries is recognized by the client's sequence number.
     DeduplicateRetries,
@@ -49,6 +49,24 @@ pub(crate) enum Safeguard {
     AskPrimary,
     /// Every timestamp is replicated before it is handed out.
     ReplicatedOracle,
+    /// The rejection of a heartbeat of an earlier term confirms no round of the current one.
+    RoundsOfOneTerm,
+    /// Hinted keys are sent to their owners.
+    HandOff,
+    /// A key that changed during its handoff is sent again.
+    HandOffLateWrites,
+    /// Tombstones are handed off like values.
+    HandOffDeletes,
+    /// New owners serve reads alone only after the old ones have handed off their keys.
+    AwaitHandOff,
+    /// A node that reaps a key takes a new actor name, so that old contexts and tombstones cover no new write.
+    NewNameAfterReaping,
+    /// A delete supersedes only what its context covers.
+    DeleteByContext,
+    /// The digest of a key depends on its versions.
+    VersionsInDigests,
+    /// A read waits for its quorum even if the coordinator has a copy.
+    ReadQuorum,
 }
 
 /// The safeguards of a node: all, unless a planted bug omits one.

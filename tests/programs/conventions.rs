@@ -537,7 +537,7 @@ fn maelstroms_options_have_their_meaning() {
         ),
         (
             "kafka slow",
-            "-w kafka --nodes n1 --rate 100 --time-limit 5 --verbose".to_owned(),
+            "-w kafka --nodes n1 --rate 100 --time-limit 5".to_owned(),
             0,
             &["3 operations"],
         ),
@@ -559,7 +559,7 @@ fn maelstroms_options_have_their_meaning() {
     of_each(&cases, |(traits, options, code, words)| {
         run(
             &folder,
-            &format!("test --bin NODE --seed 1 {options}"),
+            &format!("test --bin NODE --seed 1 --verbose {options}"),
             traits,
         )
         .expect(*code, words);

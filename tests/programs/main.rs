@@ -5,6 +5,7 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+mod blind;
 mod commands;
 mod conform;
 mod conventions;

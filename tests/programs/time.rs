@@ -443,7 +443,17 @@ fn members_of_a_program_leave_and_join_and_a_store_that_mistakes_them_is_found()
 fn a_program_whose_dialect_does_not_say_how_is_not_told_to_leave() {
     let folder = empty_folder("time-no-members");
     let bin = format!("{} node --store dynamo", env!("CARGO_BIN_EXE_sibcheck"));
-    let check = ["check", "--bin", &bin, "--nodes", "3", "--faults", "leave"];
+    let check = [
+        "check",
+        "--bin",
+        &bin,
+        "--dialect",
+        "dvv",
+        "--nodes",
+        "3",
+        "--faults",
+        "leave",
+    ];
     let said = Said::by(&mut support::sibcheck(&folder, &check));
     assert_eq!(said.code, Some(2), "{said:?}");
     assert!(said.stderr.contains("[members]"), "{said:?}");

@@ -17,6 +17,7 @@ mod failures;
 mod framing;
 mod lifecycle;
 mod member;
+mod message_class;
 mod names;
 mod parse;
 mod probes;
@@ -417,6 +418,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             Err(error) => Err(error),
         };
         self.handle_output(node, &lines, result, out);
+    }
+
+    fn message_class(&self, message: &Wire) -> u64 {
+        message.class()
     }
 
     fn shown(&self, message: &Wire) -> String {

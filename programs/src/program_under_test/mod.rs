@@ -1,6 +1,7 @@
 //! An external program under test: single runs, each with new processes in their own folders; campaigns over fault
 //! levels; and the reproduction and shrinking of findings.
 
+pub mod experiments;
 mod logging;
 mod run_size;
 mod time;
@@ -29,7 +30,8 @@ use sibcheck_checkers_core::Outcome;
 use sibcheck_process::{self as process, Leaks};
 use sibcheck_simulator::{
     plans::{Plan, Schedule, SeededChoices, Shape},
-    runner, with_words,
+    runner::{self, Behaviours},
+    with_words,
     workloads::{Dialect, Schema as _, Workload},
 };
 
@@ -65,6 +67,8 @@ pub struct Shown {
     leaks: Leaks,
     /// Why plans are run in real time.
     real_time_because: Option<String>,
+    /// The behaviours of the latest run, if they were asked for.
+    behaviours: Option<Behaviours>,
 }
 
 impl Shown {
@@ -211,6 +215,28 @@ impl ProgramUnderTest {
         Subject::run(self, plan, purpose)
     }
 
+    /// Runs a plan, in real time if the program turns out never to become idle.
+    fn run_in_any_time(
+        &self,
+        plan: &Plan,
+        purpose: Purpose,
+        number: u64,
+        stats: &mut Shown,
+    ) -> Result<Observed, RunError> {
+        if stats.real_time_because.is_none() {
+            let observed = self.run_once(plan, purpose, number, stats)?;
+            match observed
+                .failure
+                .as_ref()
+                .and_then(NodeFailure::why_restless)
+            {
+                Some(why) => stats.real_time_because = Some(why.to_owned()),
+                None => return Ok(observed),
+            }
+        }
+        self.run_once(&plan.in_real_time(), purpose, number, stats)
+    }
+
     /// Runs a plan once, without changing to real time.
     fn run_once(
         &self,
@@ -270,6 +296,9 @@ impl ProgramUnderTest {
         let history = &recorded.history;
         nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
         nodes.finish();
+        if let Some(behaviours) = &mut stats.behaviours {
+            *behaviours = trace.behaviours(plan.nodes, &nodes);
+        }
         stats.delivered += nodes.delivered;
         add_counts(&mut stats.sent, &nodes.sent);
         stats.saw_opaque_clock |= nodes.heard_opaque();
@@ -367,16 +396,23 @@ impl Subject for ProgramUnderTest {
         known: &Shown,
     ) -> Result<(Observed, Shown), RunError> {
         let mut stats = known.carry_over();
-        if stats.real_time_because.is_none() {
-            let observed = self.run_once(plan, purpose, number, &mut stats)?;
-            let failure = observed.failure.as_ref();
-            match failure.and_then(NodeFailure::why_restless) {
-                Some(why) => stats.real_time_because = Some(why.to_owned()),
-                None => return Ok((observed, stats)),
-            }
-        }
-        let observed = self.run_once(&plan.in_real_time(), purpose, number, &mut stats)?;
-        Ok((observed, stats))
+        Ok((
+            self.run_in_any_time(plan, purpose, number, &mut stats)?,
+            stats,
+        ))
+    }
+
+    fn explore(
+        &self,
+        plan: &Plan,
+        number: u64,
+        known: &Shown,
+    ) -> Result<(Observed, Shown, Behaviours), RunError> {
+        let mut stats = known.carry_over();
+        stats.behaviours = Some(Behaviours::default());
+        let observed = self.run_in_any_time(plan, Purpose::Search, number, &mut stats)?;
+        let behaviours = stats.behaviours.take().unwrap_or_default();
+        Ok((observed, stats, behaviours))
     }
 
     fn was_in_real_time(stats: &Shown) -> bool {

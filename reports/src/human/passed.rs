@@ -43,7 +43,7 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
         if !checked.limits.are_none() || checked.shape.conditions.rate.is_some() {
             write_efficiency(checked, &mut add)?;
         }
-        let mut warnings = Vec::from_iter(checked.program.iter().flat_map(program_warnings));
+        let mut warnings: Vec<_> = checked.program.iter().flat_map(program_warnings).collect();
         if levels.is_some() {
             warnings.insert(
                 0,

@@ -9,7 +9,7 @@ use sibcheck_checkers_core::{calls, registers};
 use sibcheck_simulator::{
     nodes::SimulatedRegionNode,
     plans::Plan,
-    runner::{Recorded, drive_store},
+    runner::{Behaviours, Recorded, drive_store, explore_store},
     workloads::{Calls, Registers, Siblings, siblings::TaggedValue},
 };
 use sibcheck_stores::{Store, with_store};
@@ -26,23 +26,36 @@ pub enum AnyRecorded {
     Transactions(Recorded<calls::Action>),
 }
 
+/// Calls a function of the runner with the workload and the node type of a store.
+macro_rules! drive {
+    ($store:ident, $drive:ident $arguments:tt) => {
+        if $store.isolation().is_some() {
+            let (recorded, more) = $drive::<Calls, TransactionStore> $arguments;
+            (AnyRecorded::Transactions(recorded), more)
+        } else {
+            with_store!($store.profile(),
+                siblings Node => {
+                    let (recorded, more) = $drive::<Siblings, Node<TaggedValue>> $arguments;
+                    (AnyRecorded::Siblings(recorded), more)
+                },
+                registers => if $store.profile().takes_transactions() {
+                    let (recorded, more) = $drive::<Calls, SimulatedRegionNode> $arguments;
+                    (AnyRecorded::Transactions(recorded), more)
+                } else {
+                    let (recorded, more) = $drive::<Registers, SimulatedRegionNode> $arguments;
+                    (AnyRecorded::Registers(recorded), more)
+                },
+            )
+        }
+    };
+}
+
 /// Runs a plan on a built-in store. If `traced`, the text has one JSON object per message; otherwise it is empty.
 pub fn run_store(store: Store, plan: &Plan, traced: bool) -> (AnyRecorded, String) {
-    if store.isolation().is_some() {
-        let (recorded, trace) = drive_store::<Calls, TransactionStore>(store, plan, traced);
-        return (AnyRecorded::Transactions(recorded), trace);
-    }
-    with_store!(store.profile(),
-        siblings Node => {
-            let (recorded, trace) = drive_store::<Siblings, Node<TaggedValue>>(store, plan, traced);
-            (AnyRecorded::Siblings(recorded), trace)
-        },
-        registers => if store.profile().takes_transactions() {
-            let (recorded, trace) = drive_store::<Calls, SimulatedRegionNode>(store, plan, traced);
-            (AnyRecorded::Transactions(recorded), trace)
-        } else {
-            let (recorded, trace) = drive_store::<Registers, SimulatedRegionNode>(store, plan, traced);
-            (AnyRecorded::Registers(recorded), trace)
-        },
-    )
+    drive!(store, drive_store(store, plan, traced))
+}
+
+/// Runs a plan on a built-in store, and returns the behaviours of its nodes.
+pub fn explore(store: Store, plan: &Plan) -> (AnyRecorded, Behaviours) {
+    drive!(store, explore_store(store, plan))
 }

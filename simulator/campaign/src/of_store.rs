@@ -1,7 +1,10 @@
 //! A built-in store as the subject of a campaign.
 
-use sibcheck_built_in::{AnyRecorded, run_store};
-use sibcheck_simulator::plans::{Plan, Shape};
+use sibcheck_built_in::{AnyRecorded, explore, run_store};
+use sibcheck_simulator::{
+    plans::{Plan, Shape},
+    runner::Behaviours,
+};
 use sibcheck_stores::Store;
 
 use super::{CheckedRun, Observed, Purpose, RunError, Subject, judged};
@@ -13,12 +16,15 @@ pub(crate) fn run_and_check(
     traced: bool,
 ) -> Result<(CheckedRun, String), RunError> {
     let (recorded, trace) = run_store(store, plan, traced);
-    let run = match recorded {
+    Ok((check(plan, recorded)?, trace))
+}
+
+fn check(plan: &Plan, recorded: AnyRecorded) -> Result<CheckedRun, RunError> {
+    match recorded {
         AnyRecorded::Siblings(recorded) => judged(plan, recorded),
         AnyRecorded::Registers(recorded) => judged(plan, recorded),
         AnyRecorded::Transactions(recorded) => judged(plan, recorded),
-    };
-    Ok((run?, trace))
+    }
 }
 
 impl Subject for Store {
@@ -55,5 +61,17 @@ impl Subject for Store {
         let run = || Ok(run_and_check(*self, plan, false)?.0);
         let observed = Observed::in_process(purpose, run, || run_and_check(*self, plan, true))?;
         Ok((observed, ()))
+    }
+
+    fn explore(
+        &self,
+        plan: &Plan,
+        _number: u64,
+        (): &(),
+    ) -> Result<(Observed, (), Behaviours), RunError> {
+        let (recorded, behaviours) = explore(*self, plan);
+        let traced = || run_and_check(*self, plan, true);
+        let observed = Observed::in_process(Purpose::Search, || check(plan, recorded), traced)?;
+        Ok((observed, (), behaviours))
     }
 }

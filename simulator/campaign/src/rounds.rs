@@ -402,7 +402,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     }
 
     /// The bounds of the plans of a level.
-    fn level_shape(&self, level: usize) -> Shape {
+    pub(super) fn level_shape(&self, level: usize) -> Shape {
         let mut shape = self.shape.clone();
         if let Some(level) = self.rungs.get(level) {
             shape.faults.clone_from(&level.faults);
@@ -429,7 +429,7 @@ fn drop_unreached_steps(plan: &mut Plan, begun: &[(usize, usize)]) {
 }
 
 /// The same bounds for plans in real time.
-fn in_real_time(shape: Shape) -> Shape {
+pub(super) fn in_real_time(shape: Shape) -> Shape {
     Shape {
         time: Time::Real,
         period: None,

@@ -1,7 +1,10 @@
 //! The system under test of a campaign: an in-process store, or an external program.
 
 use sibcheck_checkers_core::Outcome;
-use sibcheck_simulator::plans::{Plan, SeededChoices, Shape, generate};
+use sibcheck_simulator::{
+    plans::{Plan, SeededChoices, Shape, generate},
+    runner::Behaviours,
+};
 
 use super::{CheckedRun, RunError};
 use crate::{FailureKind, NodeFailure};
@@ -62,6 +65,21 @@ pub trait Subject: Sync {
         number: u64,
         known: &Self::Shown,
     ) -> Result<(Observed, Self::Shown), RunError>;
+
+    /// Like [`Subject::attempt`] for a search, but also returns the behaviours of the nodes.
+    ///
+    /// # Errors
+    ///
+    /// As [`Subject::attempt`].
+    fn explore(
+        &self,
+        plan: &Plan,
+        number: u64,
+        known: &Self::Shown,
+    ) -> Result<(Observed, Self::Shown, Behaviours), RunError> {
+        let (observed, learned) = self.attempt(plan, Purpose::Search, number, known)?;
+        Ok((observed, learned, Behaviours::default()))
+    }
 
     /// Whether the run that learned these facts took place in real time, regardless of its plan.
     fn was_in_real_time(_learned: &Self::Shown) -> bool {

@@ -116,7 +116,7 @@ impl<W: Workload, N: Serves<W>> InProcess<W, N> {
             effects: Vec::new(),
             requesters: Vec::new(),
             recorder: N::recorder(plan),
-            clients_retry: store.profile().clients_retry(),
+            clients_retry: false,
             torn_write_random: Random::new(plan.network.seed, Purpose::Storage),
             past_situations: Vec::new(),
             past_load: Load::default(),

@@ -17,6 +17,7 @@ pub use serves::Serves;
 #[doc(hidden)]
 pub use state_log::StateChange;
 
+use sibcheck_base::random::stable_hash;
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{Change, Load};
 
@@ -234,6 +235,12 @@ pub trait Nodes<W: Workload = Siblings> {
     /// The type of a message for the trace, unless its JSON has one.
     fn message_type(&self, _message: &Self::Message) -> Option<&'static str> {
         None
+    }
+
+    /// A number that is equal for messages of one type and outcome.
+    #[doc(hidden)]
+    fn message_class(&self, message: &Self::Message) -> u64 {
+        self.message_type(message).map_or(0, stable_hash)
     }
 
     /// How the states of the nodes have changed, in order, if that was recorded.

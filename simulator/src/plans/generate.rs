@@ -18,7 +18,9 @@ use crate::{
 use super::{
     Plan, Shape, Step, Stratum, Time,
     clients::{Group, clients},
-    faults, last_writes, leaders, rotation, version_of, vocabulary,
+    equal_values, faults, last_writes, leaders, rotation,
+    variants::Variant,
+    version_of, vocabulary,
 };
 
 /// How long a client waits for a node whose work takes no virtual time, without the network's latencies.
@@ -53,7 +55,9 @@ pub(super) fn generate_mix(
     origin: String,
 ) -> Plan {
     let balanced = balanced || shape.conditions.rate.is_some();
-    match &shape.program {
+    let variant = Variant::draw(shape, choices);
+    let (given, shape) = (shape, &*variant.bounds(shape));
+    let mut plan = match &shape.program {
         Some(dialect) => with_words!(dialect.words(), W, words => {
             let fewer = shape.left_out.has_cas().then(|| words.without_cas());
             generate_of::<W>((shape, balanced), Some(fewer.as_ref().unwrap_or(words)), choices, origin)
@@ -61,7 +65,10 @@ pub(super) fn generate_mix(
         None => with_workload!(shape.workload(), W => {
             generate_of::<W>((shape, balanced), W::words_in_process().as_ref(), choices, origin)
         }),
-    }
+    };
+    variant.apply(given, &mut plan);
+    equal_values::draw(shape, &mut plan);
+    plan
 }
 
 /// Draws latencies that suit the program's timers, unless they are given.

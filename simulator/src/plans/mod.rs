@@ -10,11 +10,14 @@
 mod blank;
 mod clients;
 mod demands;
+mod equal_values;
+mod error;
 mod faults;
 mod file;
 mod generate;
 mod last_writes;
 mod leaders;
+mod mutation;
 mod rotation;
 mod schedule;
 mod shape;
@@ -23,6 +26,8 @@ mod strata;
 #[cfg(feature = "fuzzing")]
 mod strategy;
 mod tables;
+mod validation;
+mod variants;
 mod version_1;
 mod vocabulary;
 
@@ -32,9 +37,11 @@ pub use crate::choices::{Choices, SeededChoices};
 pub use crate::compat::plans::*;
 pub use crate::workloads::Act;
 pub use demands::{Demand, Denied, demands};
-pub use file::{PlanError, PlanFile, write_plan};
+pub use error::PlanError;
+pub use file::{PlanFile, write_plan};
 pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
+pub use mutation::{hold_messages, mutate};
 pub use schedule::Schedule;
 pub use shape::{Conditions, Shape};
 pub use shrink::{Position, ShrinkHints, Shrinker, Shrunk, shrink};
@@ -60,11 +67,14 @@ use crate::{
     },
 };
 
-/// The version of the plan format that this build writes, except for transactions. It reads version 1, too.
+/// The version of the plan format that this build writes, except for transactions and retries. It reads version 1, too.
 pub const PLAN_VERSION: u32 = 2;
 
 /// The version of plans that hold the micro-operations of transactions.
 const TRANSACTIONS_VERSION: u32 = 3;
+
+/// The version of plans in which the clients of a built-in store of registers retry after a timeout.
+const RETRIES_VERSION: u32 = 4;
 
 /// A complete description of one run. `A` is the type of its actions: those of any workload, or, in a file,
 /// those of one.
@@ -163,6 +173,11 @@ impl Plan {
     pub fn transactions(&self) -> Option<TransactionOptions> {
         transactions_of(self.store, self.program.as_ref())
             .filter(|_| self.sibcheck_plan == TRANSACTIONS_VERSION)
+    }
+
+    /// Whether the clients of a built-in store retry a request at another node after a timeout.
+    pub(crate) fn has_retries(&self) -> bool {
+        self.sibcheck_plan == RETRIES_VERSION
     }
 
     /// The same plan in real time, with a longer timeout.

@@ -3,7 +3,7 @@
 
 use sibcheck_base::sorting::Order;
 
-use super::{Plan, Step, file::MOST_KEYS};
+use super::{Plan, Step, validation::MOST_KEYS};
 use crate::simulation::Nanos;
 
 /// Keeps `in_use` keys in use, and replaces each after `limit` writes. `slot` tells which of them takes the place of a key.

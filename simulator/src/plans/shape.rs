@@ -164,12 +164,20 @@ impl Shape {
             // The replica in which two quorums overlap may be the one that lost its disk.
             Some(store)
                 if !store.promises_without_disks()
+                    && !self.has_default_store_faults()
                     && self.faults.iter().any(|fault| fault.loses_disks()) =>
             {
                 Claim::Eventual
             }
             _ => promised(self.store, self.program.as_ref(), self.nodes),
         }
+    }
+
+    /// Whether it has all default faults of a built-in store. Then only some plans have wrong clocks and lost disks, and
+    /// only these are checked against the weaker claim that holds without a disk.
+    pub(super) fn has_default_store_faults(&self) -> bool {
+        let defaults = Self::usual_faults(self.store, self.nodes);
+        self.store.is_some() && defaults.iter().all(|fault| self.faults.contains(fault))
     }
 
     /// Whether clients split regions.
@@ -183,12 +191,12 @@ impl Shape {
         workload_of(self.store, self.program.as_ref())
     }
 
-    /// The default kinds of fault for `nodes` nodes. Kinds that need a request are left out, except the one
-    /// that reveals a planted bug, and `leave` if the store's members can change.
+    /// The default kinds of fault for `nodes` nodes. Kinds that need a request are left out, except those that
+    /// the store is designed for.
     pub fn usual_faults(store: Option<StoreName>, nodes: u32) -> Vec<FaultName> {
         let possible = |fault: &FaultName| {
             let peers = nodes > 1 || !fault.needs_peers();
-            let known = store.is_some_and(|store| store.draws_by_default(*fault));
+            let known = store.is_some_and(|store| store.survives(*fault, nodes));
             peers && (!fault.is_on_request() || known)
         };
         FaultName::ALL.into_iter().filter(possible).collect()

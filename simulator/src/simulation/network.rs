@@ -24,7 +24,8 @@ pub struct NetworkPlan {
     /// Latency between two nodes, one way, unless `links` says otherwise.
     pub node_latency: Latency,
     /// Links between nodes that have their own latency, by sender and receiver (positions, from 0). A node's link to
-    /// itself leads to the services, and otherwise has the latency of clients.
+    /// itself leads to the services, and otherwise has the latency of clients. A link that is [seldom
+    /// late](Latency::SeldomLate) holds single messages back while reordering is on, and later messages pass them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub links: Vec<Link>,
     /// If not zero, messages reach nodes only at multiples of this time, so that several arrive at once:
@@ -185,6 +186,8 @@ pub(super) struct Network {
     batch_interval: Nanos,
     /// The latency of each link, at index sender × nodes + receiver.
     node_latency: Vec<Latency>,
+    /// Whether each link holds messages back, with the same index.
+    holds: Vec<bool>,
     /// The number of active partitions that cut each link, with the same index.
     partition_counts: Vec<u32>,
     /// Every link; see [`Network::link`].
@@ -215,10 +218,12 @@ impl Network {
         for own in node_latency.iter_mut().step_by(nodes + 1) {
             *own = plan.client_latency;
         }
+        let mut holds = vec![false; nodes * nodes];
         for link in &plan.links {
             let (from, to) = (link.from as usize, link.to as usize);
             if from < nodes && to < nodes {
                 node_latency[from * nodes + to] = link.latency;
+                holds[from * nodes + to] = matches!(link.latency, Latency::SeldomLate { .. });
             }
         }
         Self {
@@ -226,6 +231,7 @@ impl Network {
             client_latency: plan.client_latency,
             batch_interval: plan.together_ns,
             node_latency,
+            holds,
             partition_counts: vec![0; nodes * nodes],
             links: vec![LinkState::default(); nodes * nodes],
             arrived_once: BTreeSet::new(),
@@ -363,7 +369,14 @@ impl Network {
     }
 
     fn draw_arrival_time(&mut self, now: Nanos, link: usize, latency: Latency) -> Nanos {
-        let drawn = now + latency.draw(&mut self.latency);
+        let mut drawn = now + latency.draw(&mut self.latency);
+        let usual = now + latency.usually_longest();
+        if drawn > usual && self.holds.get(link) == Some(&true) {
+            if self.reorder > 0 {
+                return drawn;
+            }
+            drawn = usual;
+        }
         let latest = &mut self.links[link].latest;
         if self.reorder > 0 && drawn < *latest {
             return drawn;
@@ -472,6 +485,25 @@ mod tests {
         assert!(arrivals(&mut network).is_sorted());
         network.apply(&FaultKind::Reorder, true);
         assert!(!arrivals(&mut network).is_sorted());
+    }
+
+    #[test]
+    fn a_held_message_delays_no_other_and_needs_reordering() {
+        let mut network = network();
+        network.holds[1] = true;
+        network.node_latency[1] = Latency::SeldomLate {
+            max_ns: Nanos(10),
+            late_ns: Nanos(1_000_000),
+            late_ppm: CERTAIN / 10,
+        };
+        let late = |network: &mut Network| {
+            let arrivals = (0..200).filter_map(|_| network.send_at(0, ONE, TWO));
+            arrivals.filter(|(first, _)| *first > Nanos(10)).count()
+        };
+        network.apply(&FaultKind::Reorder, true);
+        assert!((10..40).contains(&late(&mut network)));
+        network.apply(&FaultKind::Reorder, false);
+        assert_eq!(late(&mut network), 0);
     }
 
     #[test]

@@ -127,6 +127,7 @@ const LATER: &[fn() -> AnySchema] = &[
     || transactions(TransactionOptions::of(Messages::RegionOcc)),
     || transactions(TransactionOptions::of(Messages::RegionSnapshots)),
     || transactions(TransactionOptions::of(Messages::RegionExecute)),
+    || AnySchema::Siblings(Box::new(siblings::schema::dvv_full())),
     #[cfg(test)]
     tests::later,
 ];

@@ -4,9 +4,9 @@ mod cluster;
 mod nodes;
 mod orders;
 mod raft_late_messages;
-mod raft_mistakes;
 mod raft_orders;
 mod raft_reads;
+mod raft_retries;
 mod regions;
 
 use sibcheck_oracles::SplitMix64;

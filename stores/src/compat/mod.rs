@@ -5,11 +5,10 @@
 
 pub(crate) mod raft_node;
 
-use sibcheck_base::{claim::Claim, fault_name::FaultName, invariant::Invariant, names::variants};
+use sibcheck_base::{fault_name::FaultName, invariant::Invariant, names::variants};
 use strum::{IntoStaticStr, VariantArray};
 
 use crate::{
-    dynamo::Quorums,
     faulty::Basis,
     registry::{BUGS, PlantedBug, Row},
 };
@@ -84,7 +83,7 @@ impl Flaw {
         self.bug().summary
     }
 
-    /// The optional kind of fault that the bug needs to show, if any.
+    /// The optional kind of fault that the bug needs to show, if any. No plan depends on it.
     pub const fn needs(self) -> Option<FaultName> {
         match self {
             Self::WallClockDots => Some(FaultName::Clock),
@@ -94,24 +93,9 @@ impl Flaw {
         }
     }
 
-    /// Whether the bug shows only if clients retry.
-    pub(crate) const fn needs_retries(self) -> bool {
+    /// Whether the name alone made clients retry in the first releases.
+    pub(crate) const fn implied_retries(self) -> bool {
         matches!(self, Self::RetryCarriedOut | Self::SnapshotWithoutAnswers)
-    }
-
-    /// Whether the bug needs runs with several leaders, one after the other.
-    pub(crate) const fn needs_long_runs(self) -> bool {
-        matches!(self, Self::OldTermsCounted | Self::SnapshotWithoutAnswers)
-    }
-
-    /// What a Dynamo-style cluster of this size promises if it has this bug.
-    pub(crate) fn claim(self, nodes: usize) -> Claim {
-        match self {
-            Self::SloppyQuorumStrict => Quorums::default().claim(nodes),
-            // A read and a write quorum may overlap only in a node that has lost its disk.
-            Self::DiskForgotten | Self::OldDiskTrusted if nodes > 1 => Claim::Eventual,
-            _ => self.row().base.quorums().claim(nodes),
-        }
     }
 }
 

@@ -6,6 +6,7 @@ use sibcheck_clocks::{Dot, DottedVersionVector, DvvSet, VectorClock};
 
 use crate::{
     DottedStore, Effect, Key, RequestId, SiblingAnswer, SiblingStore, StoreError, StoredValue,
+    safeguards::Safeguard,
 };
 
 use super::{
@@ -143,7 +144,9 @@ impl<V: StoredValue> Dynamo<V> {
             // This node may have done the write in an earlier life.
             let outcome = Outcome::Unknown;
             self.send(from, Body::Forwarded { op, outcome }, effects);
-        } else if self.forwarded.insert((from, op), self.round).is_none() {
+        } else if self.forwarded.insert((from, op), self.round).is_none()
+            || !self.safeguards.has(Safeguard::DeduplicateRequests)
+        {
             self.coordinate(Waiter::Node(from, op), write.clone(), instead_of, effects);
         }
     }
@@ -217,7 +220,13 @@ impl<V: StoredValue> Dynamo<V> {
         let before = self.kept.get(&key).and_then(|kept| kept.actor.as_ref());
         let actor = self.actor_after(before);
         let kept = self.kept.entry(key.clone()).or_default();
-        let written = kept.set.event(&actor, value.clone(), &context);
+        let deletes_all = value.is_tombstone() && !self.safeguards.has(Safeguard::DeleteByContext);
+        let superseded = if deletes_all {
+            &kept.set.join().merge(&context)
+        } else {
+            &context
+        };
+        let written = kept.set.event(&actor, value.clone(), superseded);
         let stamp = written.and_then(|set| {
             let dot = Dot::new(actor.clone(), set.count(&actor))?;
             let stamp = DottedVersionVector::new(dot, context)?;

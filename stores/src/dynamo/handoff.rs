@@ -3,7 +3,7 @@
 
 use sibcheck_clocks::{Actor, Causality, DvvSet, VectorClock};
 
-use crate::{Effect, Key, StoredValue};
+use crate::{Effect, Key, StoredValue, safeguards::Safeguard};
 
 use super::{
     Dynamo, Effects, OpId,
@@ -90,6 +90,9 @@ impl<V: StoredValue> Dynamo<V> {
 
     /// Sends hinted keys to each owner to which no hand-off is under way.
     pub(super) fn hand_off(&mut self, effects: &mut Effects<V>) {
+        if !self.safeguards.has(Safeguard::HandOff) {
+            return;
+        }
         let due = self.hinted.iter();
         let due = due.filter(|(owner, _)| !self.handing_off_to.contains(owner));
         let due: Vec<(u32, Vec<_>)> = due
@@ -140,8 +143,10 @@ impl<V: StoredValue> Dynamo<V> {
         sets: &[(Key, DvvSet<V>)],
         effects: &mut Effects<V>,
     ) {
+        let takes_deletes = self.safeguards.has(Safeguard::HandOffDeletes);
         for (key, set) in sets {
-            if self.merge(key, set) {
+            let is_skipped = !takes_deletes && set.values().any(|(_, value)| value.is_tombstone());
+            if !is_skipped && self.merge(key, set) {
                 self.persist(key, effects);
             }
         }
@@ -166,7 +171,10 @@ impl<V: StoredValue> Dynamo<V> {
             let Some(kept) = self.kept.get_mut(&key) else {
                 continue;
             };
-            if kept.set.compare(&set) != Causality::Equal || !kept.hints.remove(&to) {
+            let has_changed = kept.set.compare(&set) != Causality::Equal;
+            if has_changed && self.safeguards.has(Safeguard::HandOffLateWrites)
+                || !kept.hints.remove(&to)
+            {
                 continue;
             }
             self.mechanisms.handed_off += 1;

@@ -23,6 +23,8 @@ use sibcheck_clocks::VectorClock;
 
 use crate::{Change, Effect, Key, MaybeTombstone, StoredValue};
 
+use crate::safeguards::Safeguard;
+
 use super::{
     Dynamo, Effects, Message, Place, Record, Ring,
     message::Body,
@@ -468,7 +470,9 @@ impl<V: StoredValue> Dynamo<V> {
             return;
         }
         self.ready.insert(node, report);
-        if !self.awaited().is_empty() && self.rules.views == Views::Agreed {
+        let awaits =
+            self.rules.views == Views::Agreed && self.safeguards.has(Safeguard::AwaitHandOff);
+        if awaits && !self.awaited().is_empty() {
             return;
         }
         let reaped = if self.view.next.as_ref() == Some(&self.view.members) {

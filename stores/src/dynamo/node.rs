@@ -11,6 +11,7 @@ use sibcheck_clocks::{Actor, DvvSet, VectorClock};
 use crate::{
     Change, Effect, Key, Load, Membership, RequestId, Setting, SiblingAnswer, SiblingRequest,
     Store, StoreError, StoreName, StoreNode, StoredValue,
+    safeguards::{Safeguard, Safeguards},
 };
 
 use super::{
@@ -38,6 +39,7 @@ pub struct Dynamo<V> {
     pub(super) peers: Vec<u32>,
     pub(super) quorums: Quorums,
     pub(super) rules: Rules<V>,
+    pub(super) safeguards: Safeguards,
     pub(super) identity: Identity,
     /// The number of this start, see [`StoreNode::mark_start`].
     pub(super) start: u64,
@@ -143,7 +145,10 @@ impl<V: StoredValue> StoreNode for Dynamo<V> {
             position,
             disk,
             peers,
-            quorums: store.base().quorums(),
+            quorums: store.profile().quorums(),
+            safeguards: Safeguards {
+                omitted: store.mutation().omitted(),
+            },
             rules: store.mutation().dynamo(),
             identity: Identity::default(),
             start: 0,
@@ -479,7 +484,11 @@ impl<V: StoredValue> Dynamo<V> {
         {
             return;
         }
-        let digest = kept.map(|kept| digest(key, &kept.set));
+        let digest = if self.safeguards.has(Safeguard::VersionsInDigests) {
+            kept.map(|kept| digest(key, &kept.set))
+        } else {
+            kept.map(|_| digest(key, &DvvSet::<V>::empty()))
+        };
         let place = ring::place(key.as_str().as_bytes());
         self.tree.set(self.ring.range(place), place, key, digest);
     }
@@ -508,7 +517,10 @@ impl<V: StoredValue> Dynamo<V> {
         };
         self.note_set(key);
         self.note_hints(key);
-        if self.has_written(&kept.set) && self.rules.hints != Hints::SameName {
+        let keeps_name = self.rules.hints == Hints::SameName
+            || !self.safeguards.has(Safeguard::NewNameAfterReaping)
+                && self.owns(self.position, key);
+        if self.has_written(&kept.set) && !keeps_name {
             self.take_new_name(effects);
         }
         effects.push(Effect::Remove(Place::Key(key.clone())));

@@ -6,6 +6,8 @@ use sibcheck_clocks::{Causality, DottedVersionVector, DvvSet, VectorClock};
 
 use crate::{Effect, Key, RequestId, Sibling, SiblingAnswer, StoredValue};
 
+use crate::safeguards::Safeguard;
+
 use super::{
     Dynamo, Effects, OpId,
     asked::{InPlaceOf, are_enough, others},
@@ -22,10 +24,15 @@ impl<V: StoredValue> Dynamo<V> {
         quorum: Option<u8>,
         effects: &mut Effects<V>,
     ) {
+        let is_cached = !self.safeguards.has(Safeguard::ReadQuorum) && self.kept.contains_key(key);
         let op = self.begin(Task::Read {
             id,
             key: key.clone(),
-            wanted: quorum.unwrap_or(self.quorums.reads),
+            wanted: if is_cached {
+                1
+            } else {
+                quorum.unwrap_or(self.quorums.reads)
+            },
             asked: BTreeMap::new(),
             shown: None,
             answered: false,

@@ -40,7 +40,15 @@ pub(super) fn advance_first_parent<V>(
     write: &ClientWrite<'_>,
     present: &Siblings<V, VectorClock>,
 ) -> Result<VectorClock, StoreError> {
-    let first = write.parents.first().cloned().unwrap_or_default();
+    // A client may send the parents' clocks joined.
+    let mut covered = present.iter().map(|sibling| &sibling.stamp);
+    let first = match write.parents {
+        [joined] => covered
+            .find(|clock| joined.descends(clock))
+            .filter(|first| covered.any(|other| other != *first && joined.descends(other))),
+        _ => None,
+    };
+    let first = first.or(write.parents.first()).cloned().unwrap_or_default();
     advance_entry(&write.actor(), &first, present)
 }
 
@@ -80,6 +88,23 @@ pub(super) fn one_of_each_value<V: Clone + PartialEq>(
             None => kept.push(sibling.clone()),
         }
     }
+    if kept.len() == siblings.len() {
+        siblings.clone()
+    } else {
+        kept.into()
+    }
+}
+
+/// The siblings that satisfy a condition; the same allocation if all do.
+pub(super) fn retain<V: Clone, S: Stamp>(
+    siblings: &Siblings<V, S>,
+    keeps: impl Fn(&Sibling<V, S>) -> bool,
+) -> Siblings<V, S> {
+    let kept: Vec<_> = siblings
+        .iter()
+        .filter(|sibling| keeps(sibling))
+        .cloned()
+        .collect();
     if kept.len() == siblings.len() {
         siblings.clone()
     } else {

@@ -85,7 +85,7 @@ impl Members {
         }
         let changes = self.next.is_none() && next != self.now && !next.is_empty();
         changes.then(|| Self {
-            version: self.version + 1,
+            version: self.version.saturating_add(1),
             now: self.now.clone(),
             next: Some(next),
         })
@@ -101,7 +101,7 @@ impl Members {
     /// The configuration `C_new` that ends joint consensus; `None` if no change is in progress.
     pub(super) fn leave_joint(&self) -> Option<Self> {
         Some(Self {
-            version: self.version + 1,
+            version: self.version.saturating_add(1),
             now: self.next.clone()?,
             next: None,
         })

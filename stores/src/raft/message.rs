@@ -157,6 +157,23 @@ pub enum Consensus<A = RegisterAct, S = State> {
     },
 }
 
+/// The largest term or index that is accepted from a peer. No cluster gets that far, and sums below it cannot overflow.
+const MAX_NUMBER: u64 = 1 << 62;
+
+impl<A, S> Consensus<A, S> {
+    /// Whether an honest peer could have sent it in this term.
+    pub(super) fn is_in_range(&self, term: u64) -> bool {
+        let largest = match self {
+            Self::Append { previous, .. } => previous.index,
+            Self::Install { snapshot, .. } => snapshot.last.index,
+            Self::Appended { matched, .. } => *matched,
+            Self::HandOver { term } | Self::TakeOver { term } => *term,
+            _ => 0,
+        };
+        largest.max(term) <= MAX_NUMBER
+    }
+}
+
 /// The storage key of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

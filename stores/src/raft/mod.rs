@@ -330,7 +330,7 @@ impl<M: StateMachine> Group<M> {
         body: &Consensus<M::Operation, M>,
         effects: &mut Effects<M>,
     ) {
-        if self.disk.is_none() {
+        if self.disk.is_none() || !body.is_in_range(term) {
             return;
         }
         let is_disruptive = match body {
@@ -351,9 +351,16 @@ impl<M: StateMachine> Group<M> {
                 RequestVote { .. } | PreVote { .. } => {
                     self.send(from.node, RequestVoteResponse { granted: false }, effects);
                 }
-                AppendEntries { .. } | InstallSnapshot { .. } => {
+                AppendEntries { round, .. } | InstallSnapshot { round, .. } => {
                     // Nothing of the request is echoed: its sender may lead again, and rounds restart in each term.
-                    let rejection = AppendRejected { from: 0, round: 0 };
+                    let rejection = if self.host.safeguards.has(Safeguard::RoundsOfOneTerm) {
+                        AppendRejected { from: 0, round: 0 }
+                    } else {
+                        AppendRejected {
+                            from: 1,
+                            round: *round,
+                        }
+                    };
                     self.send(from.node, rejection, effects);
                 }
                 _ => {}

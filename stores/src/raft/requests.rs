@@ -241,7 +241,7 @@ impl<M: StateMachine> Group<M> {
         let basis = self.basis(reason);
         if request_key.node == self.host.me {
             self.handle_forward_response(request_key, response, basis, effects);
-        } else {
+        } else if request_key.node < self.host.nodes {
             let message = ForwardResponse {
                 request: request_key,
                 answer: response,

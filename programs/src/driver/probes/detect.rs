@@ -12,7 +12,10 @@ use sibcheck_simulator::{
     plans::Shape,
     protocol::ErrorCode,
     with_words,
-    workloads::{Dialect, Schema as _, Topology, Workload as _, calls::TransactionOptions},
+    workloads::{
+        Dialect, Schema as _, Topology, Workload as _, calls::TransactionOptions,
+        siblings::DVV_FULL,
+    },
 };
 
 use crate::driver::{FailureKind, NodeFailure, NodeNames, deviations};
@@ -149,6 +152,11 @@ impl Prober {
                 .transactions()
                 .is_some_and(TransactionOptions::combines_tasks)
         });
+        // Only a program that speaks `dvv` is probed for its extension.
+        let extension = remaining
+            .iter()
+            .position(|dialect| dialect.name() == DVV_FULL);
+        let mut extension = extension.map(|at| remaining.remove(at));
         guess::sort_by_likelihood(&mut remaining, &self.program);
         while !remaining.is_empty() && (all || results.confirmed.is_empty()) {
             // In real time each probe is slow, so Maelstrom's workloads, which are the most common, come first.
@@ -159,6 +167,7 @@ impl Prober {
                 .filter(|_| !self.simulated);
             self.probe_dialect(remaining.remove(next.unwrap_or(0)), &mut results)
                 .map_err(Undetected::Failed)?;
+            remaining.extend(extension.take_if(|_| results.confirmed.contains(&Dialect::Dvv)));
         }
         let ProbeResults {
             mut confirmed,

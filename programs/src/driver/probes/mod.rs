@@ -10,6 +10,7 @@ mod durability;
 mod error;
 mod followers;
 mod guess;
+mod membership;
 mod network;
 mod survey;
 mod tasks;

@@ -16,7 +16,7 @@ use sibcheck_clocks::VectorClock;
 
 use super::{
     Act, Ask, ClientBehaviour, Context, ContextChoice, RecordedValues, Reply, Reports, Siblings,
-    TaggedValue,
+    TaggedValue, equal_values::Writers,
 };
 use crate::{
     simulation::Nanos,
@@ -55,8 +55,8 @@ pub struct Clients {
     contexts: Vec<Option<Context>>,
     /// When each request reached its node, by operation.
     arrival_times: Vec<Option<Nanos>>,
-    /// The write of a value that has no tag, by key and value.
-    writers: BTreeMap<(u32, String), OpId>,
+    /// The writes of the values that responses carry without a tag.
+    writers: Writers,
     reports: Reports,
     contexts_ahead: u64,
     /// Writes and deletes that passed back the clock of one of several siblings alone.
@@ -76,7 +76,7 @@ impl workloads::Clients<Siblings> for Clients {
             resolving: BTreeMap::new(),
             contexts: Vec::with_capacity(setup.operations),
             arrival_times: Vec::with_capacity(setup.operations),
-            writers: BTreeMap::new(),
+            writers: Writers::default(),
             reports: Reports::default(),
             contexts_ahead: 0,
             single_sibling_writes: [0; 2],
@@ -94,6 +94,7 @@ impl workloads::Clients<Siblings> for Clients {
     fn begin(&mut self, call: Call, act: Act, log: &[Operation]) -> Invocation<Siblings> {
         match act {
             Act::Read => self.read(call, false),
+            Act::Write { value, .. } if !self.may_write(call, value) => self.read(call, false),
             Act::Resolve { value } => {
                 self.resolving.insert(call.client, value);
                 self.read(call, false)
@@ -145,6 +146,10 @@ impl workloads::Clients<Siblings> for Clients {
             (Reply::Uncertain, _) => return None,
             (Reply::Refused, _) => return Some(Status::Fail),
             (Reply::Written { version, context }, Action::Write(write)) => {
+                if !self.behaviour.tagged {
+                    let value = (key, write.value.data.to_string());
+                    self.writers.acknowledge(&value, op, version.as_ref());
+                }
                 write.version = version;
                 if write.sources.is_empty() && !covers_context(write) {
                     // The context was of another key, and the store has correctly ignored it.
@@ -160,7 +165,7 @@ impl workloads::Clients<Siblings> for Clients {
                 },
                 Action::Read(recorded),
             ) => {
-                recorded.siblings = read.siblings;
+                recorded.siblings = self.writers.tag(key, read.siblings);
                 recorded.context = read.context;
                 self.session_mut(client, key).sibling_contexts =
                     (!each.is_empty()).then_some((op, each));
@@ -193,14 +198,14 @@ impl workloads::Clients<Siblings> for Clients {
         log: &[Operation],
     ) -> Option<Invocation<Siblings>> {
         let value = self.resolving.remove(&call.client)?;
-        if status != Status::Ok {
-            return None;
-        }
         let read = call.op;
         let call = Call {
             op: OpId::new(log.len()),
             ..call
         };
+        if status != Status::Ok || !self.may_write(call, value) {
+            return None;
+        }
         let mut sources = vec![read];
         let basis = match self.context(&mut sources) {
             _ if sources.is_empty() => self.one_sibling(call, 0, false, log),
@@ -384,7 +389,19 @@ impl Clients {
             return u32::try_from(tag).ok().map(OpId);
         }
         let value = (key, sibling.value.data.to_string());
-        self.writers.get(&value).copied()
+        self.writers.first(&value)
+    }
+
+    /// Whether responses could tell a write of this value from earlier ones.
+    fn may_write(&self, call: Call, position: u32) -> bool {
+        let value = TaggedValue {
+            tag: call.op.0.into(),
+            position: Some(position),
+        };
+        self.behaviour.tagged
+            || self
+                .writers
+                .allows(&(call.key, self.recorded(value).data.to_string()))
     }
 
     /// Converts a written value for the history. If responses have no tags, only deletes are recorded with one, as they
@@ -419,10 +436,13 @@ impl Clients {
         } else {
             context.joined()
         };
-        let recorded = self.recorded(written);
-        if recorded.tag.is_none() {
-            let value = (call.key, recorded.data.to_string());
-            self.writers.insert(value, call.op);
+        let mut recorded = self.recorded(written);
+        if recorded.tag.is_none()
+            && self
+                .writers
+                .add((call.key, recorded.data.to_string()), call.op)
+        {
+            recorded.tag = Some(written.tag);
         }
         let write = Write {
             value: recorded,

@@ -89,7 +89,7 @@ impl Drawing<Siblings> for Mix {
     }
 
     fn leave_out(&mut self, schema: &Schema, claim: Claim) {
-        // With a program, only the value identifies its write, so values must differ.
+        // Equal values for programs are drawn with the whole plan.
         self.equal_values_percent = 0;
         if schema.delete.is_none() {
             self.delete = 0;

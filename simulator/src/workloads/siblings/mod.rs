@@ -5,6 +5,7 @@ mod clients;
 mod codec;
 mod decoder;
 mod draw;
+mod equal_values;
 mod glossary;
 mod recording;
 mod request;
@@ -18,7 +19,7 @@ pub use clients::{CONTEXTS_AHEAD, Clients};
 pub use codec::{Codec, RequestKind};
 pub use draw::Mix;
 pub use request::{Ask, ClientBehaviour, Context, Reply, TaggedValue};
-pub use schema::{ContextForm, Contexts, ReadSchema, Schema, WriteSchema};
+pub use schema::{ContextForm, Contexts, DVV_FULL, ReadSchema, Schema, WriteSchema};
 
 pub use recording::RecordedValues;
 pub(crate) use recording::{Reports, reported};

@@ -13,6 +13,9 @@ use crate::{
     workloads::{self, DialectError, Field, MembershipSchema, glossary::response_type},
 };
 
+/// The name of the dialect that extends `dvv`.
+pub const DVV_FULL: &str = "dvv-full";
+
 /// A dialect of sibling stores: its request templates and the locations of its response fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -163,6 +166,13 @@ impl Schema {
             && self.read.context.is_none()
     }
 
+    /// Whether responses to reads and writes give the version of each value, which then tells equal values apart.
+    pub(crate) fn reports_versions(&self) -> bool {
+        let is_read = self.read.clock.is_some() || self.read.dot.is_some();
+        let is_written = self.write.clock.is_some() || self.write.dot.is_some();
+        is_read && is_written && !self.is_opaque() && self.contexts() == Contexts::Carried
+    }
+
     /// Returns how reads expose tombstones. Those that do not identify their delete count as hidden.
     pub fn tombstones(&self) -> Tombstones {
         match &self.delete {
@@ -264,9 +274,12 @@ impl workloads::Schema<Act> for Schema {
             ),
             Some(_) => {}
         }
-        untested.push(
-            "equal values of different writers: only the value tells whose write it is".to_owned(),
-        );
+        if !self.reports_versions() || opaque_seen {
+            untested.push(
+                "equal values of different writers: only the value tells whose write it is"
+                    .to_owned(),
+            );
+        }
         match self.contexts() {
             Contexts::Absent => {
                 untested.push(
@@ -372,6 +385,37 @@ pub(crate) fn dvv() -> Schema {
         }))
     };
     built_in("dvv", read, write)
+}
+
+/// `dvv-full`: dotted versions with resolving writes, deletes and membership changes.
+pub(crate) fn dvv_full() -> Schema {
+    let dvv = dvv();
+    let write = |kind: &str| WriteSchema {
+        request: Template::new(
+            json!({"type": kind, "key": "${key}", "value": "${value}", "context": "${context}"}),
+        ),
+        ..dvv.write.clone()
+    };
+    let read = ReadSchema {
+        request: Template::new(json!({"type": "get", "key": "${key}"})),
+        tombstone: Some(Pointer::new("/deleted")),
+        reaped: true,
+        ..dvv.read.clone()
+    };
+    Schema {
+        resolve: Some(WriteSchema {
+            blind: Some(Template::new(
+                json!({"type": "put", "key": "${key}", "value": "${value}"}),
+            )),
+            ..write("resolve")
+        }),
+        delete: Some(write("delete")),
+        members: Some(MembershipSchema {
+            join: Template::new(json!({"type": "join"})),
+            leave: Template::new(json!({"type": "leave"})),
+        }),
+        ..built_in(DVV_FULL, read, write("put"))
+    }
 }
 
 /// `kv`; see [`Dialect`](crate::workloads::Dialect).

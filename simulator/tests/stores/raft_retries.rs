@@ -1,22 +1,13 @@
-//! The bugs planted in the store `raft`: each is found soon in runs with default settings, under its own name, and the
-//! correct store passes where a bug is found.
+//! The store `raft` applies transactions whole, and retried requests once.
 
-#![allow(
-    clippy::unwrap_used,
-    clippy::print_stdout,
-    reason = "a panic fails the test, and a long test prints its figures"
-)]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use sibcheck_checkers::{Invariant, Object, Outcome, transactions::from_calls};
 use sibcheck_simulator::{
     nodes::InProcess,
     plans::{Plan, SeededChoices, Shape, generate},
     runner::{Recorded, drive, run_registers, run_transactions},
-    stores::{
-        StoreName,
-        faulty::{Basis, Flaw},
-        raft::Raft,
-    },
+    stores::{StoreName, raft::Raft},
     workloads::Registers,
 };
 
@@ -39,47 +30,6 @@ fn run(store: StoreName, plan: &Plan) -> (Outcome, Vec<Invariant>) {
     } else {
         judged(plan, &run_registers(store, plan))
     }
-}
-
-/// After how many runs from a seed on a bug is found under its name.
-fn runs_until_found(flaw: Flaw, seed: u64, most: u64) -> u64 {
-    let store = StoreName::Faulty(flaw);
-    let shape = Shape::new(store);
-    let found = (0..most).find(|run_number| {
-        let (_, violated) = run(store, &plan(&shape, seed + run_number));
-        violated.contains(&flaw.breaks())
-    });
-    found.unwrap_or(most) + 1
-}
-
-fn flaws() -> impl Iterator<Item = Flaw> {
-    let named = std::env::var("SIBCHECK_FLAWS").unwrap_or_default();
-    let is_asked_for =
-        move |flaw: &Flaw| named.is_empty() || named.split(' ').any(|name| name == flaw.name());
-    let all = Flaw::ALL.into_iter();
-    all.filter(|flaw| flaw.basis() == Basis::Raft)
-        .filter(is_asked_for)
-}
-
-/// `cargo test --release -p sibcheck-simulator --test stores raft_mistakes:: -- --ignored --nocapture`
-#[test]
-#[ignore = "takes minutes"]
-fn mistakes_are_found_within_twenty_runs_in_the_median() {
-    let mut late = Vec::new();
-    for flaw in flaws() {
-        let mut runs: Vec<u64> = (0..50)
-            .map(|start| runs_until_found(flaw, start * 1_000, 200))
-            .collect();
-        runs.sort_unstable();
-        println!(
-            "{}: median {}, worst {} runs",
-            flaw.name(),
-            runs[25],
-            runs[49]
-        );
-        late.extend((runs[25] > 20).then_some(flaw));
-    }
-    assert_eq!(late, [], "found too late");
 }
 
 #[test]

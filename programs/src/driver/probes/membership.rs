@@ -1,0 +1,23 @@
+//! Probes whether nodes accept changes of their cluster's membership.
+
+use sibcheck_simulator::{with_words, workloads::Schema as _};
+use sibcheck_stores::Change;
+
+use super::Prober;
+
+impl Prober {
+    /// Whether a member accepts the request to join, which changes nothing.
+    pub fn accepts_membership_changes(&mut self) -> bool {
+        let join = with_words!(self.program.dialect.words(), W, schema => {
+            schema.members().map(|members| members.body(Change::Join))
+        });
+        let Some(join) = join else {
+            return false;
+        };
+        let timeout = self.response_timeout();
+        let response = self.with_cluster(|cluster| cluster.request(0, &join, timeout));
+        self.end();
+        self.remove_files();
+        matches!(response, Ok(Some(body)) if body.get("type").is_some_and(|kind| kind != "error"))
+    }
+}

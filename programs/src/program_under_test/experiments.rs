@@ -1,0 +1,140 @@
+//! Small runs that show what a program is built for. They are not counted, and never give a finding.
+
+use sibcheck_campaign::{CheckedRun, Subject};
+use sibcheck_checkers_core::{Claim, Outcome, history::Status};
+use sibcheck_simulator::{
+    plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, generate},
+    simulation::{Fault, FaultKind, Latency, Nanos},
+    workloads::{Act, registers, siblings},
+};
+
+use super::{ProgramUnderTest, Purpose};
+
+/// The length of a fault that only has to happen.
+const BRIEF: Nanos = Nanos::from_millis(1);
+
+/// The number of runs that a claim must pass.
+const CLAIM_RUNS: u64 = 2;
+
+/// A plan of the default size without faults.
+fn quiet_plan(shape: &Shape, seed: u64) -> Plan {
+    let shape = Shape {
+        faults: Vec::new(),
+        bursts: false,
+        left_out: Kinds::ALL.and_cas(),
+        conditions: Conditions::default(),
+        operations: Shape::OPERATIONS,
+        clients: Shape::CLIENTS,
+        keys: 1,
+        groups: 1,
+        ..shape.clone()
+    };
+    generate(&shape, &mut SeededChoices::new(seed), String::new())
+}
+
+/// Runs a plan. `None` if a node fails or the claim is violated.
+fn passed(subject: &ProgramUnderTest, plan: &Plan) -> Option<CheckedRun> {
+    let (observed, _) = subject
+        .attempt(plan, Purpose::Shrink, 0, &subject.known())
+        .ok()?;
+    (observed.failure.is_none() && !observed.is_violation()).then_some(observed.judged)
+}
+
+/// A plan with a single write.
+fn one_write(shape: &Shape) -> Option<Plan> {
+    let mut plan = quiet_plan(shape, 0);
+    let is_write = |step: &&Step| step.act.values().len() == 1 && step.act.operations() == 1;
+    let first = plan.clients.first()?.first()?;
+    let write = Step {
+        think_ns: first.think_ns,
+        ..plan.clients.iter().flatten().find(is_write)?.clone()
+    };
+    plan.clients = vec![vec![write]];
+    plan.claim = shape.usual_claim();
+    Some(plan)
+}
+
+/// Whether a write, long after it was acknowledged, survives a fault of all nodes at once.
+pub fn survives(
+    subject: &ProgramUnderTest,
+    shape: &Shape,
+    fault: impl Fn(u32) -> FaultKind,
+) -> bool {
+    let experiment = || {
+        let mut plan = one_write(shape)?;
+        let begin_ns = passed(subject, &plan)?.run.healed + plan.settle_ns;
+        let end_ns = begin_ns + BRIEF;
+        let faults = (0..plan.nodes).map(|node| Fault {
+            what: fault(node),
+            begin_ns,
+            end_ns,
+        });
+        plan.faults = faults.collect();
+        // Faults end with the last operation.
+        let mut read = plan.clients[0][0].clone();
+        read.think_ns = end_ns + plan.settle_ns;
+        read.act = match read.act {
+            Act::Siblings(_) => siblings::Act::Read.into(),
+            Act::Registers(_) => registers::Act::Read.into(),
+            Act::Calls(_) => return None,
+        };
+        plan.clients.push(vec![read]);
+        let checked = passed(subject, &plan)?;
+        let succeeded: Vec<bool> = checked
+            .operations()
+            .map(|operation| operation.status == Status::Ok)
+            .collect();
+        Some(
+            *succeeded.first()?
+                && succeeded
+                    .get(checked.run.first_final_read..)?
+                    .contains(&true),
+        )
+    };
+    experiment().unwrap_or(false)
+}
+
+/// Whether a node reads its wall clock while it handles a write.
+pub fn reads_clock(subject: &ProgramUnderTest, shape: &Shape) -> bool {
+    let Some(mut plan) = one_write(shape) else {
+        return false;
+    };
+    let Step { node, think_ns, .. } = plan.clients[0][0];
+    plan.faults = vec![Fault {
+        what: FaultKind::Clock {
+            node,
+            jump_ns: 1,
+            drift_ppm: 0,
+        },
+        begin_ns: think_ns,
+        end_ns: think_ns + plan.timeout_ns,
+    }];
+    passed(subject, &plan)
+        .is_some_and(|checked| checked.run.faults.iter().any(|fault| fault.affected() > 0))
+}
+
+/// Whether a claim holds without faults, although clients are much faster than the messages between nodes.
+pub fn keeps(subject: &ProgramUnderTest, shape: &Shape, claim: Claim) -> bool {
+    let shape = Shape {
+        claim,
+        ..shape.clone()
+    };
+    (0..CLAIM_RUNS).all(|seed| {
+        let mut plan = quiet_plan(&shape, seed);
+        for step in plan
+            .clients
+            .iter_mut()
+            .flat_map(|steps| steps.iter_mut().skip(1))
+        {
+            step.think_ns = Nanos::ZERO;
+        }
+        plan.network.client_latency = Latency::Constant {
+            ns: Nanos::from_micros(50),
+        };
+        plan.network.node_latency = Latency::Uniform {
+            min_ns: BRIEF,
+            max_ns: BRIEF.times(4),
+        };
+        passed(subject, &plan).is_some_and(|checked| checked.told.outcome() == Outcome::Valid)
+    })
+}

@@ -1,0 +1,95 @@
+//! Changes plans for a search.
+//!
+//! A correct store must pass a changed plan, too. So faults that lose data or change the members, which the generator
+//! draws within what a cluster can spare, stay as they are.
+
+use super::{Plan, Shape};
+use crate::{
+    choices::narrow,
+    simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, Random},
+};
+
+/// No fault is added to a plan with this many.
+const MAX_FAULTS: usize = 60;
+
+/// The longest time for which a message is held, in failovers.
+const HOLD_TIMES: [u64; 3] = [3, 6, 12];
+
+/// The share of messages that are held, in parts per million.
+const HOLD_PPM: [u32; 3] = [5_000, 20_000, 60_000];
+
+fn pick<'a, T>(items: &'a [T], random: &mut Random) -> Option<&'a T> {
+    items.get(usize::try_from(random.below(items.len() as u64)).ok()?)
+}
+
+/// The time that the slowest client spends in its pauses.
+fn length(plan: &Plan) -> Nanos {
+    let pauses = plan
+        .clients
+        .iter()
+        .map(|steps| steps.iter().map(|step| step.think_ns.0).sum());
+    Nanos(pauses.max().unwrap_or(0))
+}
+
+/// Holds a few messages between nodes back across several elections, as in PCT (Burckhardt et al. 2010). Does nothing
+/// unless nodes follow a leader and messages may be reordered.
+pub fn hold_messages(plan: &mut Plan, shape: &Shape, random: &mut Random) {
+    let Some(recovery) = shape.recovery else {
+        return;
+    };
+    if !shape.faults.contains(&FaultName::Reorder) || shape.conditions.latency.is_some() {
+        return;
+    }
+    let latency = Latency::SeldomLate {
+        max_ns: plan.network.node_latency.round_trip(),
+        late_ns: recovery.times(pick(&HOLD_TIMES, random).copied().unwrap_or(1)),
+        late_ppm: pick(&HOLD_PPM, random).copied().unwrap_or(0),
+    };
+    let pairs = (0..plan.nodes).flat_map(|from| (0..plan.nodes).map(move |to| (from, to)));
+    let links = pairs.filter(|(from, to)| from != to);
+    plan.network.links = links.map(|(from, to)| Link { from, to, latency }).collect();
+    plan.faults.push(Fault {
+        what: FaultKind::Reorder,
+        begin_ns: Nanos::ZERO,
+        end_ns: length(plan).times(2),
+    });
+}
+
+/// Changes what happens in a plan from about the time `at` on, so that its run takes another course from there. New
+/// faults come from `donor`, a plan within the same bounds.
+pub fn mutate(plan: &mut Plan, at: Nanos, donor: &Plan, random: &mut Random) {
+    let is_free =
+        |fault: &Fault| !fault.what.name().loses_disks() && fault.what.name() != FaultName::Leave;
+    let at = at.min(length(plan));
+    let soon = length(plan).0 / 16;
+    let donated: Vec<&Fault> = donor.faults.iter().filter(|fault| is_free(fault)).collect();
+    if random.below(2) == 0 {
+        plan.faults
+            .retain(|fault| !is_free(fault) || fault.begin_ns < at || random.below(2) == 0);
+    }
+    let mut begin_ns = at;
+    for _ in 0..=random.below(3) {
+        begin_ns = begin_ns + Nanos(random.below(soon));
+        if let Some(fault) = pick(&donated, random).filter(|_| plan.faults.len() < MAX_FAULTS) {
+            plan.faults.push(Fault {
+                what: fault.what.clone(),
+                begin_ns,
+                end_ns: begin_ns + fault.end_ns.since(fault.begin_ns),
+            });
+        }
+    }
+    // Clients of Maelstrom's workloads stay at their nodes.
+    let may_roam = !plan
+        .program
+        .as_ref()
+        .is_some_and(crate::workloads::Dialect::is_maelstrom_workload);
+    for steps in &mut plan.clients {
+        let mut time = Nanos::ZERO;
+        for step in steps {
+            time = time + step.think_ns;
+            if time > at && may_roam && random.below(4) == 0 {
+                step.node = narrow(random.below(plan.nodes.into()));
+            }
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! Checks that a plan describes a run that is possible and within the limits.
+
+use std::collections::BTreeMap;
+
+use super::{Plan, WorkloadName, equal_values, error::PlanError, shape::claims};
+use crate::{simulation::FaultKind, workloads::Dialect};
+
+/// The most nodes, keys or operations; no machine could finish larger runs.
+const MOST_NODES: u32 = 100;
+pub(super) const MOST_KEYS: u32 = 10_000;
+/// The longest key, and the longest JSON text of a value, in bytes. Programs should not have to read longer
+/// lines.
+const LONGEST_KEY: usize = 10_000;
+const LONGEST_VALUE: usize = 1_000_000;
+/// The longest time, an hour of virtual time. A longer one is probably a mistake.
+const LONGEST_NS: u64 = 3_600_000_000_000;
+
+/// The most that a clock may drift, in parts per million.
+const MOST_DRIFT_PPM: u64 = 500_000;
+/// The shortest time between two rounds of anti-entropy. With more frequent rounds, a run would do little
+/// else.
+const SHORTEST_ANTI_ENTROPY_NS: u64 = 100_000;
+
+impl Plan {
+    /// Checks whether [`PlanFile::read`](super::PlanFile::read) would accept the plan. O(plan).
+    ///
+    /// # Errors
+    ///
+    /// With the place of an invalid value in the plan.
+    pub fn validated(&self) -> Result<(), PlanError> {
+        validate(self)
+    }
+}
+
+pub(super) fn check(place: String, value: u64, low: u64, high: u64) -> Result<(), PlanError> {
+    if (low..=high).contains(&value) {
+        return Ok(());
+    }
+    Err(PlanError::Range {
+        place,
+        value,
+        rule: format!("must be between {low} and {high}"),
+    })
+}
+
+/// Checks the table of keys or of values, each as a text.
+fn check_table(
+    name: &str,
+    texts: impl IntoIterator<Item = String>,
+    longest: usize,
+) -> Result<(), PlanError> {
+    let mut first = BTreeMap::new();
+    for (index, text) in texts.into_iter().enumerate() {
+        let wrong = |what| PlanError::Table {
+            place: format!("{name}[{index}]"),
+            what,
+        };
+        if text.len() > longest {
+            let length = text.len();
+            return Err(wrong(format!(
+                "has {length} bytes, but may have {longest} at most: shorten it"
+            )));
+        }
+        if let Some(same) = first.insert(text, index) {
+            return Err(wrong(format!(
+                "is {name}[{same}] again: drop one of them, and let steps name the other"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Checks that no value is written twice to a key. In a program, only the value identifies a write.
+fn check_unique_values(plan: &Plan) -> Result<(), PlanError> {
+    let mut writers = BTreeMap::new();
+    for (number, steps) in plan.clients.iter().enumerate() {
+        for (index, step) in steps.iter().enumerate() {
+            let place = || format!("clients[{number}][{index}]");
+            if let Some(value) = step.act.values().first().copied()
+                && let Some(other) = writers.insert((step.key, value), place())
+            {
+                return Err(PlanError::Table {
+                    place: place(),
+                    what: format!(
+                        "writes values[{value}] to keys[{key}] as {other} does, and only the value tells \
+                         a program's writes apart: give one of them a value of its own",
+                        key = step.key
+                    ),
+                });
+            }
+        }
+    }
+    Ok(())
+}
+
+fn check_claim(plan: &Plan) -> Result<(), PlanError> {
+    let workload = plan.workload();
+    let claims = claims(plan.store, plan.program.as_ref(), plan.nodes);
+    if claims.contains(&plan.claim) {
+        return Ok(());
+    }
+    Err(PlanError::Claim {
+        claim: plan.claim,
+        object: workload.object(),
+        known: claims
+            .iter()
+            .map(ToString::to_string)
+            .collect::<Vec<_>>()
+            .join(", "),
+    })
+}
+
+/// Checks that all values of a plan are valid.
+fn validate(plan: &Plan) -> Result<(), PlanError> {
+    check("nodes".into(), plan.nodes.into(), 1, MOST_NODES.into())?;
+    let keys = plan.keys.len() as u64;
+    check("the number of keys".into(), keys, 1, MOST_KEYS.into())?;
+    check_table(
+        "keys",
+        plan.keys.iter().map(|key| key.as_str().to_owned()),
+        LONGEST_KEY,
+    )?;
+    check_table(
+        "values",
+        plan.values.iter().map(ToString::to_string),
+        LONGEST_VALUE,
+    )?;
+    if plan.program.is_none() && plan.store.is_none() {
+        return Err(PlanError::Subject);
+    }
+    let only_values_tell = plan.workload() == WorkloadName::Siblings;
+    let has_versions = plan
+        .program
+        .as_ref()
+        .is_some_and(equal_values::are_distinguished);
+    if plan.program.is_some() && only_values_tell && !has_versions && !plan.numbered_values {
+        check_unique_values(plan)?;
+    }
+    if plan.has_retries() && (plan.program.is_some() || plan.workload() != WorkloadName::Registers)
+    {
+        return Err(PlanError::Table {
+            place: "sibcheck_plan".to_owned(),
+            what: "is 4, which is for built-in stores of registers whose clients retry: use 2, or 3 for transactions".to_owned(),
+        });
+    }
+    check_claim(plan)?;
+    let last_node = u64::from(plan.nodes) - 1;
+    check("timeout_ns".into(), plan.timeout_ns.0, 1, LONGEST_NS)?;
+    check(
+        "anti_entropy_ns".into(),
+        plan.anti_entropy_ns.0,
+        SHORTEST_ANTI_ENTROPY_NS,
+        LONGEST_NS,
+    )?;
+    check("settle_ns".into(), plan.settle_ns.0, 0, LONGEST_NS)?;
+    check(
+        "network's longest latency".into(),
+        plan.network.longest().0,
+        0,
+        LONGEST_NS,
+    )?;
+    for (index, link) in plan.network.links.iter().enumerate() {
+        for node in [link.from, link.to] {
+            let place = format!("network.links[{index}]");
+            check(place, node.into(), 0, last_node)?;
+        }
+    }
+    check_steps(plan, last_node)?;
+    check_faults(plan, last_node)
+}
+
+fn check_steps(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
+    let last_key = plan.keys.len() as u64 - 1;
+    let options = plan.program.as_ref().and_then(Dialect::transactions);
+    let is_outdated = options
+        .is_some_and(|options| options.is_maelstrom() || options.is_store_task())
+        && plan.transactions().is_none();
+    for (number, steps) in plan.clients.iter().enumerate() {
+        for (index, step) in steps.iter().enumerate() {
+            let place = |field| format!("clients[{number}][{index}].{field}");
+            check(place("node"), step.node.into(), 0, last_node)?;
+            for key in step.keys().into_iter().chain([step.key]) {
+                check(place("key"), key.into(), 0, last_key)?;
+            }
+            if step.is_transaction() != plan.transactions().is_some() || is_outdated {
+                let what = "does not fit the plan's version: transactions have their micro-operations as \"txn\" in version 3, and only there";
+                return Err(PlanError::Table {
+                    place: place("act"),
+                    what: what.to_owned(),
+                });
+            }
+            for value in step.act.values() {
+                match plan.values.len() as u64 {
+                    0 => {
+                        return Err(PlanError::Table {
+                            place: place("act"),
+                            what: "names a value, but there are none in values: add it there"
+                                .to_owned(),
+                        });
+                    }
+                    values => check(place("act.value"), value.into(), 0, values - 1)?,
+                }
+            }
+            if let Some(dialect) = &plan.program
+                && let Some(what) = dialect.lacks(step.act)
+            {
+                return Err(PlanError::Inexpressible {
+                    place: place("act"),
+                    what,
+                    dialect: dialect.to_string(),
+                });
+            }
+            check(place("think_ns"), step.think_ns.0, 0, LONGEST_NS)?;
+        }
+    }
+    Ok(())
+}
+
+fn check_faults(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
+    for (index, fault) in plan.faults.iter().enumerate() {
+        let place = |field| format!("faults[{index}].{field}");
+        check(place("begin_ns"), fault.begin_ns.0, 0, LONGEST_NS)?;
+        check(
+            place("end_ns"),
+            fault.end_ns.0,
+            fault.begin_ns.0,
+            LONGEST_NS,
+        )?;
+        if let FaultKind::Clock {
+            jump_ns, drift_ppm, ..
+        } = fault.what
+        {
+            check(place("what.jump_ns"), jump_ns.unsigned_abs(), 0, LONGEST_NS)?;
+            let drift = drift_ppm.unsigned_abs().into();
+            check(place("what.drift_ppm"), drift, 0, MOST_DRIFT_PPM)?;
+        }
+        if let FaultKind::OldDisk { age_ns, .. } = fault.what {
+            check(place("what.age_ns"), age_ns.0, 0, LONGEST_NS)?;
+        }
+        for node in fault.what.nodes() {
+            check(place("what"), node.into(), 0, last_node)?;
+        }
+    }
+    Ok(())
+}

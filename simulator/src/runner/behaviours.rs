@@ -1,0 +1,96 @@
+//! What a run shows of the behaviour of any nodes, as feedback for a search.
+//!
+//! A behaviour is a pair of consecutive events at a node: messages by type and fate, crashes, restarts and
+//! pauses (after Mallory, Meng et al. 2023). Behaviours are hashed into a fixed range, so a search needs flat memory.
+
+use sibcheck_base::random::mixed;
+
+use super::Trace;
+use crate::{
+    nodes::Nodes,
+    simulation::{Address, Fate, Happening, Nanos, Traced},
+    workloads::Workload,
+};
+
+/// The distinct behaviours of a run, each with the time at which it first occurred.
+#[derive(Clone, Debug)]
+pub struct Behaviours {
+    first: Vec<(u16, Nanos)>,
+    seen: Vec<u64>,
+}
+
+impl Default for Behaviours {
+    fn default() -> Self {
+        Self {
+            first: Vec::new(),
+            seen: vec![0; Self::RANGE / 64],
+        }
+    }
+}
+
+impl Behaviours {
+    /// The number of behaviours that can be told apart.
+    pub const RANGE: usize = 1 << u16::BITS;
+
+    /// Adds the behaviour that these numbers describe.
+    pub fn add(&mut self, parts: [u64; 3], at: Nanos) {
+        let [low, high, ..] = parts.into_iter().fold(0, mixed).to_le_bytes();
+        let id = u16::from_le_bytes([low, high]);
+        let (word, bit) = (&mut self.seen[usize::from(id / 64)], 1 << (id % 64));
+        if *word & bit == 0 {
+            *word |= bit;
+            self.first.push((id, at));
+        }
+    }
+
+    /// Each behaviour with the time of its first occurrence.
+    pub fn iter(&self) -> impl Iterator<Item = (usize, Nanos)> {
+        self.first.iter().map(|(id, at)| (usize::from(*id), *at))
+    }
+}
+
+impl<M: Clone> Trace<M> {
+    /// The behaviours in the trace. O(events).
+    pub fn behaviours<W: Workload>(
+        &self,
+        cluster_size: u32,
+        nodes: &impl Nodes<W, Message = M>,
+    ) -> Behaviours {
+        let mut behaviours = Behaviours::default();
+        let mut recent = vec![0; cluster_size as usize];
+        for Traced { at, what } in &self.0 {
+            let (node, event) = match what {
+                Happening::Message {
+                    fate,
+                    from,
+                    to,
+                    message,
+                    ..
+                } => {
+                    let (place, peer) = match fate {
+                        Fate::Sent | Fate::Lost | Fate::Cut | Fate::AtDeadNode => (from, to),
+                        Fate::Delivered | Fate::Late | Fate::Again => (to, from),
+                    };
+                    let Address::Node(node) = place else {
+                        continue;
+                    };
+                    let how = 2 * *fate as u64 + u64::from(matches!(peer, Address::Client(_)));
+                    (node, mixed(nodes.message_class(message), how))
+                }
+                Happening::Death(node, _) | Happening::Stop(node) => (node, 1),
+                Happening::Restart(node) => (node, 2),
+                Happening::Pause(node) | Happening::Resume(node) => (node, 3),
+                Happening::Clock(node) => (node, 4),
+                Happening::Leave(node) => (node, 5),
+                Happening::Join(node) => (node, 6),
+            };
+            if let Some(last) = recent.get_mut(*node as usize)
+                && *last != event
+            {
+                behaviours.add([2, *last, event], *at);
+                *last = event;
+            }
+        }
+        behaviours
+    }
+}

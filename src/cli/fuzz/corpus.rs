@@ -1,0 +1,130 @@
+//! The corpus of a search: a folder of plans that reached new behaviour.
+//!
+//! Files are written atomically and named by their content, so a corpus survives a kill, and corpora are merged by
+//! copying one into the other. Each subject has a subfolder for each set of bounds, since a plan with other faults or
+//! another claim could accuse it wrongly.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use sibcheck_base::{
+    files::{self, Kind},
+    random::stable_hash,
+};
+use sibcheck_checkers::{outside, sorting::Order};
+use sibcheck_simulator::{
+    plans::{Plan, PlanFile, Shape},
+    workloads::Dialect,
+};
+use sibcheck_stores::Store;
+
+use crate::cli::{Failure, output};
+
+/// A folder of plans. As an iterator it reads those that were there at the start.
+pub(super) struct Corpus {
+    folder: PathBuf,
+    store: Option<Store>,
+    dialect: Option<Dialect>,
+    unread: Vec<PathBuf>,
+}
+
+impl Corpus {
+    /// Opens the subfolder of `root` for a subject and its bounds.
+    pub(super) fn open(
+        root: &Path,
+        (name, command_line): (&str, &str),
+        store: Option<Store>,
+        shape: &Shape,
+    ) -> Result<Self, Failure> {
+        // The size of a program's runs depends on the speed of the machine.
+        let bounds = Shape {
+            operations: 1,
+            clients: 1,
+            keys: 1,
+            groups: 1,
+            ..shape.clone()
+        };
+        let id = stable_hash(&format!("{command_line} {}", serde_json::json!(bounds))) >> 32;
+        let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
+        let folder = root.join(format!("{name}-{id:08x}"));
+        let list = || {
+            fs::create_dir_all(&folder)?;
+            fs::read_dir(&folder)?
+                .map(|entry| Ok(entry?.path()))
+                .collect()
+        };
+        let listed: io::Result<Vec<PathBuf>> = list();
+        let mut unread = listed.map_err(|error| failure(&folder, &error))?;
+        unread.retain(|path| {
+            path.extension()
+                .is_some_and(|extension| extension == "json")
+        });
+        unread.order();
+        if !unread.is_empty() {
+            output::tell(&format!(
+                "resuming with {} plans in {}",
+                unread.len(),
+                outside::path(&folder)
+            ));
+        }
+        Ok(Self {
+            folder,
+            store,
+            dialect: shape.program.clone(),
+            unread,
+        })
+    }
+
+    /// Saves a plan, unless it is there already.
+    pub(super) fn add(&self, plan: &Plan) -> Result<(), Failure> {
+        let mut text = Vec::new();
+        let saved = PlanFile::new(plan.clone(), self.store)
+            .write(&mut text)
+            .and_then(|()| {
+                let id = stable_hash(&String::from_utf8_lossy(&text));
+                let path = self.folder.join(format!("{id:016x}.json"));
+                if path.exists() {
+                    return Ok(());
+                }
+                files::in_folder(&self.folder, || {
+                    files::write(&path, |out| out.write_all(&text))
+                })
+            });
+        saved.map_err(|error| failure(&self.folder, &error))
+    }
+}
+
+impl Iterator for Corpus {
+    type Item = Plan;
+
+    fn next(&mut self) -> Option<Plan> {
+        loop {
+            let path = self.unread.pop()?;
+            let text =
+                crate::text_file::read_text(&path, Kind::Plan).map_err(|error| error.to_string());
+            let why = match text
+                .and_then(|text| PlanFile::read(&text).map_err(|error| error.to_string()))
+            {
+                Ok(file) if file.store == self.store && file.plan.program == self.dialect => {
+                    return Some(file.plan);
+                }
+                Ok(_) => "it is a plan for another store or dialect".to_owned(),
+                Err(why) => why,
+            };
+            output::tell(&format!(
+                "skipping {}: {}",
+                outside::path(&path),
+                outside::Outside(why)
+            ));
+        }
+    }
+}
+
+fn failure(folder: &Path, error: &io::Error) -> Failure {
+    Failure::machine(format!(
+        "failed to use the corpus {}: {error}; name another folder with --corpus",
+        outside::path(folder)
+    ))
+}

@@ -1,0 +1,250 @@
+//! `sibcheck fuzz`: searches until it is stopped, in every dialect of a program or in built-in stores.
+
+mod corpus;
+mod status;
+mod target;
+
+use std::{cell::OnceCell, path::PathBuf, time::Duration};
+
+use clap::{Args, Command, builder::Resettable};
+use sibcheck_base::{files::IfEmpty, random::mixed, stopwatch::Stopwatch};
+use sibcheck_campaign::{CampaignOn, Shard, Subject, single_level};
+use sibcheck_checkers::outside::Outside;
+use sibcheck_reports::Report;
+
+use super::{
+    Exit, Failure,
+    check::default_stores,
+    check_flags::{self, fresh_seed, jobs, shape_of_store},
+    check_program::{figures, fitting, list_unchecked},
+    inference::Depth,
+    output,
+    preparation::{Prepared, detect, folder_of_nodes, prepare},
+    results::{can_save, tell},
+    signals::{Listening, listen},
+};
+use status::Status;
+use target::Target;
+
+/// The longest time by which the search in a dialect starts after that in the one before. Probing a dialect takes
+/// seconds, and the first ones cover the most.
+const MAX_HEAD_START: Duration = Duration::from_secs(10);
+
+/// Search for bugs until stopped, guided by the behaviour of the nodes
+#[derive(Debug, Args)]
+#[group(id = "fuzz")]
+pub(super) struct Arguments {
+    #[command(flatten)]
+    pub(super) check: check_flags::Arguments,
+
+    /// Stop at the first finding
+    #[arg(long)]
+    first: bool,
+
+    /// The folder of plans that reached new behaviour [default: corpus in --results]
+    #[arg(long, value_name = "DIR")]
+    corpus: Option<PathBuf>,
+
+    /// Draw every plan anew, and neither read nor write the corpus
+    #[arg(long, conflicts_with = "corpus", hide_short_help = true)]
+    no_feedback: bool,
+}
+
+/// Adapts the options and the help of `check` to `fuzz`.
+pub(super) fn adapt(command: Command) -> Command {
+    let examples = "\
+Example: sibcheck fuzz --bin 'python3 node.py' --nodes 3 --for 10m
+The faults and the claim that a program is built for are inferred, unless given.";
+    command
+        .about("Search for bugs until stopped, guided by the behaviour of the nodes")
+        .after_help(examples)
+        .after_long_help(examples)
+        .mut_arg("duration", |arg| {
+            arg.help("How long to search [default: until Ctrl-C]")
+                .long_help(Resettable::Reset)
+        })
+        .mut_arg("runs", |arg| {
+            arg.help("Stop after this many runs of each store or dialect")
+        })
+        .mut_arg("save_first", |arg| arg.hide(true))
+        .mut_arg("shard", |arg| {
+            arg.help("Search with other seeds than the other machines, as in 2/3")
+                .conflicts_with(Resettable::Reset)
+                .requires(Resettable::Reset)
+        })
+}
+
+/// What all targets of a command share.
+struct Session<'a> {
+    arguments: &'a Arguments,
+    listening: Listening,
+    started: Stopwatch,
+    seed: u64,
+    /// The command line that repeats the search.
+    command: String,
+}
+
+impl Session<'_> {
+    /// Whether the time is over, or the user has stopped the search.
+    fn is_over(&self) -> bool {
+        let limit = self.arguments.check.duration;
+        self.listening.interrupt.is_raised()
+            || limit.is_some_and(|limit| self.started.elapsed() >= *limit)
+    }
+
+    /// Searches in up to `count` targets, which `open` creates when their turn comes. The next batch goes to the one that
+    /// has had the least time.
+    fn search<'s, S: Subject>(
+        &self,
+        count: usize,
+        mut open: impl FnMut(usize) -> Result<Target<'s, S>, Failure>,
+    ) -> Result<Vec<Target<'s, S>>, Failure> {
+        let count_squared = u32::try_from(count * count).unwrap_or(u32::MAX).max(1);
+        let limit = self.arguments.check.duration;
+        let head_start = limit.map_or(MAX_HEAD_START, |limit| {
+            MAX_HEAD_START.min(*limit / count_squared)
+        });
+        let mut targets: Vec<Target<'s, S>> = Vec::new();
+        let mut status = Status::new(self.started);
+        while targets.is_empty() || !self.is_over() {
+            let open_targets = targets.len();
+            let active = targets.iter_mut().zip((1..=open_targets).rev());
+            let active = active.filter(|(target, _)| !target.is_finished(self));
+            let turns = active.map(|(target, later)| {
+                let lead = head_start * u32::try_from(later).unwrap_or(u32::MAX);
+                (target.elapsed().saturating_sub(lead), target)
+            });
+            let progress = match turns.min_by_key(|(spent, target)| (*spent, target.elapsed())) {
+                Some((spent, target)) if spent.is_zero() || open_targets == count => {
+                    target.take_turn(self)?
+                }
+                _ if open_targets == count => break,
+                _ => {
+                    let mut target = open(open_targets)?;
+                    let progress = target.take_turn(self)?;
+                    targets.push(target);
+                    progress
+                }
+            };
+            status.update(progress, &targets);
+            if progress.has_finding && self.arguments.first {
+                break;
+            }
+        }
+        status.end(&targets);
+        Ok(targets)
+    }
+}
+
+pub(super) fn fuzz(arguments: &Arguments) -> Result<Exit, Failure> {
+    let check = &arguments.check;
+    if check.save_first || check.runs.len() > 1 {
+        return Err(Failure::usage(
+            "fuzz takes no --save-first, and one number for --runs; `sibcheck check` takes more",
+        ));
+    }
+    can_save(&check.results)?;
+    let _results = IfEmpty::goes(&check.results);
+    let seed = check.seed.unwrap_or_else(fresh_seed);
+    let mut words: Vec<String> = std::env::args().skip(1).collect();
+    words.extend(check.seed.is_none().then(|| format!("--seed={seed}")));
+    let session = Session {
+        arguments,
+        listening: listen()?,
+        started: Stopwatch::start(),
+        seed: match check.shard {
+            Shard::WHOLE => seed,
+            shard => mixed(seed, shard.number().into()),
+        },
+        command: format!("sibcheck {}", shell_words::join(words)),
+    };
+    let mut report = Report {
+        seed,
+        command: session.command.clone(),
+        threads: jobs(check),
+        checked: Vec::new(),
+        interrupted: None,
+        shard: Shard::WHOLE,
+    };
+    match &check.bin {
+        Some(command_line) => fuzz_program(&session, command_line, &mut report)?,
+        None => fuzz_stores(&session, &mut report)?,
+    }
+    // Ctrl-C is the normal end of a search without a limit.
+    let has_limit = check.duration.is_some() || !check.runs.is_empty();
+    report.interrupted = session.listening.interrupt.signal().filter(|_| has_limit);
+    tell(&report, &check.format, check.verbose)
+}
+
+fn fuzz_stores(session: &Session<'_>, report: &mut Report) -> Result<(), Failure> {
+    let check = &session.arguments.check;
+    let stores = match check.store.as_slice() {
+        [] => &default_stores(check),
+        named => named,
+    };
+    let shapes = stores.iter().map(|store| shape_of_store(check, *store));
+    let shapes: Vec<_> = shapes.collect::<Result<_, _>>()?;
+    let open = |at: usize| {
+        let (store, shape) = (&stores[at], shapes[at].clone());
+        let levels = single_level(shape.faults.clone(), shape.bursts);
+        let campaign = CampaignOn::new(store, shape, levels, session.seed);
+        Target::new(session, campaign, &store.to_string(), "")
+    };
+    for target in session.search(stores.len(), open)? {
+        report.checked.extend(target.results(check, None));
+    }
+    Ok(())
+}
+
+fn fuzz_program(
+    session: &Session<'_>,
+    command_line: &str,
+    report: &mut Report,
+) -> Result<(), Failure> {
+    let check = &session.arguments.check;
+    let _nodes = IfEmpty::goes(&folder_of_nodes(check));
+    let mut detected = detect(check, command_line, &session.listening.interrupt)?;
+    let dialects = fitting(check, &detected.dialects)?;
+    let slots: Vec<OnceCell<Prepared>> = dialects.iter().map(|_| OnceCell::new()).collect();
+    let mut announced = Vec::new();
+    let open = |at: usize| {
+        let dialect = &dialects[at];
+        let prepared = prepare(
+            check,
+            command_line,
+            (&mut detected, dialect),
+            (None, Depth::Fuzz),
+        )?;
+        let Prepared {
+            subject,
+            shape,
+            rungs,
+            inferred,
+            ..
+        } = slots[at].get_or_init(|| prepared);
+        output::tell(&format!("searching in the dialect {}", Outside(dialect)));
+        for line in inferred.lines() {
+            if !announced.contains(&line) {
+                output::tell(&format!("  {line}"));
+                announced.push(line);
+            }
+        }
+        let campaign = CampaignOn::new(subject, shape.clone(), rungs.clone(), session.seed);
+        Target::new(session, campaign, dialect.name(), command_line)
+    };
+    let targets = session.search(dialects.len(), open)?;
+    for (target, prepared) in targets
+        .into_iter()
+        .zip(slots.iter().filter_map(OnceCell::get))
+    {
+        let figures = figures(prepared, target.campaign());
+        for mut checked in target.results(check, Some(&figures)) {
+            if let Some(proof) = &mut checked.proof {
+                prepared.inferred.annotate(proof);
+            }
+            report.checked.push(checked);
+        }
+    }
+    list_unchecked(report, &detected.dialects);
+    Ok(())
+}

@@ -1,0 +1,238 @@
+//! The search in one store, or in one dialect of a program, with its corpus and its findings.
+
+use std::time::Duration;
+
+use sibcheck_base::stopwatch::Stopwatch;
+use sibcheck_campaign::{CampaignOn, FirstFailure, Observed, Search, Subject};
+use sibcheck_reports::{Checked, ProgramFigures, Proof};
+
+use super::{Session, corpus::Corpus};
+use crate::cli::{
+    Failure,
+    check_flags::{Arguments, jobs},
+    faults::asked_by_name,
+    sighting::{Handling, follow_up},
+};
+
+/// The cause of all failures of nodes.
+const NODE_FAILURE: &str = "node failure";
+
+/// A search with what it has found.
+pub(super) struct Target<'s, S: Subject> {
+    search: Search<'s, S>,
+    corpus: Option<Corpus>,
+    findings: Vec<Finding>,
+    /// The time spent in runs.
+    elapsed: Duration,
+}
+
+/// The failing runs with one cause. Only the first is shrunk and saved.
+struct Finding {
+    /// The anomalies that the first run showed, before and after shrinking.
+    causes: Vec<&'static str>,
+    runs: u64,
+    proof: Proof,
+}
+
+/// What a batch has changed.
+#[derive(Clone, Copy)]
+pub(super) struct Progress {
+    pub(super) has_new_behaviour: bool,
+    pub(super) has_finding: bool,
+}
+
+/// The anomalies of a run, the leading one first.
+fn causes(observed: &Observed) -> Vec<&'static str> {
+    let judged = &observed.judged.told;
+    let violations = judged.violations();
+    let all = violations.get(judged.lead()).into_iter().chain(&violations);
+    let causes = all.map(|violation| violation.anomaly.name);
+    causes
+        .chain(observed.failure.as_ref().map(|_| NODE_FAILURE))
+        .collect()
+}
+
+impl<'s, S: Subject> Target<'s, S> {
+    /// Opens the corpus of a store, or of a dialect of the program with this command line.
+    pub(super) fn new(
+        session: &Session<'_>,
+        mut campaign: CampaignOn<'s, S>,
+        name: &str,
+        command_line: &str,
+    ) -> Result<Self, Failure> {
+        let arguments = session.arguments;
+        campaign.jobs = jobs(&arguments.check);
+        let root = arguments
+            .corpus
+            .clone()
+            .unwrap_or_else(|| arguments.check.results.join("corpus"));
+        let store = campaign.subject.built_in();
+        let open = || Corpus::open(&root, (name, command_line), store, &campaign.shape);
+        let corpus = (!arguments.no_feedback).then(open).transpose()?;
+        let mut search = Search::new(campaign);
+        search.has_feedback = !arguments.no_feedback;
+        Ok(Self {
+            search,
+            corpus,
+            findings: Vec::new(),
+            elapsed: Duration::ZERO,
+        })
+    }
+
+    pub(super) const fn campaign(&self) -> &CampaignOn<'s, S> {
+        &self.search.campaign
+    }
+
+    pub(super) const fn elapsed(&self) -> Duration {
+        self.elapsed
+    }
+
+    /// The numbers of runs, behaviours and findings.
+    pub(super) fn counts(&self) -> [u64; 3] {
+        [
+            self.search.runs(),
+            self.search.behaviours() as u64,
+            self.findings.len() as u64,
+        ]
+    }
+
+    fn runs_left(&self, session: &Session<'_>) -> u64 {
+        let limit = session.arguments.check.runs.first();
+        let limit = limit.map_or(u64::MAX, |limit| self.min_runs().max(*limit));
+        limit.saturating_sub(self.search.runs())
+    }
+
+    /// Every fault level runs once, however short the search is: a verdict speaks of all.
+    fn min_runs(&self) -> u64 {
+        self.campaign().rungs.len() as u64
+    }
+
+    /// Whether all its runs are done, or a node has failed. Each further failure would leave the node's folder behind.
+    pub(super) fn is_finished(&self, session: &Session<'_>) -> bool {
+        let mut findings = self.findings.iter();
+        self.runs_left(session) == 0
+            || findings.any(|finding| finding.causes.contains(&NODE_FAILURE))
+    }
+
+    /// Executes a batch, and more until each fault level has run or something is found.
+    pub(super) fn take_turn(&mut self, session: &Session<'_>) -> Result<Progress, Failure> {
+        loop {
+            let progress = self.run_batch(session)?;
+            if progress.has_finding
+                || self.search.runs() >= self.min_runs()
+                || session.listening.interrupt.is_raised()
+            {
+                return Ok(progress);
+            }
+        }
+    }
+
+    /// Executes a batch, and saves its new plans and findings.
+    fn run_batch(&mut self, session: &Session<'_>) -> Result<Progress, Failure> {
+        let watch = Stopwatch::start();
+        let (limit, is_first) = (
+            self.runs_left(session),
+            self.search.runs() < self.min_runs(),
+        );
+        let interrupt = &session.listening.interrupt;
+        let should_stop = || {
+            if is_first {
+                interrupt.is_raised()
+            } else {
+                session.is_over()
+            }
+        };
+        let batch =
+            self.search
+                .run_batch(&mut self.corpus.iter_mut().flatten(), limit, &should_stop);
+        let batch = batch.map_err(|error| Failure::machine(error.to_string()))?;
+        if let Some(corpus) = &self.corpus {
+            batch.kept.iter().try_for_each(|plan| corpus.add(plan))?;
+        }
+        self.elapsed += watch.elapsed();
+        let progress = Progress {
+            has_new_behaviour: !batch.kept.is_empty(),
+            has_finding: !batch.failures.is_empty(),
+        };
+        let wanted = if session.arguments.first {
+            1
+        } else {
+            usize::MAX
+        };
+        for failure in batch.failures.into_iter().take(wanted) {
+            self.add_failure(session, failure);
+        }
+        Ok(progress)
+    }
+
+    /// Counts a failure with the finding that shares an anomaly with it, or shrinks and saves it as a new one.
+    fn add_failure(&mut self, session: &Session<'_>, mut failure: FirstFailure) {
+        let causes = causes(&failure.observed);
+        let is_known =
+            |finding: &&mut Finding| causes.iter().any(|cause| finding.causes.contains(cause));
+        if let Some(known) = self.findings.iter_mut().find(is_known) {
+            known.runs += 1;
+            return;
+        }
+        let check = &session.arguments.check;
+        let handling = Handling {
+            results: &check.results,
+            shrink_for: check.shrink_for.map(Into::into),
+        };
+        failure.command.clone_from(&session.command);
+        let proof = follow_up(
+            self.campaign().subject,
+            handling,
+            &session.listening,
+            failure,
+        );
+        let shrunk = proof.judged.told.violations();
+        let causes = causes
+            .into_iter()
+            .chain(shrunk.iter().map(|violation| violation.anomaly.name))
+            .collect();
+        self.findings.push(Finding {
+            causes,
+            runs: 1,
+            proof,
+        });
+    }
+
+    /// The results for the report: one entry for each finding, or one if there is none.
+    pub(super) fn results(
+        self,
+        arguments: &Arguments,
+        program: Option<&ProgramFigures>,
+    ) -> Vec<Checked> {
+        let campaign = &self.search.campaign;
+        let store = campaign.subject.built_in();
+        let checked = |proof| Checked {
+            store,
+            shape: campaign.shape.clone(),
+            runs: self.search.runs(),
+            tally: campaign.tally.clone(),
+            elapsed: self.elapsed,
+            saved_first: None,
+            program: program.cloned(),
+            proof,
+            asked: store
+                .map(|_| asked_by_name(&arguments.faults))
+                .unwrap_or_default(),
+            limits: arguments.limits.unwrap_or_default(),
+        };
+        if self.findings.is_empty() {
+            return vec![checked(None)];
+        }
+        let results = self.findings.into_iter().map(
+            |Finding {
+                 runs, mut proof, ..
+             }| {
+                proof
+                    .notes
+                    .extend((runs > 1).then(|| format!("{runs} runs showed this anomaly")));
+                checked(Some(proof))
+            },
+        );
+        results.collect()
+    }
+}

@@ -1,0 +1,190 @@
+//! Infers which faults a program is built for, and which claim, where the command line does not say it.
+//!
+//! A finding may rest on an inference, so each is reported with its evidence and the option that turns it off.
+
+use sibcheck_campaign::WantedFaults;
+use sibcheck_checkers::{Claim, sorting::Order};
+use sibcheck_programs::{
+    driver::{Prober, Program},
+    program_under_test::{ProgramUnderTest, experiments},
+};
+use sibcheck_reports::Proof;
+use sibcheck_simulator::{
+    plans::{Shape, Time},
+    simulation::{FaultKind, FaultName},
+    workloads::WorkloadName,
+};
+
+use super::check_flags::Arguments;
+
+/// How much is inferred.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Depth {
+    /// What a short check has time for.
+    Check,
+    /// Everything.
+    Fuzz,
+}
+
+/// What is known of a program's storage, which is the same in all its dialects.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Storage {
+    is_persistent: Option<bool>,
+    is_synced: Option<bool>,
+}
+
+/// The faults and the claim that were inferred for one dialect.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Inferred {
+    /// The faults besides the default ones, each with its reason.
+    faults: Vec<(FaultName, &'static str)>,
+    claim: Option<Claim>,
+}
+
+/// The reason for faults that need no support from a program.
+const ANY_NETWORK: &str = "real networks and machines have it";
+
+/// Runs the experiments, and widens the bounds by their results.
+pub(super) fn infer(
+    arguments: &Arguments,
+    depth: Depth,
+    (subject, program): (&ProgramUnderTest, &Program),
+    storage: &mut Storage,
+    shape: &mut Shape,
+) -> Inferred {
+    let mut inferred = Inferred::default();
+    let is_given = !arguments.faults.is_empty()
+        || arguments.no_ladder
+        || arguments.runs.len() > 1
+        || arguments.steady_for.is_some();
+    let dialect = &program.dialect;
+    let is_fuzz = depth == Depth::Fuzz;
+    // A check with a fixed number of runs is meant to repeat, and one with limits to measure.
+    let experiments = (is_fuzz || arguments.runs.is_empty() && arguments.limits.is_none())
+        && subject.real_time_because().is_none()
+        && shape.time != Time::Real
+        && shape.workload() != WorkloadName::Calls;
+    let has_siblings = shape.workload() == WorkloadName::Siblings;
+    if !is_given {
+        let mut add = |fault: FaultName, holds: bool, why| {
+            if holds && (shape.nodes > 1 || !fault.needs_peers()) {
+                inferred.faults.push((fault, why));
+            }
+        };
+        let is_virtual = shape.time == Time::Virtual;
+        let survives = |known: &mut Option<bool>, fault: fn(u32) -> FaultKind| {
+            if known.is_none() && experiments {
+                *known = Some(experiments::survives(subject, shape, fault));
+            }
+            *known == Some(true)
+        };
+        let is_persistent = survives(&mut storage.is_persistent, |node| FaultKind::Stop { node })
+            || shape.recovery.is_some() && Prober::new(program, shape.nodes).survives_crashes();
+        add(
+            FaultName::Crash,
+            is_persistent,
+            "a write survived a restart of all nodes",
+        );
+        let power_loss = |node| FaultKind::PowerLoss {
+            node,
+            nth: None,
+            keeps_names: true,
+        };
+        let is_synced =
+            is_fuzz && is_persistent && is_virtual && survives(&mut storage.is_synced, power_loss);
+        add(
+            FaultName::PowerLoss,
+            is_synced,
+            "a write survived a power loss of all nodes",
+        );
+        add(
+            FaultName::ClientLoss,
+            dialect.retries_writes(),
+            "nodes deduplicate retried writes",
+        );
+        // Leases may rely on clocks, versions may not.
+        let reads_clock =
+            experiments && has_siblings && is_virtual && experiments::reads_clock(subject, shape);
+        add(
+            FaultName::Clock,
+            reads_clock,
+            "a node read its clock during a write",
+        );
+        let has_members = experiments
+            && shape.nodes > 1
+            && Prober::new(program, shape.nodes).accepts_membership_changes();
+        add(
+            FaultName::Leave,
+            has_members,
+            "a node accepted the request to join",
+        );
+        // Maelstrom has neither, and programs for its workloads rely on that.
+        add(
+            FaultName::Duplicate,
+            is_fuzz && !dialect.is_maelstrom_workload(),
+            ANY_NETWORK,
+        );
+        add(
+            FaultName::Loss,
+            is_fuzz && !dialect.is_maelstrom_workload(),
+            ANY_NETWORK,
+        );
+        add(FaultName::Pause, is_fuzz, ANY_NETWORK);
+    }
+    let may_claim =
+        is_fuzz && experiments && has_siblings && shape.nodes > 1 && arguments.claim.is_none();
+    let loses_disks = shape.faults.iter().any(|fault| fault.loses_disks());
+    if may_claim && !loses_disks && experiments::keeps(subject, shape, Claim::Quorum) {
+        (shape.claim, inferred.claim) = (Claim::Quorum, Some(Claim::Quorum));
+    }
+    shape
+        .faults
+        .extend(inferred.faults.iter().map(|(fault, _)| *fault));
+    shape.faults.order();
+    shape.faults.dedup();
+    inferred
+}
+
+impl Inferred {
+    /// The value of `--faults` that names the default faults and the inferred ones; that of the command line if none
+    /// were inferred.
+    pub(super) fn fault_names(&self, arguments: &Arguments, shape: &Shape) -> Vec<String> {
+        if self.faults.is_empty() {
+            return arguments.faults.clone();
+        }
+        let mut faults = WantedFaults::Usual.of(&shape.faults);
+        faults.extend(self.faults.iter().map(|(fault, _)| *fault));
+        faults.iter().map(|fault| fault.name().to_owned()).collect()
+    }
+
+    /// A line for each inference.
+    pub(super) fn lines(&self) -> impl Iterator<Item = String> {
+        self.lines_about(|_| true)
+    }
+
+    /// Adds the inferences that a finding may rest on to its notes.
+    pub(super) fn annotate(&self, proof: &mut Proof) {
+        let faults = &proof.shrunk.plan.faults;
+        let lines = self.lines_about(|name| faults.iter().any(|fault| fault.what.name() == name));
+        proof.notes.extend(lines);
+    }
+
+    fn lines_about(&self, is_relevant: impl Fn(FaultName) -> bool) -> impl Iterator<Item = String> {
+        let faults = self
+            .faults
+            .iter()
+            .filter(move |(fault, _)| is_relevant(*fault));
+        let faults = faults.map(|(fault, why)| {
+            format!(
+                "inferred the fault {}: {why}; --faults replaces it",
+                fault.name()
+            )
+        });
+        let claim = self.claim.map(|claim| {
+            format!(
+                "inferred the claim {claim}: it held without faults; --claim eventual replaces it"
+            )
+        });
+        faults.chain(claim)
+    }
+}

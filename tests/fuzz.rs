@@ -1,0 +1,113 @@
+//! Tests `sibcheck fuzz` on the built-in stores.
+
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::{collections::BTreeSet, fs, path::Path, process::Stdio, thread, time::Duration};
+
+use serde_json::Value as Json;
+
+use crate::support::{Said, empty_folder, sibcheck};
+
+fn run(folder: &Path, line: &str) -> Said {
+    Said::by(&mut sibcheck(folder, &line.split(' ').collect::<Vec<_>>()))
+}
+
+/// The plans of a corpus, as paths within it.
+fn plans(corpus: &Path) -> BTreeSet<String> {
+    let entries = |folder: &Path| {
+        fs::read_dir(folder)
+            .into_iter()
+            .flatten()
+            .map(|entry| entry.unwrap().path())
+    };
+    let files = entries(corpus).flat_map(|folder| entries(&folder));
+    let plans = files.filter(|file| {
+        file.extension()
+            .is_some_and(|extension| extension == "json")
+    });
+    plans
+        .map(|plan| plan.strip_prefix(corpus).unwrap().display().to_string())
+        .collect()
+}
+
+#[test]
+fn findings_are_grouped_shrunk_and_saved_for_replay() {
+    let folder = empty_folder("fuzz-findings");
+    let said = run(
+        &folder,
+        "fuzz --store faulty:duplicate-sibling --seed 1 --runs 100 --format json",
+    );
+    let report: Json = serde_json::from_str(&said.stdout).unwrap();
+    assert_eq!(report["stores"].as_array().unwrap().len(), 1, "{said:?}");
+    said.expect(1, &["runs 100 ", "findings 1", "runs showed this anomaly"]);
+    let replay = "replay sibcheck-results/faulty-duplicate-sibling-seed-1/plan.json";
+    run(&folder, replay).expect(1, &["no duplicate sibling"]);
+}
+
+#[test]
+fn correct_stores_pass_changed_plans() {
+    let folder = empty_folder("fuzz-correct");
+    let stores = "--store dotted --store dynamo:3-2-2-blocking --store raft --store raft:lease";
+    run(&folder, &format!("fuzz {stores} --seed 1 --runs 256"))
+        .expect(0, &["runs 1024 ", "raft: VALID"]);
+}
+
+#[test]
+fn the_corpus_depends_on_seed_and_shard_but_not_on_threads() {
+    let folder = empty_folder("fuzz-seeds");
+    let corpus = |name: &str, options: &str| {
+        run(
+            &folder,
+            &format!("fuzz --store dotted --seed 1 --runs 200 --corpus {name} {options}"),
+        )
+        .expect(0, &[]);
+        plans(&folder.join(name))
+    };
+    let one = corpus("one", "--jobs 1");
+    assert!((10..200).contains(&one.len()), "{one:?}");
+    assert_eq!(one, corpus("three", "--jobs 3"));
+    assert!(one.is_disjoint(&corpus("shard", "--shard 2/2")));
+}
+
+#[test]
+fn a_corpus_survives_a_kill_and_a_damaged_plan() {
+    let folder = empty_folder("fuzz-kill");
+    let corpus = folder.join("sibcheck-results/corpus");
+    let mut search = sibcheck(&folder, &["fuzz", "--store", "dotted", "--seed", "1"]);
+    let mut search = search
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    while plans(&corpus).len() < 5 && search.try_wait().unwrap().is_none() {
+        thread::sleep(Duration::from_millis(10));
+    }
+    search.kill().unwrap();
+    search.wait().unwrap();
+    let saved = plans(&corpus);
+    let resumed = format!("resuming with {} plans", saved.len());
+    let said = run(&folder, "fuzz --store dotted --seed 2 --runs 300");
+    assert!(!said.stderr.contains("skipping"), "{said:?}");
+    said.expect(0, &[&resumed]);
+    assert!(plans(&corpus).is_superset(&saved));
+
+    fs::write(corpus.join(saved.first().unwrap()), "{").unwrap();
+    run(&folder, "fuzz --store dotted --seed 2 --runs 1000").expect(0, &["skipping", "line 1"]);
+    let other_bounds = run(&folder, "fuzz --store dotted --nodes 2 --runs 8");
+    assert!(
+        !other_bounds.stderr.contains("resuming"),
+        "{other_bounds:?}"
+    );
+}
+
+/// `cargo test --test all fuzz:: -- --ignored`
+#[test]
+#[ignore = "thousands of runs"]
+fn held_messages_reveal_the_late_heartbeat() {
+    let folder = empty_folder("fuzz-heartbeat");
+    run(
+        &folder,
+        "fuzz --store faulty:late-heartbeat --seed 1 --runs 50000 --first",
+    )
+    .expect(1, &["Stale read"]);
+}

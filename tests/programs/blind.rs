@@ -1,0 +1,74 @@
+//! Tests that bugs are found in programs of which sibcheck knows only the command line.
+
+use crate::support::{Said, empty_folder, have, of_each, sibcheck};
+
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+
+fn fuzz(name: &str, bin: &str, options: &str) -> Said {
+    let words = [
+        "fuzz",
+        "--bin",
+        bin,
+        "--nodes",
+        "3",
+        "--seed",
+        "1",
+        "--first",
+        "--shrink-for",
+        "0s",
+    ];
+    let words: Vec<&str> = words.into_iter().chain(options.split(' ')).collect();
+    Said::by(&mut sibcheck(
+        &empty_folder(&format!("blind-{name}")),
+        &words,
+    ))
+}
+
+fn served(store: &str) -> String {
+    format!("{} node --store {store}", env!("CARGO_BIN_EXE_sibcheck"))
+}
+
+#[test]
+fn served_bugs_are_found_with_what_is_inferred() {
+    let cases = [
+        ("merge-equal-values", "VIOLATED"),
+        ("reconcile-one-parent", "dominance"),
+        ("ack-before-durable", "inferred the fault crash"),
+        ("wall-clock-dots", "inferred the fault clock"),
+    ];
+    of_each(&cases, |(bug, words)| {
+        fuzz(
+            bug,
+            &served(&format!("faulty:{bug}")),
+            "--runs 100 --ops 100",
+        )
+        .expect(1, &[words]);
+    });
+}
+
+#[test]
+fn membership_changes_are_inferred_where_nodes_accept_them() {
+    of_each(
+        &[("dotted", false), ("dynamo", true)],
+        |(store, expected)| {
+            let said = fuzz(store, &served(store), "--runs 2 --ops 20");
+            assert!(said.stderr.contains("dialect dvv-full"), "{said:?}");
+            assert_eq!(said.stderr.contains("fault leave"), *expected, "{said:?}");
+            assert_eq!(said.stderr.contains("claim quorum"), *expected, "{said:?}");
+            assert!(matches!(said.code, Some(0 | 3)), "{said:?}");
+        },
+    );
+}
+
+#[test]
+fn a_store_in_memory_is_not_accused_of_forgetting() {
+    if have("python3") {
+        let said = fuzz(
+            "memory",
+            &format!("python3 {ROOT}/examples/nodes/python/lww_kv.py"),
+            "--runs 12 --ops 100 --claim eventual",
+        );
+        assert!(!said.stderr.contains("fault crash"), "{said:?}");
+        said.expect(0, &["VALID"]);
+    }
+}
