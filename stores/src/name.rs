@@ -298,13 +298,10 @@ impl fmt::Display for UnknownStore {
             Self::Reads(unknown) => return unknown.fmt(f),
         };
         write!(f, "there is no store {name:?}")?;
-        let similarity = |known: &String| {
-            let bug = known.trim_start_matches("faulty:");
-            strsim::jaro(name.trim_start_matches("faulty:"), bug)
-        };
-        let known = Store::all().map(|store| store.to_string());
-        let closest = known.max_by(|a, b| similarity(a).total_cmp(&similarity(b)));
-        if let Some(closest) = closest.filter(|closest| similarity(closest) > 0.7) {
+        let mut known = Store::all().map(|store| store.to_string());
+        if let Some(closest) =
+            known.find(|known| known.contains(name.trim_start_matches("faulty:")))
+        {
             write!(f, " (did you mean {closest}?)")?;
         }
         write!(f, "; `sibcheck stores` lists them")
