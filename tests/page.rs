@@ -246,24 +246,34 @@ fn a_page_shows_its_cause_is_small_and_lets_nothing_act() {
 #[test]
 fn no_label_covers_another_for_any_planted_bug() {
     let folder = folder("page-geometry");
+    let corpus = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora/plans")).unwrap();
+    let mut plans: Vec<PathBuf> = corpus.map(|entry| entry.unwrap().path()).collect();
+    plans.sort();
     let bugs = Store::all().filter(|store| store.bug().is_some());
     let mut commands: Vec<String> = bugs
-        // It takes thousands of runs; its saved plan is drawn below.
-        .filter(|store| store.to_string() != "faulty:late-heartbeat")
-        .map(|store| format!("check --store {store} --seed 1 --shrink-for 200ms"))
+        .map(|store| {
+            let shows_it = |plan: &&PathBuf| {
+                let plan: serde_json::Value =
+                    serde_json::from_slice(&fs::read(plan).unwrap()).unwrap();
+                plan["store"] == store.to_string() && plan["expect"]["verdict"] == "violated"
+            };
+            let plan = plans
+                .iter()
+                .find(shows_it)
+                .unwrap_or_else(|| panic!("{store} has no saved plan"));
+            format!(
+                "replay corpora/plans/{}",
+                plan.file_name().unwrap().display()
+            )
+        })
         .collect();
-    commands.push("replay corpora/plans/late-heartbeat-confirms-a-stale-read.json".to_owned());
     commands.extend(SHOWN.map(|shown| shown.command.to_owned()));
     commands.push("verify corpora/histories/register-read-goes-back.jsonl".to_owned());
     let mut files = Vec::new();
     for (at, command) in commands.iter().enumerate() {
         let name = format!(
             "{at}-{}",
-            command
-                .split(' ')
-                .nth(2)
-                .unwrap_or_default()
-                .replace(':', "-")
+            command.rsplit(['/', ' ']).next().unwrap_or_default()
         );
         let text = with_script(&page(&folder, &name, command), "geometry.js");
         files.push(format!("{name}.html"));

@@ -274,7 +274,7 @@ impl Placer<'_> {
     fn arrows(&mut self, labels: &[String]) -> Vec<(Event, Option<Event>)> {
         let picture = self.picture;
         // Messages that one node sends at once, and that have the same label, share their event.
-        let mut groups: BTreeMap<(TimeNs, usize, String), (usize, [bool; 2])> = BTreeMap::new();
+        let mut groups: BTreeMap<_, (usize, [bool; 2])> = BTreeMap::new();
         let mut events = Vec::new();
         for (at, (arrow, label)) in picture.arrows.iter().zip(labels).enumerate() {
             let text = match (label.as_str(), arrow.fate.name()) {
@@ -282,16 +282,20 @@ impl Placer<'_> {
                 (kind, fate) => format!("{kind}: {fate}"),
             };
             let is_first_request = |bar: &Bar| (bar.lane, bar.begin) == (arrow.from, arrow.sent);
+            // Responses have one label on their node's lane, and messages to peers one on each side.
+            let is_to_node = picture.lanes[arrow.to].is_node();
             let (group, labelled) = groups
-                .entry((arrow.sent, arrow.from, text.clone()))
+                .entry((arrow.sent, arrow.from, is_to_node, text.clone()))
                 .or_insert((at, [false; 2]));
             let sent = match picture.bars.iter().position(is_first_request) {
                 Some(bar) if text.is_empty() => (arrow.sent, Phase::Request, bar),
                 _ => (arrow.sent, Phase::Send, *group),
             };
             self.rows.add(sent);
-            let was_labelled =
-                std::mem::replace(&mut labelled[usize::from(arrow.from < arrow.to)], true);
+            let was_labelled = std::mem::replace(
+                &mut labelled[usize::from(is_to_node && arrow.from < arrow.to)],
+                true,
+            );
             if !text.is_empty() && !was_labelled {
                 self.message_label(sent, arrow, &text);
             }

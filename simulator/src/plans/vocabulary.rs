@@ -553,13 +553,11 @@ mod tests {
             let (mut drawn, mut plain) = (BTreeSet::new(), 0_u64);
             for (wild, tame) in plans(&shape, RUNS).zip(plans(&all_plain, RUNS)) {
                 // Nothing else in a plan depends on its keys and values.
-                let steps = |plan: &Plan| {
-                    let steps = plan.clients.iter().flatten();
-                    steps
-                        .map(|step| (step.think_ns, step.node, step.key))
-                        .collect::<Vec<_>>()
-                };
-                assert_eq!((steps(&wild), &wild.faults), (steps(&tame), &tame.faults));
+                let steps = wild.clients.concat().into_iter().zip(tame.clients.concat());
+                for (a, b) in steps {
+                    assert_eq!((a.think_ns, a.node, a.key), (b.think_ns, b.node, b.key));
+                }
+                assert_eq!(wild.faults, tame.faults);
                 plain += u64::from((&wild.keys, &wild.values) == (&tame.keys, &tame.values));
                 drawn.append(&mut entries(&wild));
             }
