@@ -22,7 +22,8 @@ impl Launch {
                 source,
             }
         };
-        fs::create_dir_all(&self.folder).map_err(create_error(&self.folder))?;
+        sibcheck_base::files::in_folder(&self.folder, || Ok(()))
+            .map_err(create_error(&self.folder))?;
         let folder = path::absolute(&self.folder).map_err(create_error(&self.folder))?;
         let stderr = open_for_append(&self.stderr_file).map_err(create_error(&self.stderr_file))?;
         Ok((folder, stderr))
