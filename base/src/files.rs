@@ -211,6 +211,15 @@ pub fn in_folder(folder: &Path, mut write: impl FnMut() -> io::Result<()>) -> io
     attempt()
 }
 
+/// Creates a folder and its parents, which other processes may remove meanwhile: see [`in_folder`].
+///
+/// # Errors
+///
+/// When the folder cannot be created.
+pub fn create_folder(folder: &Path) -> io::Result<()> {
+    in_folder(folder, || Ok(()))
+}
+
 /// Creates a folder. The error is `NotFound` if the folder was there, and was removed before that could be seen.
 fn make(folder: &Path) -> io::Result<()> {
     let is_in_the_way = || fs::metadata(folder).is_ok_and(|found| !found.is_dir());

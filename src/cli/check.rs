@@ -34,7 +34,7 @@ pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
 
 /// The stores of [`DEFAULT_STORES`] that the options apply to. The fully replicated ones are always checked; the others
 /// make other promises, and cannot take every cluster size or fault.
-pub(super) fn default_stores(arguments: &Arguments) -> Vec<Store> {
+fn default_stores(arguments: &Arguments) -> Vec<Store> {
     let has_claim = arguments.claim.is_some() || arguments.replica_monotonic;
     let all = DEFAULT_STORES
         .into_iter()
@@ -46,14 +46,22 @@ pub(super) fn default_stores(arguments: &Arguments) -> Vec<Store> {
     .collect()
 }
 
-fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
+/// The named stores, or else the default ones, and the bounds of the plans for each.
+pub(super) fn stores_and_shapes(
+    arguments: &Arguments,
+) -> Result<(Vec<Store>, Vec<Shape>), Failure> {
     let stores = match arguments.store.as_slice() {
-        [] => &default_stores(arguments),
-        named => named,
+        [] => default_stores(arguments),
+        named => named.to_vec(),
     };
     let shapes = stores.iter().map(|&store| shape_of_store(arguments, store));
-    let shapes: Vec<Shape> = shapes.collect::<Result<_, _>>()?;
-    runs::check(&arguments.runs, "stores", stores)?;
+    let shapes = shapes.collect::<Result<_, _>>()?;
+    Ok((stores, shapes))
+}
+
+fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
+    let (stores, shapes) = stores_and_shapes(arguments)?;
+    runs::check(&arguments.runs, "stores", &stores)?;
     can_save(&arguments.results)?;
     let seed = arguments.seed.unwrap_or_else(fresh_seed);
     let listening = listen()?;
@@ -98,7 +106,7 @@ fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
         if let Some(why) = conducted.refused {
             return Err(Failure::machine(why));
         }
-        let checked = conducted.checked(campaign, arguments);
+        let checked = conducted.checked(&campaign, arguments);
         all.push(if arguments.duration.is_some() {
             checked.runs
         } else {

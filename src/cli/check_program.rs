@@ -168,7 +168,7 @@ fn check_dialect(
     let on_one_node = usual && campaign.shape.nodes == 1 && subject.dialect().has_shared_state();
     figures.refused = conducted.refused.take();
     let may_replicate = conducted.held && on_one_node;
-    let mut checked = conducted.checked(campaign, arguments);
+    let mut checked = conducted.checked(&campaign, arguments);
     figures.replicates = may_replicate && prepared.cluster.talk_to_each_other();
     checked.program = Some(figures);
     if let Some(proof) = &mut checked.proof {

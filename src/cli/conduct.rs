@@ -92,24 +92,36 @@ impl Conducted {
     /// The results for the report, without the figures of a program.
     pub(super) fn checked<S: Subject>(
         self,
-        campaign: CampaignOn<'_, S>,
+        campaign: &CampaignOn<'_, S>,
         arguments: &Arguments,
     ) -> Checked {
-        let runs = campaign.rungs.iter().map(|rung| rung.planned).sum();
-        let store = campaign.subject.built_in();
-        let asked = store.map(|_| asked_by_name(&arguments.faults));
         Checked {
-            store,
-            shape: campaign.shape,
-            runs,
-            tally: campaign.tally,
-            elapsed: self.elapsed,
             saved_first: self.saved_first,
-            program: None,
             proof: self.proof,
-            // The rungs of a program tell which of its faults had no effect.
-            asked: asked.unwrap_or_default(),
-            limits: arguments.limits.unwrap_or_default(),
+            ..summarize(campaign, self.elapsed, arguments)
         }
+    }
+}
+
+/// The statistics of a campaign for the report, without its finding and the figures of a program.
+pub(super) fn summarize<S: Subject>(
+    campaign: &CampaignOn<'_, S>,
+    elapsed: Duration,
+    arguments: &Arguments,
+) -> Checked {
+    let store = campaign.subject.built_in();
+    let asked = store.map(|_| asked_by_name(&arguments.faults));
+    Checked {
+        store,
+        shape: campaign.shape.clone(),
+        runs: campaign.rungs.iter().map(|rung| rung.planned).sum(),
+        tally: campaign.tally.clone(),
+        elapsed,
+        saved_first: None,
+        program: None,
+        proof: None,
+        // The rungs of a program tell which of its faults had no effect.
+        asked: asked.unwrap_or_default(),
+        limits: arguments.limits.unwrap_or_default(),
     }
 }

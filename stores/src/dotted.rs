@@ -12,7 +12,7 @@ use sibcheck_clocks::{Actor, ClockError, Dot, DottedVersionVector, VectorClock};
 use super::{Key, ReadContext, SiblingStore, Siblings, StoreError, versioned::join};
 
 /// The siblings of one key under dotted version vectors.
-type Dotted<V> = Siblings<V, DottedVersionVector>;
+pub(crate) type Dotted<V> = Siblings<V, DottedVersionVector>;
 
 /// The steps of [`DottedStore`] that a planted bug may replace.
 #[derive(Clone, Copy)]

@@ -284,8 +284,8 @@ impl Mutation {
         siblings: &Siblings<V, S>,
         correct: VectorClock,
     ) -> VectorClock {
-        let last = siblings.last().map(|sibling| sibling.stamp.version());
-        match (self.step(), last) {
+        let last = self.step().and(siblings.last());
+        match (self.step(), last.map(|sibling| sibling.stamp.version())) {
             (Some(Step::ContextOmitsDot), Some(Version::Dotted(last))) if siblings.len() > 1 => {
                 let others = correct
                     .iter()

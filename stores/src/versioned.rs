@@ -24,7 +24,7 @@ pub enum ActorScheme {
 }
 
 /// The siblings of one key under vector clocks.
-type Versions<V> = Siblings<V, VectorClock>;
+pub(crate) type Versions<V> = Siblings<V, VectorClock>;
 
 /// The steps of [`VersionedStore`] that a planted bug may replace.
 #[derive(Clone, Copy)]

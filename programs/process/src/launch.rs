@@ -22,8 +22,7 @@ impl Launch {
                 source,
             }
         };
-        sibcheck_base::files::in_folder(&self.folder, || Ok(()))
-            .map_err(create_error(&self.folder))?;
+        sibcheck_base::files::create_folder(&self.folder).map_err(create_error(&self.folder))?;
         let folder = path::absolute(&self.folder).map_err(create_error(&self.folder))?;
         let stderr = open_for_append(&self.stderr_file).map_err(create_error(&self.stderr_file))?;
         Ok((folder, stderr))

@@ -25,7 +25,7 @@ use std::{
 };
 
 use sibcheck_base::{
-    files::{in_folder, remove_folder},
+    files::{create_folder, remove_folder},
     outside,
 };
 use sibcheck_campaign::{CampaignOn, RunError, Subject, add_counts, judged};
@@ -282,7 +282,7 @@ impl ProgramUnderTest {
         // The folder may be left over from a killed process, or from a run whose nodes died at startup. Nodes must not
         // find old data.
         remove_folder(&folder).map_err(|error| io_error("remove", &folder, &error))?;
-        in_folder(&folder, || Ok(())).map_err(|error| io_error("create", &folder, &error))?;
+        create_folder(&folder).map_err(|error| io_error("create", &folder, &error))?;
         let mut nodes: External<'_, W> = External::new(
             &self.program,
             schema,

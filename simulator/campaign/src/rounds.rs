@@ -285,14 +285,19 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         }
     }
 
+    /// The number of threads for a batch of runs. Runs in real time would disturb each other, so they get one.
+    pub(super) fn threads(&self, runs: usize, known: &S::Shown) -> usize {
+        if self.shape.time == Time::Real || S::was_in_real_time(known) {
+            1
+        } else {
+            self.jobs.clamp(1, runs.max(1))
+        }
+    }
+
     /// Executes tasks in parallel. Runs after a finding are skipped or cancelled.
     fn run_batch(&self, tasks: &[Task], interrupt: &Interrupt) -> Vec<TaskSlot<S>> {
         let known = self.subject.known();
-        let threads = if self.shape.time == Time::Real || S::was_in_real_time(&known) {
-            1
-        } else {
-            self.jobs.clamp(1, tasks.len().max(1))
-        };
+        let threads = self.threads(tasks.len(), &known);
         let (next, first_finding) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
         let results: Mutex<Vec<TaskSlot<S>>> = Mutex::new(tasks.iter().map(|_| None).collect());
         let work = || {

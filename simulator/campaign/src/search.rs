@@ -194,14 +194,8 @@ impl<'a, S: Subject> Search<'a, S> {
         candidates: &[Candidate],
         should_stop: &(dyn Fn() -> bool + Sync),
     ) -> Vec<Option<Explored<S>>> {
-        let CampaignOn {
-            subject,
-            shape,
-            jobs,
-            ..
-        } = &self.campaign;
+        let subject = self.campaign.subject;
         let known = subject.known();
-        let is_real_time = shape.time == Time::Real || S::was_in_real_time(&known);
         let results: Vec<_> = candidates.iter().map(|_| OnceLock::new()).collect();
         let next = AtomicUsize::new(0);
         let work = || {
@@ -214,7 +208,7 @@ impl<'a, S: Subject> Search<'a, S> {
             }
         };
         std::thread::scope(|scope| {
-            for _ in 1..if is_real_time { 1 } else { *jobs } {
+            for _ in 1..self.campaign.threads(candidates.len(), &known) {
                 scope.spawn(work);
             }
             work();

@@ -14,8 +14,8 @@ use sibcheck_reports::Report;
 
 use super::{
     Exit, Failure,
-    check::default_stores,
-    check_flags::{self, fresh_seed, jobs, shape_of_store},
+    check::stores_and_shapes,
+    check_flags::{self, fresh_seed, jobs},
     check_program::{figures, fitting, list_unchecked},
     inference::Depth,
     output,
@@ -56,7 +56,6 @@ pub(super) fn adapt(command: Command) -> Command {
 Example: sibcheck fuzz --bin 'python3 node.py' --nodes 3 --for 10m
 The faults and the claim that a program is built for are inferred, unless given.";
     command
-        .about("Search for bugs until stopped, guided by the behaviour of the nodes")
         .after_help(examples)
         .after_long_help(examples)
         .mut_arg("duration", |arg| {
@@ -131,7 +130,7 @@ impl Session<'_> {
                 break;
             }
         }
-        status.end(&targets);
+        status.print(&targets);
         Ok(targets)
     }
 }
@@ -178,12 +177,7 @@ pub(super) fn fuzz(arguments: &Arguments) -> Result<Exit, Failure> {
 
 fn fuzz_stores(session: &Session<'_>, report: &mut Report) -> Result<(), Failure> {
     let check = &session.arguments.check;
-    let stores = match check.store.as_slice() {
-        [] => &default_stores(check),
-        named => named,
-    };
-    let shapes = stores.iter().map(|store| shape_of_store(check, *store));
-    let shapes: Vec<_> = shapes.collect::<Result<_, _>>()?;
+    let (stores, shapes) = stores_and_shapes(check)?;
     let open = |at: usize| {
         let (store, shape) = (&stores[at], shapes[at].clone());
         let levels = single_level(shape.faults.clone(), shape.bursts);

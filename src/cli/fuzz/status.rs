@@ -35,12 +35,12 @@ impl Status {
         }
         if now >= self.last_line + (now / 10).clamp(FIRST_INTERVAL, Duration::from_mins(1)) {
             self.last_line = now;
-            self.end(targets);
+            self.print(targets);
         }
     }
 
     /// Prints a line.
-    pub(super) fn end<S: Subject>(&self, targets: &[Target<'_, S>]) {
+    pub(super) fn print<S: Subject>(&self, targets: &[Target<'_, S>]) {
         let counts: Vec<_> = targets.iter().map(Target::counts).collect();
         let [runs, behaviours, findings] =
             [0, 1, 2].map(|at| counts.iter().map(|counts| counts[at]).sum::<u64>());

@@ -10,7 +10,7 @@ use super::{Session, corpus::Corpus};
 use crate::cli::{
     Failure,
     check_flags::{Arguments, jobs},
-    faults::asked_by_name,
+    conduct::summarize,
     sighting::{Handling, follow_up},
 };
 
@@ -41,12 +41,10 @@ pub(super) struct Progress {
     pub(super) has_finding: bool,
 }
 
-/// The anomalies of a run, the leading one first.
+/// The anomalies of a run.
 fn causes(observed: &Observed) -> Vec<&'static str> {
-    let judged = &observed.judged.told;
-    let violations = judged.violations();
-    let all = violations.get(judged.lead()).into_iter().chain(&violations);
-    let causes = all.map(|violation| violation.anomaly.name);
+    let violations = observed.judged.told.violations();
+    let causes = violations.iter().map(|violation| violation.anomaly.name);
     causes
         .chain(observed.failure.as_ref().map(|_| NODE_FAILURE))
         .collect()
@@ -204,21 +202,10 @@ impl<'s, S: Subject> Target<'s, S> {
         arguments: &Arguments,
         program: Option<&ProgramFigures>,
     ) -> Vec<Checked> {
-        let campaign = &self.search.campaign;
-        let store = campaign.subject.built_in();
         let checked = |proof| Checked {
-            store,
-            shape: campaign.shape.clone(),
-            runs: self.search.runs(),
-            tally: campaign.tally.clone(),
-            elapsed: self.elapsed,
-            saved_first: None,
             program: program.cloned(),
             proof,
-            asked: store
-                .map(|_| asked_by_name(&arguments.faults))
-                .unwrap_or_default(),
-            limits: arguments.limits.unwrap_or_default(),
+            ..summarize(&self.search.campaign, self.elapsed, arguments)
         };
         if self.findings.is_empty() {
             return vec![checked(None)];

@@ -4,11 +4,9 @@ use sibcheck_clocks::{Actor, VectorClock};
 
 use super::steps::retain;
 use crate::{
-    Sibling, Siblings, StoreError,
-    versioned::{ClientWrite, advance, advance_entry, join},
+    Sibling, StoreError,
+    versioned::{ClientWrite, Versions, advance, advance_entry, join},
 };
-
-type Versions<V> = Siblings<V, VectorClock>;
 
 /// The entries that a pruned clock keeps.
 const MAX_ENTRIES: usize = 3;

@@ -4,11 +4,9 @@ use sibcheck_clocks::{Actor, DottedVersionVector, VectorClock};
 
 use super::steps::retain;
 use crate::{
-    Sibling, Siblings, StoreError,
-    dotted::{advance, dot_after},
+    Sibling, StoreError,
+    dotted::{Dotted, advance, dot_after},
 };
-
-type Dotted<V> = Siblings<V, DottedVersionVector>;
 
 /// The most siblings that a capped key keeps.
 const MAX_SIBLINGS: usize = 4;
