@@ -44,7 +44,7 @@ fn decode_among(stores: &[Store], data: &[u8]) -> (Store, Plan) {
     let store = *choices
         .pick(simulation::Purpose::Shape, stores)
         .expect("there are stores");
-    // Zeros give the default sizes, at which most can happen.
+    // Zero bytes give the largest sizes, so that short inputs exercise the most.
     let mut down_from =
         |max: u64| u32::try_from(max - choices.below(simulation::Purpose::Shape, max)).unwrap_or(1);
     let mut shape = Shape {
@@ -84,18 +84,17 @@ pub(super) fn run_among(stores: &[Store], data: &[u8]) {
         judged.write_history(&mut text).expect("memory takes it");
         text
     };
-    let first = history();
-    // These checks cost as much as the run.
-    if data.len().is_multiple_of(4) {
-        assert!(first == history(), "the same plan gave two different runs");
-        let (file, mut saved) = (PlanFile::new(plan, Some(store)), Vec::new());
-        file.write(&mut saved).expect("memory takes it");
-        let read = PlanFile::read(&String::from_utf8_lossy(&saved));
-        assert!(
-            read.as_ref().ok() == Some(&file),
-            "the plan was saved as another one: {read:?}"
-        );
-    }
+    assert!(
+        history() == history(),
+        "the same plan gave two different runs"
+    );
+    let (file, mut saved) = (PlanFile::new(plan, Some(store)), Vec::new());
+    file.write(&mut saved).expect("memory takes it");
+    let read = PlanFile::read(&String::from_utf8_lossy(&saved));
+    assert!(
+        read.as_ref().ok() == Some(&file),
+        "the plan was saved as another one: {read:?}"
+    );
 }
 
 #[cfg(test)]

@@ -165,6 +165,10 @@ fn stores_that_promise_less_are_judged_by_what_they_promise() {
         let (code, told) = said(&folder, &[&check[..], &brief, &faults].concat());
         let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(told.contains(expected) && told.contains(also), "{told}");
+        if code == Some(0) {
+            let checked = ["no thin air", "no lost update", "convergence"];
+            assert!(checked.iter().all(|name| told.contains(name)), "{told}");
+        }
         assert_eq!(
             code,
             Some(i32::from(expected.starts_with("violations"))),

@@ -551,13 +551,10 @@ mod tests {
                 ..shape.clone()
             };
             let (mut drawn, mut plain) = (BTreeSet::new(), 0_u64);
-            for (wild, tame) in plans(&shape, RUNS).zip(plans(&all_plain, RUNS)) {
-                // Nothing else in a plan depends on its keys and values.
-                let steps = wild.clients.concat().into_iter().zip(tame.clients.concat());
-                for (a, b) in steps {
-                    assert_eq!((a.think_ns, a.node, a.key), (b.think_ns, b.node, b.key));
-                }
-                assert_eq!(wild.faults, tame.faults);
+            for (wild, mut tame) in plans(&shape, RUNS).zip(plans(&all_plain, RUNS)) {
+                // Apart from equal values, nothing else in a plan depends on its keys and values.
+                crate::plans::equal_values::draw(&shape, &mut tame);
+                assert_eq!((&wild.clients, &wild.faults), (&tame.clients, &tame.faults));
                 plain += u64::from((&wild.keys, &wild.values) == (&tame.keys, &tame.values));
                 drawn.append(&mut entries(&wild));
             }
