@@ -53,6 +53,28 @@ fn correct_stores_pass_changed_plans() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn paths_need_not_be_unicode() {
+    use std::{ffi::OsStr, os::unix::ffi::OsStrExt};
+
+    let folder = empty_folder("fuzz-not-unicode");
+    let with_path =
+        |words: &[&str]| Said::by(sibcheck(&folder, words).arg(OsStr::from_bytes(b"caf\xe9")));
+    with_path(&["conform", "--bin", "cat"]).expect(2, &["failed to read caf"]);
+    with_path(&[
+        "fuzz",
+        "--store",
+        "dotted",
+        "--seed",
+        "1",
+        "--runs",
+        "300",
+        "--results",
+    ])
+    .expect(0, &["VALID"]);
+}
+
+#[test]
 fn the_corpus_depends_on_seed_and_shard_but_not_on_threads() {
     let folder = empty_folder("fuzz-seeds");
     let corpus = |name: &str, options: &str| {

@@ -220,7 +220,7 @@ fn run_case(program: &Program, case: &Case, number: usize, report: &mut Report) 
 
 fn read(file: &Path) -> Result<(String, Case), Failure> {
     let name = outside::path(file).to_string();
-    let words: Vec<String> = env::args().collect();
+    let words: Vec<String> = super::command_line().collect();
     let hint = bin::hint(&words, &name).map_or_else(String::new, |hint| format!("; {hint}"));
     let text = crate::text_file::read_text(file, files::Kind::Case).map_err(|error| {
         let message = format!("failed to read {name}: {error}{hint}");

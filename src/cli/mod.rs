@@ -157,12 +157,17 @@ fn become_a_node() {
     std::process::exit(126);
 }
 
+/// The command line of this process, for messages. Bytes that are not UTF-8 are replaced.
+fn command_line() -> impl Iterator<Item = String> {
+    std::env::args_os().map(|word| word.to_string_lossy().into_owned())
+}
+
 /// Parses the command line of this process, or reports the error and returns the exit code. Control
 /// characters are escaped first, because error messages quote the command line.
 fn arguments() -> Result<Arguments, Exit> {
     Arguments::try_parse().map_err(|error| {
-        let words: Vec<String> = std::env::args_os()
-            .map(|word| Outside(word.to_string_lossy()).to_string())
+        let words: Vec<String> = command_line()
+            .map(|word| Outside(word).to_string())
             .collect();
         if let Err(harmless) = Arguments::try_parse_from(&words) {
             return refuse(harmless, &words);

@@ -50,7 +50,7 @@ impl Corpus {
         let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
         let folder = root.join(format!("{name}-{id:08x}"));
         let list = || {
-            fs::create_dir_all(&folder)?;
+            files::create_folder(&folder)?;
             fs::read_dir(&folder)?
                 .map(|entry| Ok(entry?.path()))
                 .collect()

@@ -145,7 +145,7 @@ pub(super) fn fuzz(arguments: &Arguments) -> Result<Exit, Failure> {
     can_save(&check.results)?;
     let _results = IfEmpty::goes(&check.results);
     let seed = check.seed.unwrap_or_else(fresh_seed);
-    let mut words: Vec<String> = std::env::args().skip(1).collect();
+    let mut words: Vec<String> = super::command_line().skip(1).collect();
     words.extend(check.seed.is_none().then(|| format!("--seed={seed}")));
     let session = Session {
         arguments,
