@@ -42,7 +42,7 @@ pub(super) struct Inferred {
 }
 
 /// The reason for faults that need no support from a program.
-const ANY_NETWORK: &str = "real networks and machines have it";
+const ANY_NETWORK: &str = "any deployment can suffer it";
 
 /// Runs the experiments, and widens the bounds by their results.
 pub(super) fn infer(

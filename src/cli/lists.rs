@@ -55,9 +55,9 @@ pub(super) fn faults() -> String {
         list(kinds.map(FaultName::name))
     };
     format!(
-        "Faults to inject, separated by commas: {}; all (those; for dynamo also leave, for a program not \
-         client-loss); {}; or none [default: all; for a program reorder and partition]. A program starts \
-         without faults, and each fault level adds one",
+        "Faults to inject, separated by commas: {}; all (those; for a store also the following that it \
+         tolerates, for a program not client-loss); {}; or none [default: all; for a program reorder, partition \
+         and the inferred ones]. A program starts without faults, and each fault level adds one",
         names(false),
         names(true)
     )

@@ -239,7 +239,11 @@ pub(super) fn folder_of_nodes(arguments: &Arguments) -> PathBuf {
 /// If `--runs` lists numbers one by one, there must be one for each rung.
 fn enough_runs(arguments: &Arguments, shape: &Shape) -> Result<(), Failure> {
     let rungs = rungs(arguments, &arguments.faults, shape);
-    runs::check(&arguments.runs, "rungs", rungs.iter().map(|rung| rung.name))
+    runs::check(
+        &arguments.runs,
+        "fault levels",
+        rungs.iter().map(|rung| rung.name),
+    )
 }
 
 /// If `--node-names` lists names one by one, there must be one for each node.

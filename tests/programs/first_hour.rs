@@ -202,7 +202,7 @@ fn how_many_runs_and_nodes_there_are_is_said() {
     ];
     let said = sibcheck("runs", &too_many);
     assert_eq!(said.code, Some(2), "{said:?}");
-    let told = "5 numbers, and there are 3 rungs (no faults, reordering, partitions)";
+    let told = "5 numbers, and there are 3 fault levels (no faults, reordering, partitions)";
     assert!(said.stderr.contains(told), "{said:?}");
     // The result of a run depends only on its seed, not on what ended the check.
     let timed = sibcheck(

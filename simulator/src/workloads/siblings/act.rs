@@ -13,7 +13,7 @@ pub enum Act {
     /// Write a value.
     Write {
         /// The value's index in the plan. Different writers may write equal values on purpose, if the store is
-        /// in-process.
+        /// in-process or reports versions.
         value: u32,
         /// The context to pass.
         context: ContextChoice,
