@@ -11,7 +11,7 @@ use sibcheck_programs::{
 use sibcheck_simulator::{
     plans::{Shape, Time},
     simulation::FaultName,
-    with_words,
+    with_words, with_workload,
     workloads::{AnySchema, Dialect, Schema, Workload, WorkloadName, siblings},
 };
 
@@ -30,6 +30,8 @@ pub(super) struct Detected {
     program: Program,
     probes: Prober,
     storage: Storage,
+    /// The bounds of the first dialect in which the nodes followed a leader. Their timers are the same in all dialects.
+    with_leader: Option<Shape>,
     pub(super) dialects: Vec<Dialect>,
 }
 
@@ -91,6 +93,7 @@ pub(super) fn detect(
         program,
         probes,
         storage: Storage::default(),
+        with_leader: None,
         dialects,
     })
 }
@@ -131,7 +134,15 @@ pub(super) fn prepare(
     probes.set_cluster(program.names.clone(), shape.nodes);
     // The rest is measured, by requests and runs within the bounds so far.
     let vocabulary = vocabulary(arguments, probes, &mut shape, &program);
-    let (restless, clock_refused) = choose_time(arguments, probes, &mut program, &mut shape)?;
+    let earlier = detected.with_leader.as_ref().filter(|earlier| {
+        earlier.nodes == shape.nodes && with_workload!(shape.workload(), W => W::AGREES_FIRST)
+    });
+    let (restless, clock_refused) = if let Some(earlier) = earlier {
+        (shape.time, shape.period, shape.recovery) = (earlier.time, earlier.period, earlier.recovery);
+        (false, None)
+    } else {
+        choose_time(arguments, probes, &mut program, &mut shape)?
+    };
     let cluster = Prober::new(&program, Shape::NODES);
     let named = arguments
         .dialect
@@ -141,8 +152,11 @@ pub(super) fn prepare(
     subject.configure(arguments.schedule(), logging);
     if restless {
         subject.expect_real_time();
-    } else if !arguments.names_a_size() {
+    } else if !arguments.names_a_size() && earlier.is_none_or(|earlier| earlier.groups > 1) {
         size_runs(&subject, &mut shape);
+    }
+    if shape.recovery.is_some() && !restless {
+        detected.with_leader.get_or_insert_with(|| shape.clone());
     }
     let inferred = infer(
         arguments,

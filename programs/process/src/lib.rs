@@ -13,6 +13,7 @@
 //! socket or from a disk through `io_uring` arrives after [`Idle::Reached`]. Nothing is lost: the next call returns
 //! these lines, and [`Process::wait`] lets real time pass for programs that need it.
 
+mod affinity;
 mod contention;
 mod files;
 mod guardian;
@@ -25,6 +26,7 @@ mod threads;
 mod tracer;
 mod wakeups;
 
+pub use affinity::CpuPin;
 pub use files::StderrTail;
 pub use files::locate;
 pub use guardian::{GUARDIAN_COMMAND, run_guardian};

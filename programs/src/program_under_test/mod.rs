@@ -30,9 +30,9 @@ use sibcheck_base::{
 };
 use sibcheck_campaign::{CampaignOn, RunError, Subject, add_counts, judged};
 use sibcheck_checkers_core::Outcome;
-use sibcheck_process::{self as process, Leaks};
+use sibcheck_process::{self as process, CpuPin, Leaks};
 use sibcheck_simulator::{
-    plans::{Plan, Schedule, SeededChoices, Shape},
+    plans::{Plan, Schedule, SeededChoices, Shape, Time},
     runner::{self, Behaviours},
     with_words,
     workloads::{Dialect, Schema as _, Workload},
@@ -295,10 +295,12 @@ impl ProgramUnderTest {
             Purpose::Shrink => nodes.hurry(),
             Purpose::Repeat => {}
         }
+        let pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
         let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
         let history = &recorded.history;
         nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
         nodes.finish();
+        drop(pin);
         if let Some(behaviours) = &mut stats.behaviours {
             *behaviours = trace.behaviours(plan.nodes, &nodes);
         }

@@ -23,6 +23,7 @@ pub use vocabulary::{UnknownRequest, UnsupportedKind, Vocabulary};
 
 use std::{fs, time::Duration};
 
+use sibcheck_process::CpuPin;
 use sibcheck_simulator::workloads::Dialect;
 
 use super::{FailureKind, NodeNames, Program, envelope::MessageIds};
@@ -54,6 +55,8 @@ pub struct Prober {
     /// Whether the program crashes on a message without an `id`, while its dialect is not known yet.
     needs_ids: bool,
     cluster: Option<Cluster>,
+    /// The CPU to which the cluster is pinned.
+    cpu: Option<usize>,
     /// How many clusters were started.
     started: u32,
 }
@@ -74,6 +77,7 @@ impl Prober {
             misaddressed: false,
             needs_ids: false,
             cluster: None,
+            cpu: None,
             started: 0,
         }
     }
@@ -111,6 +115,9 @@ impl Prober {
         mut probe: impl FnMut(&mut Cluster) -> Result<T, ProbeError>,
     ) -> Result<T, ProbeError> {
         loop {
+            let cpu = self.cpu.filter(|_| self.cluster.is_some());
+            let pin = self.simulated.then(|| CpuPin::new(cpu)).flatten();
+            self.cpu = pin.as_ref().map(CpuPin::cpu);
             let cluster = match self.cluster.take() {
                 Some(cluster) => Ok(cluster),
                 None => self.start(),
