@@ -198,6 +198,9 @@ fn kind(path: &Path) -> Option<Kind> {
     }
 }
 
+/// Changes a plan and the program that is about to run it.
+type Adapt<'a> = &'a dyn Fn(&mut Plan, &mut Program);
+
 impl Saved {
     /// Judges the file; a plan that was made for a program is run on `program`.
     ///
@@ -206,13 +209,22 @@ impl Saved {
     /// When the file cannot be read or does not match its kind, or when a program is needed and is missing or
     /// fails.
     pub fn judge(&self, program: Option<&Program>) -> Result<Judged, CorpusError> {
+        self.judge_adapted(program, &|_, _| ())
+    }
+
+    /// Like [`Saved::judge`], but a plan for a program and that program pass through `adapt` first.
+    pub(crate) fn judge_adapted(
+        &self,
+        program: Option<&Program>,
+        adapt: Adapt<'_>,
+    ) -> Result<Judged, CorpusError> {
         match self.kind {
             Kind::Plan => {
                 let text = self.text(files::Kind::Plan)?;
                 if !text.contains("\"sibcheck_plan\"") && is_history(&self.path) {
                     return self.judge_history();
                 }
-                self.judge_plan(&text, program)
+                self.judge_plan(&text, program, adapt)
             }
             Kind::History => self.judge_history(),
             Kind::Conformance => self.judge_case(&self.text(files::Kind::Case)?),
@@ -248,10 +260,15 @@ impl Saved {
         crate::text_file::read_text(&self.path, kind).map_err(|error| self.unreadable(error))
     }
 
-    fn judge_plan(&self, text: &str, program: Option<&Program>) -> Result<Judged, CorpusError> {
+    fn judge_plan(
+        &self,
+        text: &str,
+        program: Option<&Program>,
+        adapt: Adapt<'_>,
+    ) -> Result<Judged, CorpusError> {
         let PlanFile { plan, store, .. } =
             PlanFile::read(text).map_err(|error| self.malformed(&error))?;
-        let (run, trace) = self.run(&plan, store, program)?;
+        let (run, trace) = self.run(&plan, store, program, adapt)?;
         let told = run.told;
         let judged = match &plan.expect {
             Some(expect) => {
@@ -281,6 +298,7 @@ impl Saved {
         plan: &Plan,
         store: Option<Store>,
         program: Option<&Program>,
+        adapt: Adapt<'_>,
     ) -> Result<(CheckedRun, String), CorpusError> {
         let failed = |error| CorpusError::Run {
             path: self.path.clone(),
@@ -300,8 +318,10 @@ impl Saved {
             );
             return Err(self.malformed(&what));
         };
-        let observed = ProgramUnderTest::new(program.for_plan(dialect.clone(), plan))
-            .run(plan, Purpose::Search)
+        let (mut program, mut plan) = (program.for_plan(dialect.clone(), plan), plan.clone());
+        adapt(&mut plan, &mut program);
+        let observed = ProgramUnderTest::new(program)
+            .run(&plan, Purpose::Search)
             .map_err(failed)?;
         match observed.failure {
             // A violation counts for more than a later failure of the node.

@@ -30,7 +30,10 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
         && !coverage.needs_no_messages()
         && checked.outcome() == Outcome::Valid
     {
-        caveats.push("the nodes exchanged no message through sibcheck".to_owned());
+        let tip = "--network namespaces reaches their own sockets";
+        caveats.push(format!(
+            "the nodes exchanged no message through sibcheck; {tip}"
+        ));
     }
     if shape.conditions.big_values.is_some() && tally.writes.failed > 0 {
         let refused = tally.writes.failed;

@@ -217,8 +217,8 @@ impl Checked {
             "if the nodes speak to each other by timers, those do not run in lockstep, and faults are over before any \
              fires: --time virtual, or --time real --ops {more}"
         );
-        let outside = "if the nodes replicate over sockets or files of their own, send that through stdout, or check what \
-                       reaches them: --faults pause,crash";
+        let outside = "if the nodes replicate over sockets of their own, add --network namespaces; if over files, check \
+                       what reaches them: --faults pause,crash";
         Some(match (first, time) {
             (Gap::Messages, Some(Time::Lockstep)) => format!("{outside}; {timers}"),
             (Gap::Messages, _) => outside.to_owned(),

@@ -397,6 +397,12 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             }
             let event = match self.until {
                 Some(until) => self.simulation.next_event_by(until),
+                None if self.plan.time == Time::Real && self.nodes.wall_time().is_some() => {
+                    match self.next_event_in_real_time() {
+                        None if next.at.is_some() => continue,
+                        event => event,
+                    }
+                }
                 None => self.simulation.next_event(),
             };
             let Some(event) = event else {
@@ -406,6 +412,19 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             self.handle(event);
             self.sync_with_nodes();
         }
+    }
+
+    /// Takes what is scheduled next, but nothing later, which may not be due yet. The start of a partition, for one, is no
+    /// event for the runner.
+    fn next_event_in_real_time(&mut self) -> Option<Event<N::Message>> {
+        let simulation = &mut self.simulation;
+        for packets in self.nodes.take_packets(simulation.is_fault_next()) {
+            simulation.note_packets(packets);
+        }
+        let event = simulation.next_event_by(simulation.next_time()?);
+        self.nodes
+            .cut_links(&|from, to| simulation.is_cut(from, to));
+        event
     }
 
     /// The cost of the run so far, in events. Bytes between nodes count too, since a faulty store may send ever larger

@@ -24,7 +24,7 @@ use super::{
     dialect::GivenDialect,
     faults::{asked_by_name, faults},
     format::GivenFormat,
-    lists,
+    lists, network,
     time::{GivenPeriod, GivenSpan, GivenTime},
 };
 
@@ -139,9 +139,8 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "MS", group = "program", default_value_t = 500, value_parser = clap::value_parser!(u64).range(1..=600_000))]
     pub(super) patience_ms: u64,
 
-    /// How long a node may take to respond to init, as in 30s
-    #[arg(long, value_name = "TIME", group = "program", default_value = "10s")]
-    pub(super) start_patience: humantime::Duration,
+    #[command(flatten)]
+    pub(super) network: network::Arguments,
 
     /// The node ids: the first one (n0 or n1), a prefix, or a list [default: from n0 for Maelstrom's workloads and
     /// from n1 for stores, unless the program needs the other]
@@ -267,6 +266,7 @@ impl Arguments {
         schedule.steady_for = self.steady_for.map(span);
         schedule.fault_interval = self.fault_interval.map(span);
         schedule.writes_per_key = self.writes_per_key;
+        schedule.network = self.network.kind();
         schedule
     }
 
@@ -467,6 +467,7 @@ fn nodes(arguments: &Arguments, store: Option<StoreName>) -> Result<u32, Failure
             )))
         }
         (Some(nodes), _) => Ok(nodes),
+        (None, _) if arguments.network.has_namespaces() => Ok(Shape::NODES),
         (None, Some(Claimed::Claim(Claim::Linearizable)))
             if store.is_none_or(|store| store.claim(store.nodes()) != Claim::Linearizable) =>
         {
@@ -483,7 +484,9 @@ fn nodes(arguments: &Arguments, store: Option<StoreName>) -> Result<u32, Failure
 
 /// Explains the default number of nodes, if the command line names a claim and no number.
 pub(super) fn nodes_because(arguments: &Arguments, nodes: u32) -> Option<String> {
-    let claim = arguments.claim.filter(|_| arguments.nodes.is_none())?;
+    let claim = arguments
+        .claim
+        .filter(|_| arguments.nodes.is_none() && !arguments.network.has_namespaces())?;
     Some(if nodes == 1 {
         format!("1, as --claim {claim} is tested on one node unless --nodes says otherwise")
     } else {

@@ -3,7 +3,7 @@
 use clap::Command;
 
 /// The options of `-h`, each with a description that fits one line.
-const COMMON: [(&str, &str); 10] = [
+const COMMON: [(&str, &str); 11] = [
     ("bin", "The node program to check, with its arguments"),
     ("store", "A built-in store to check (see `sibcheck stores`)"),
     (
@@ -15,6 +15,7 @@ const COMMON: [(&str, &str); 10] = [
         "faults",
         "Faults to inject, as in partition,crash; or all, none",
     ),
+    ("network", "`namespaces` for servers with their own sockets"),
     ("claim", "The consistency model, as in linearizable"),
     ("duration", "How long to check, as in 30s or 10m"),
     ("seed", "The seed of the first run [default: random]"),
@@ -74,6 +75,9 @@ const GROUPS: [(&str, &[&str]); 6] = [
 
 /// Sorts the options of a command that has those of `check`.
 pub(super) fn arrange(mut command: Command) -> Command {
+    for id in ["network", "start_patience"] {
+        command = command.mut_arg(id, |arg| arg.group("program"));
+    }
     for (order, (id, short)) in COMMON.into_iter().enumerate() {
         command = command.mut_arg(id, |arg| {
             let long = arg.get_help().cloned().unwrap_or_default();

@@ -64,7 +64,7 @@ pub(super) fn check_program(
     can_save(&arguments.results)?;
     let _results = IfEmpty::goes(&arguments.results);
     let _nodes = IfEmpty::goes(&folder_of_nodes(arguments));
-    let mut detected = detect(arguments, command_line, &listening.interrupt)?;
+    let mut detected = detect(arguments, command_line, Depth::Check, &listening.interrupt)?;
     let dialects = fitting(arguments, &detected.dialects)?;
     let mut report = Report {
         seed: arguments.seed.unwrap_or_else(check_flags::fresh_seed),

@@ -53,7 +53,8 @@ pub(super) fn conduct<S: Subject>(
     };
     let shortened = allowance
         .shrink_time_limit()
-        .filter(|_| campaign.effort == Effort::Usual || arguments.steady_for.is_some());
+        .filter(|_| campaign.effort == Effort::Usual || arguments.steady_for.is_some())
+        .filter(|_| !campaign.subject.has_long_runs());
     let handling = Handling {
         results: &arguments.results,
         shrink_for: arguments.shrink_for.map(Into::into).or(shortened),

@@ -67,7 +67,10 @@ pub(super) fn infer(
     let has_siblings = shape.workload() == WorkloadName::Siblings;
     if !is_given {
         let mut add = |fault: FaultName, holds: bool, why| {
-            if holds && (shape.nodes > 1 || !fault.needs_peers()) {
+            if holds
+                && arguments.network.kind().supports(fault)
+                && (shape.nodes > 1 || !fault.needs_peers())
+            {
                 inferred.faults.push((fault, why));
             }
         };
@@ -79,11 +82,26 @@ pub(super) fn infer(
             *known == Some(true)
         };
         let is_persistent = survives(&mut storage.is_persistent, |node| FaultKind::Stop { node })
-            || shape.recovery.is_some() && Prober::new(program, shape.nodes).survives_crashes();
+            || shape.recovery.is_some()
+                && !arguments.network.has_namespaces()
+                && Prober::new(program, shape.nodes).survives_crashes();
         add(
             FaultName::Crash,
             is_persistent,
             "a write survived a restart of all nodes",
+        );
+        // Consensus needs all of its state to be durable, or none.
+        let is_replicated_log =
+            shape.recovery.is_some() && shape.workload() == WorkloadName::Registers;
+        let is_partly_durable = is_fuzz
+            && experiments
+            && is_replicated_log
+            && !is_persistent
+            && experiments::syncs_files(subject, shape);
+        add(
+            FaultName::Crash,
+            is_partly_durable,
+            "nodes with a leader sync files",
         );
         let power_loss = |node| FaultKind::PowerLoss {
             node,

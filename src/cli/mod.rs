@@ -24,6 +24,7 @@ mod lists;
 mod maelstrom;
 mod man;
 mod merge;
+mod network;
 mod node;
 mod output;
 mod preparation;
@@ -34,6 +35,7 @@ mod results;
 mod ring;
 mod run_folder;
 mod runs;
+mod servers;
 mod shrinking;
 mod sighting;
 mod signals;
@@ -47,7 +49,10 @@ use clap::{
     error::{ContextKind, ContextValue, ErrorKind},
 };
 use sibcheck_checkers::outside::Outside;
-use sibcheck_process::{GUARD_COMMAND, GUARDIAN_COMMAND, exec_guarded, run_guardian};
+use sibcheck_process::{
+    GUARD_COMMAND, GUARDIAN_COMMAND, NAMESPACE_COMMAND, exec_guarded, run_guardian,
+    run_namespace_helper,
+};
 use sibcheck_reports::ReportContent;
 
 use format::{GivenFormat, tell_failure};
@@ -137,8 +142,8 @@ enum Color {
     Never,
 }
 
-/// Checks whether another sibcheck process started this one as a node that dies with its parent, or as the
-/// guardian of a process that runs nodes. If so, this process takes that role and never returns.
+/// Checks whether another sibcheck process started this one as a node that dies with its parent, as the
+/// guardian of a process that runs nodes, or as a helper for namespaces. If so, this process takes that role and never returns.
 fn become_a_node() {
     let mut words = std::env::args_os().skip(1);
     match words.next() {
@@ -147,6 +152,9 @@ fn become_a_node() {
             let token = words.next().unwrap_or_default();
             run_guardian(&token.to_string_lossy());
             std::process::exit(0);
+        }
+        Some(word) if word == NAMESPACE_COMMAND => {
+            std::process::exit(run_namespace_helper(&words.collect::<Vec<_>>()));
         }
         _ => return,
     }

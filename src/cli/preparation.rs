@@ -21,7 +21,8 @@ use super::{
     faults::{asked_by_name, refuse_leaving},
     inference::{Depth, Inferred, Storage, infer},
     runs,
-    tasks::with_tasks,
+    servers::{check_namespaces, fit_to_servers},
+    tasks::{add_combined_tasks, with_tasks},
 };
 
 /// A program, and the dialects in which it is to be checked.
@@ -57,9 +58,10 @@ pub(super) struct Prepared {
 pub(super) fn detect(
     arguments: &Arguments,
     command_line: &str,
+    depth: Depth,
     interrupt: &Interrupt,
 ) -> Result<Detected, Failure> {
-    let given = shape(arguments, None)?;
+    let given = fit_to_servers(arguments, shape(arguments, None)?);
     refuse_unsteady_faults(arguments)?;
     // Otherwise the dialect may ask for more nodes.
     if arguments.nodes.is_some() || given.nodes == Shape::NODES {
@@ -67,7 +69,7 @@ pub(super) fn detect(
         enough_runs(arguments, &given)?;
     }
     let mut program = Program {
-        start_patience: arguments.start_patience.into(),
+        start_patience: arguments.network.start_patience(arguments.network.kind()),
         patience: Duration::from_millis(arguments.patience_ms),
         timer_patience: Duration::from_millis(arguments.patience_ms * 25),
         guard: std::env::current_exe().ok(),
@@ -81,12 +83,24 @@ pub(super) fn detect(
         )
     };
     bin::look_up(&program)?;
+    let has_namespaces = arguments.network.has_namespaces();
+    if has_namespaces {
+        check_namespaces(arguments, &program, given.nodes)?;
+    }
     let mut probes = Prober::new(&program, given.nodes);
+    probes.use_network(arguments.network.kind());
     let dialects = if let Some(given) = &arguments.dialect {
         vec![given.dialect.clone()]
+    } else if has_namespaces {
+        // Each further dialect would take a new cluster.
+        bin::found_out(&mut probes, false, false, interrupt)?
     } else {
         let found = bin::found_out(&mut probes, true, arguments.node_names.is_none(), interrupt)?;
-        with_tasks(&mut probes, found)
+        let mut found = with_tasks(&mut probes, found);
+        if depth == Depth::Fuzz {
+            add_combined_tasks(&mut probes, &mut found);
+        }
+        found
     };
     program.names = probes.names().clone();
     Ok(Detected {
@@ -128,7 +142,8 @@ pub(super) fn prepare(
     };
     probes.speak(dialect.clone());
     let replicated = choose_cluster(arguments, probes, &mut program)?;
-    let mut shape = shape_for(arguments, dialect, replicated == Some(true))?;
+    let shape = shape_for(arguments, dialect, replicated == Some(true))?;
+    let mut shape = fit_to_servers(arguments, shape);
     enough_names(arguments, &shape)?;
     enough_runs(arguments, &shape)?;
     probes.set_cluster(program.names.clone(), shape.nodes);
@@ -137,8 +152,12 @@ pub(super) fn prepare(
     let earlier = detected.with_leader.as_ref().filter(|earlier| {
         earlier.nodes == shape.nodes && with_workload!(shape.workload(), W => W::AGREES_FIRST)
     });
-    let (restless, clock_refused) = if let Some(earlier) = earlier {
-        (shape.time, shape.period, shape.recovery) = (earlier.time, earlier.period, earlier.recovery);
+    let is_measured = !arguments.network.has_namespaces();
+    let (restless, clock_refused) = if !is_measured {
+        (false, None)
+    } else if let Some(earlier) = earlier {
+        (shape.time, shape.period, shape.recovery) =
+            (earlier.time, earlier.period, earlier.recovery);
         (false, None)
     } else {
         choose_time(arguments, probes, &mut program, &mut shape)?
@@ -152,7 +171,10 @@ pub(super) fn prepare(
     subject.configure(arguments.schedule(), logging);
     if restless {
         subject.expect_real_time();
-    } else if !arguments.names_a_size() && earlier.is_none_or(|earlier| earlier.groups > 1) {
+    } else if is_measured
+        && !arguments.names_a_size()
+        && earlier.is_none_or(|earlier| earlier.groups > 1)
+    {
         size_runs(&subject, &mut shape);
     }
     if shape.recovery.is_some() && !restless {
@@ -194,6 +216,9 @@ fn choose_cluster(
     probes: &mut Prober,
     program: &mut Program,
 ) -> Result<Option<bool>, Failure> {
+    if arguments.network.has_namespaces() {
+        return Ok(None);
+    }
     let dialect = &program.dialect;
     let nodes = shape_for(arguments, dialect, false)?.nodes;
     let has_registers = matches!(dialect, Dialect::LinKv | Dialect::Store(_));
@@ -329,7 +354,10 @@ fn vocabulary(
     shape: &mut Shape,
     program: &Program,
 ) -> Vocabulary {
-    if arguments.leave_out.is_some() || !sends_anything(&program.dialect) {
+    if arguments.leave_out.is_some()
+        || arguments.network.has_namespaces()
+        || !sends_anything(&program.dialect)
+    {
         return Vocabulary::default();
     }
     let vocabulary = trials.vocabulary(|| !program.interrupt.is_raised());

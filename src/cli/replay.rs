@@ -14,14 +14,17 @@ use sibcheck_programs::{
     program_under_test::{FirstFailure, ProgramUnderTest, Purpose},
 };
 use sibcheck_reports::{Replayed, ReportContent};
-use sibcheck_simulator::{plans::PlanFile, workloads::Dialect};
+use sibcheck_simulator::{
+    plans::{Plan, PlanFile},
+    workloads::Dialect,
+};
 
 use crate::corpus::{CorpusError, find};
 
 use super::{
     Exit, Failure, bin,
     format::GivenFormat,
-    output,
+    network, output,
     programs::Programs,
     sighting::{Handling, follow_up},
     signals::{Listening, listen},
@@ -74,9 +77,8 @@ pub(super) struct Arguments {
     )]
     results: PathBuf,
 
-    /// How long a node of the program may take to answer its init, as in 30s
-    #[arg(long, value_name = "TIME", requires = "bin", default_value = "10s")]
-    start_patience: humantime::Duration,
+    #[command(flatten)]
+    setup: network::Arguments,
 
     /// Check only a part of the cases, as in 2/3 for the second third; `sibcheck merge` combines the reports
     #[arg(
@@ -92,6 +94,16 @@ pub(super) struct Arguments {
     pub(super) format: GivenFormat,
 }
 
+impl Arguments {
+    /// Applies the options to a saved plan and to the program that runs it.
+    fn adapt(&self, plan: &mut Plan, program: &mut Program) {
+        if let Some(network) = self.setup.network {
+            *plan = plan.on_network(network);
+        }
+        program.start_patience = self.setup.start_patience(plan.network_kind());
+    }
+}
+
 /// Shrinks a plan further if it fails on the program. Returns the path of the smallest plan.
 fn shrink(
     arguments: &Arguments,
@@ -100,17 +112,18 @@ fn shrink(
     listening: &Listening,
 ) -> Result<PathBuf, Failure> {
     let read = crate::text_file::read_text(path, files::Kind::Plan).ok();
-    let Some(PlanFile { plan, .. }) = read.and_then(|text| PlanFile::read(&text).ok()) else {
+    let Some(PlanFile { mut plan, .. }) = read.and_then(|text| PlanFile::read(&text).ok()) else {
         // It is judged as it is, which tells what is wrong with it.
         return Ok(path.to_owned());
     };
     let Some(dialect) = plan.program.clone() else {
         return Ok(path.to_owned());
     };
-    let program = Program {
+    let mut program = Program {
         interrupt: listening.interrupt.clone(),
         ..program.for_plan(dialect, &plan)
     };
+    arguments.adapt(&mut plan, &mut program);
     let subject = ProgramUnderTest::new(program);
     let observed = match subject.run(&plan, Purpose::Search) {
         Ok(observed) => observed,
@@ -144,7 +157,6 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
         let program = Program {
             guard: std::env::current_exe().ok(),
             names: arguments.node_names.clone(),
-            start_patience: arguments.start_patience.into(),
             ..Program::new(argv, Dialect::Vc, folder.path().to_owned())
         };
         bin::look_up(&program)?;
@@ -179,7 +191,9 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     let here = |(number, case)| share.contains(&number).then_some(case);
     for case in (0..).zip(cases).filter_map(here) {
         // One bad file must not hide the verdicts of the others.
-        match case.judge(programs.of(&case.path)) {
+        match case.judge_adapted(programs.of(&case.path), &|plan, program| {
+            arguments.adapt(plan, program)
+        }) {
             Ok(verdict) => replayed.judged.push((case.into(), verdict)),
             Err(error) => replayed.unreadable.push((case.path, to_failure(error))),
         }

@@ -20,6 +20,7 @@ mod guardian;
 mod idle;
 mod launch;
 mod lines;
+mod namespaces;
 mod running;
 mod shims;
 mod threads;
@@ -35,6 +36,7 @@ pub use lines::{
     Limits, Line, MAX_BYTES_PER_BURST, MAX_BYTES_PER_RUN, MAX_LINE_BYTES, MAX_LINES_PER_BURST,
     MAX_LINES_PER_RUN, Storm,
 };
+pub use namespaces::{NAMESPACE_COMMAND, Namespaces, run_namespace_helper};
 pub use running::{Ended, Process, await_any, await_startup};
 pub use tracer::{Leaks, Tracing};
 

@@ -7,7 +7,6 @@ use std::{
 };
 
 use sibcheck_base::files::remove_folder;
-use sibcheck_process::{ExternalError, Process};
 use sibcheck_simulator::workloads::Workload;
 
 use super::{External, FailureKind};
@@ -34,27 +33,16 @@ impl<W: Workload> External<'_, W> {
 
     /// Backs up the folder of a node. In real time the node is paused meanwhile.
     pub(super) fn back_up_disk(&mut self, node: u32) {
-        self.pause_or_resume(node, Process::pause);
+        let is_running = self.time.is_real() && !self.members[node as usize].paused;
+        if is_running {
+            self.set_paused(node, true);
+        }
         let (folder, backup) = (self.folder_of(node), self.backup_of(node));
         if let Err(error) = remove_folder(&backup).and_then(|()| copy_all(&folder, &backup)) {
             self.fail_disk(node, "copied", &error);
         }
-        self.pause_or_resume(node, Process::resume);
-    }
-
-    /// Pauses or resumes a node that runs in real time, unless a fault has paused it.
-    fn pause_or_resume(
-        &mut self,
-        node: u32,
-        change: fn(&mut Process) -> Result<(), ExternalError>,
-    ) {
-        let member = &mut self.members[node as usize];
-        if self.time.is_real()
-            && !member.paused
-            && let Some(process) = &mut member.process
-            && let Err(error) = change(process)
-        {
-            self.fail_process(&error);
+        if is_running {
+            self.set_paused(node, false);
         }
     }
 

@@ -16,11 +16,16 @@ const MAX_LOG_BYTES: u64 = 16 << 20;
 /// How long a node may take to exit after its input was closed.
 pub(super) const GRACE: Duration = Duration::from_secs(1);
 
+/// The same for a real server.
+const SERVER_GRACE: Duration = Duration::from_secs(5);
+
 impl<W: Workload> External<'_, W> {
     /// Shuts down all nodes: closes their input, and kills those that have not exited after a grace period,
     /// with all their child processes. There is no grace period if the program is known not to exit by
     /// itself.
     pub fn finish(&mut self) {
+        // Servers take seconds to shut down, and nothing depends on it any more.
+        self.network = None;
         let graceful = self.failure.is_none() && !self.tolerated.ignores_eof();
         let mut processes: Vec<Process> = self
             .members
@@ -42,6 +47,36 @@ impl<W: Workload> External<'_, W> {
             if graceful && ended.killed {
                 self.record_no_exit(process.name());
             }
+        }
+    }
+
+    /// Shuts a node down cleanly, and kills what is left of it after a grace period.
+    pub(super) fn shut_down(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+        if let Some(mut process) = self.members[node as usize].process.take() {
+            let resumed = self.with_network(|network| network.namespaces.set_paused(node, false));
+            let mut lines = Vec::new();
+            let ended = process.stop(resumed.map_or(GRACE, |()| SERVER_GRACE), &mut lines);
+            self.with_network(|network| network.namespaces.kill(node));
+            if ended.killed {
+                self.record_no_exit(process.name());
+            }
+            self.route_output(node, &lines, true, out);
+        }
+        self.abandon_requests(node);
+    }
+
+    /// Stops or continues the processes of a node, without waiting for its output.
+    pub(super) fn set_paused(&mut self, node: u32, is_paused: bool) {
+        if self.network.is_some() {
+            self.with_network(|network| network.namespaces.set_paused(node, is_paused));
+        } else if let Some(process) = &mut self.members[node as usize].process
+            && let Err(error) = if is_paused {
+                process.pause()
+            } else {
+                process.resume()
+            }
+        {
+            self.fail_process(&error);
         }
     }
 
@@ -147,12 +182,15 @@ impl<W: Workload> External<'_, W> {
         self.members[node as usize].greeting_pending = false;
         let name = &self.names[node as usize];
         let folder = self.folder.join(name.as_str());
-        let launch = Launch {
+        let mut launch = Launch {
             tracing: self.time.simulated_mut().map(|time| time.tracing(node)),
             ..self
                 .program
                 .launch(name.as_str(), folder, self.stderr_file(node))
         };
+        if let Some(namespaces) = self.namespaces() {
+            launch = namespaces.wrap(node as usize, launch)?;
+        }
         self.members[node as usize].process = Some(Process::spawn(&launch)?);
         self.push_time(node);
         Ok(())
@@ -289,7 +327,11 @@ impl<W: Workload> External<'_, W> {
         let process = self.members[node as usize].process.take();
         self.abandon_requests(node);
         let mut process = process?;
-        process.kill();
+        match self.with_network(|network| network.namespaces.kill(node)) {
+            // The launcher exits by itself, once it has reaped the program.
+            Some(()) => process.stop(GRACE, &mut Vec::new()),
+            None => process.kill(),
+        };
         let rolled_back = match death {
             // Everything written to files survives.
             Death::Kill => Ok(None),

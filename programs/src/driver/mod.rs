@@ -20,6 +20,7 @@ mod member;
 mod message_class;
 mod names;
 mod parse;
+mod private_network;
 mod probes;
 mod program;
 mod quiescence;
@@ -57,11 +58,11 @@ use serde_json::{Value as Json, json};
 use sibcheck_base::time::nanos;
 use sibcheck_campaign::{SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS};
 use sibcheck_clocks::Actor;
-use sibcheck_process::{ExternalError, Idle, Leaks, Process, await_any, now};
+use sibcheck_process::{ExternalError, Leaks, Process, await_any, now};
 use sibcheck_simulator::{
     nodes::{Grace, Nodes, Output},
     plans::{Plan, Time},
-    simulation::{Address, Death, Nanos},
+    simulation::{Address, Death, Nanos, Packets},
     workloads::{Codec, Request, Schema as _, Topology, Workload},
 };
 use sibcheck_stores::Change;
@@ -71,6 +72,7 @@ use crate::{big_integers::to_text, services::Services};
 use envelope::MessageIds;
 use expectations::Expectations;
 use member::{Member, Starting};
+use private_network::PrivateNetwork;
 use quiescence::Quiescence;
 use storm::StormDetector;
 use time_mode::TimeMode;
@@ -97,6 +99,9 @@ pub struct External<'p, W: Workload> {
     tolerated: &'p Tolerated,
     schema: &'p W::Words,
     names: Vec<Actor>,
+    /// The network namespaces of the nodes, if they have any. It is dropped before the members, whose launchers reap their
+    /// programs.
+    network: Option<PrivateNetwork>,
     /// The nodes, in the order of their names.
     members: Vec<Member>,
     /// The number of nodes until they are started, then 0.
@@ -176,6 +181,7 @@ impl<'p, W: Workload> External<'p, W> {
             schema,
             codec: W::Speaker::new(schema, &names, plan.clients.len(), values),
             names,
+            network: None,
             members: (0..nodes).map(|_| Member::default()).collect(),
             unstarted: nodes,
             folder,
@@ -385,38 +391,25 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
     }
 
     fn stop(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
-        if let Some(mut process) = self.members[node as usize].process.take() {
-            let mut lines = Vec::new();
-            let ended = process.stop(lifecycle::GRACE, &mut lines);
-            if ended.killed {
-                self.record_no_exit(process.name());
-            }
-            self.route_output(node, &lines, true, out);
-        }
-        self.abandon_requests(node);
+        self.shut_down(node, out);
     }
 
     fn pause(&mut self, node: u32) {
         self.members[node as usize].paused = true;
-        if let Some(process) = self.members[node as usize].process.as_mut()
-            && let Err(error) = process.pause()
-        {
-            self.fail_process(&error);
-        }
+        self.set_paused(node, true);
     }
 
     fn resume(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
         self.members[node as usize].paused = false;
+        if self.time.is_real() {
+            return self.set_paused(node, false);
+        }
         self.push_time(node);
         let Some(process) = self.members[node as usize].process.as_mut() else {
             return;
         };
         let mut lines = Vec::new();
-        let result = match process.resume() {
-            Ok(()) if !self.time.is_real() => process.settle(&mut lines),
-            Ok(()) => Ok(Idle::Reached),
-            Err(error) => Err(error),
-        };
+        let result = process.resume().and_then(|()| process.settle(&mut lines));
         self.handle_output(node, &lines, result, out);
     }
 
@@ -529,6 +522,14 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             let awaited: Vec<&Process> = member::processes(&self.members).collect();
             await_any(&awaited, left);
         }
+    }
+
+    fn take_packets(&mut self, is_urgent: bool) -> Vec<Packets> {
+        self.count_packets(is_urgent)
+    }
+
+    fn cut_links(&mut self, is_cut: &dyn Fn(u32, u32) -> bool) {
+        self.update_routes(is_cut);
     }
 
     fn name(&self, node: u32) -> Actor {

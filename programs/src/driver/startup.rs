@@ -14,7 +14,7 @@ use sibcheck_simulator::{
     workloads::{Schema as _, Workload},
 };
 
-use super::{External, INITIATOR, Member, Starting, Wire};
+use super::{External, INITIATOR, Member, Starting, Wire, private_network::init_body};
 
 /// The real time between two checks of a starting node.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -91,7 +91,7 @@ impl<W: Workload> External<'_, W> {
 
     fn send_init(&mut self, node: u32) -> Result<(), ExternalError> {
         let name = &self.names[node as usize];
-        let body = json!({"type": "init", "msg_id": 1, "node_id": name, "node_ids": self.names});
+        let body = init_body(name, &self.names, self.namespaces());
         let init = json!({"src": INITIATOR, "dest": name, "body": body}).to_string();
         let member = &mut self.members[node as usize];
         let Some(process) = member.process.as_mut() else {

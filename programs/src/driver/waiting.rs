@@ -63,6 +63,9 @@ impl<W: Workload> External<'_, W> {
                 settle: Nanos::ZERO,
             });
         }
+        if let Some(network) = &mut self.network {
+            return network.next_round(self.members.iter().any(|member| member.starting.is_some()));
+        }
         if changed {
             self.quiescence = Quiescence::default();
         }

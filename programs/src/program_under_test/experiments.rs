@@ -94,6 +94,32 @@ pub fn survives(
     experiment().unwrap_or(false)
 }
 
+/// Whether a node of a store of registers writes files during an election and a write, and syncs all of them. Logs for debugging are not synced.
+pub fn syncs_files(subject: &ProgramUnderTest, shape: &Shape) -> bool {
+    let files_lost = |fault: fn(Nanos) -> FaultKind| {
+        let mut plan = one_write(shape)?;
+        let begin_ns = plan.clients[0][0].think_ns + plan.timeout_ns;
+        // Faults end with the last operation.
+        let mut again = plan.clients[0][0].clone();
+        (again.think_ns, again.act) = (begin_ns + plan.timeout_ns, registers::Act::Read.into());
+        plan.clients.push(vec![again]);
+        plan.faults = vec![Fault {
+            what: fault(begin_ns),
+            begin_ns,
+            end_ns: begin_ns + BRIEF,
+        }];
+        let attempt = subject.attempt(&plan, Purpose::Shrink, 0, &subject.known());
+        attempt.ok()?.0.judged.run.faults.first()?.unsynced
+    };
+    let first_disk = |age_ns| FaultKind::OldDisk { node: 0, age_ns };
+    let power_loss = |_| FaultKind::PowerLoss {
+        node: 0,
+        nth: None,
+        keeps_names: true,
+    };
+    files_lost(first_disk).is_some_and(|files| files > 0) && files_lost(power_loss) == Some(0)
+}
+
 /// Whether a node reads its wall clock while it handles a write.
 pub fn reads_clock(subject: &ProgramUnderTest, shape: &Shape) -> bool {
     let Some(mut plan) = one_write(shape) else {

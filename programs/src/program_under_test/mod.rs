@@ -32,7 +32,7 @@ use sibcheck_campaign::{CampaignOn, RunError, Subject, add_counts, judged};
 use sibcheck_checkers_core::Outcome;
 use sibcheck_process::{self as process, CpuPin, Leaks};
 use sibcheck_simulator::{
-    plans::{Plan, Schedule, SeededChoices, Shape, Time},
+    plans::{NetworkKind, Plan, Schedule, SeededChoices, Shape, Time},
     runner::{self, Behaviours},
     with_words,
     workloads::{Dialect, Schema as _, Workload},
@@ -290,8 +290,12 @@ impl ProgramUnderTest {
             plan,
             folder.clone(),
         );
+        if plan.network_kind() == NetworkKind::Namespaces {
+            let namespaces = self.program.create_namespaces(plan.nodes, &folder);
+            nodes.use_namespaces(namespaces.map_err(|error| RunError::Machine(error.to_string()))?);
+        }
         match purpose {
-            Purpose::Search => nodes.time_limit = self.schedule.steady_for,
+            Purpose::Search => nodes.time_limit = self.schedule.time_limit(plan),
             Purpose::Shrink => nodes.hurry(),
             Purpose::Repeat => {}
         }
@@ -378,6 +382,10 @@ impl Subject for ProgramUnderTest {
         let origin = self.command_of_run(seed, shape);
         self.schedule
             .generate(shape, &mut SeededChoices::new(seed), origin)
+    }
+
+    fn has_long_runs(&self) -> bool {
+        self.schedule.network == NetworkKind::Namespaces
     }
 
     fn next_run(&self) -> u64 {

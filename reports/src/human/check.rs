@@ -255,7 +255,9 @@ fn write_program(
             left_out => writeln!(out, "{}", row("skipped", left_out, width)),
         };
     }
-    writeln!(out, "  not exercised by this dialect")?;
+    if !program.not_exercised.is_empty() {
+        writeln!(out, "  not exercised by this dialect")?;
+    }
     for left_out in &program.not_exercised {
         writeln!(out, "{}", wrapped(left_out, "    ", "      ", width))?;
     }

@@ -6,8 +6,11 @@
 use std::{cell::Cell, collections::BTreeSet, time::Duration};
 
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
-use sibcheck_checkers_core::Invariant;
-use sibcheck_simulator::plans::{self, Plan, Position, ShrinkHints, Shrunk};
+use sibcheck_checkers_core::{Invariant, history::FaultKind as Recorded};
+use sibcheck_simulator::{
+    plans::{self, NetworkKind, Plan, Position, ShrinkHints, Shrunk, Time},
+    simulation::{FaultKind, Nanos},
+};
 
 use super::{
     MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject, budget::MIN_SHRINK_TIME,
@@ -23,6 +26,9 @@ const REPLAYS: u32 = 5;
 
 /// The time limit for replaying the failure of a node, which is replayed at least once.
 const MAX_REPLAY_TIME: Duration = Duration::from_secs(2);
+
+/// The default time limit for shrinking a plan for real servers, and for replaying the smallest one.
+const SERVER_TIME: Duration = Duration::from_secs(30);
 
 /// The first run with a finding: its claim was violated, or a node failed.
 #[derive(Debug)]
@@ -158,6 +164,9 @@ pub fn reproduce_and_shrink<S: Subject>(
             ..Reproduction::default()
         };
     }
+    if plan.network_kind() == NetworkKind::Namespaces {
+        return reproducer.on_servers(first, shrink_for.unwrap_or(SERVER_TIME), progress);
+    }
     // No run may take longer than the time left for its phase.
     let limit = shrink_for.unwrap_or(MAX_SHRINK_TIME);
     // If the finding does not occur again, shrinking would only waste time.
@@ -186,8 +195,9 @@ pub fn reproduce_and_shrink<S: Subject>(
     let (shrunk, smallest) = interrupt.within(left, || {
         reproducer.shrink((plan, observed), shrink_for, progress)
     });
-    let (reproduction, repeats) =
-        interrupt.within(min_time.max(limit / 4), || reproducer.replay(&shrunk.plan));
+    let (reproduction, repeats) = interrupt.within(min_time.max(limit / 4), || {
+        reproducer.replay(&shrunk.plan, Duration::MAX)
+    });
     Reproduction {
         smallest: reproduction
             .map(|reproduction| (shrunk.plan, reproduction))
@@ -196,6 +206,31 @@ pub fn reproduce_and_shrink<S: Subject>(
         repeats,
         notes: reproducer.notes(),
     }
+}
+
+/// The plan with each leader fault replaced by the fault of the node that it hit. Real servers elect another leader in each
+/// run, while clients keep their nodes.
+fn with_fixed_targets(plan: &Plan, observed: &Observed) -> Plan {
+    let mut plan = plan.clone();
+    for (fault, record) in plan.faults.iter_mut().zip(&observed.judged.run.faults) {
+        let FaultKind::Leader(kind) = fault.what else {
+            continue;
+        };
+        let mut recorded = observed.judged.told.faults().iter();
+        let recorded = recorded.find(|recorded| Some(Nanos(recorded.began)) == record.began);
+        let is_target = |what: &FaultKind| match (what, recorded.map(|recorded| &recorded.kind)) {
+            (FaultKind::Partition { cut, .. }, Some(Recorded::Partition(links))) => cut == links,
+            (FaultKind::Pause { node }, Some(Recorded::Pause(hit)))
+            | (FaultKind::Stop { node }, Some(Recorded::Stop(hit)))
+            | (FaultKind::Crash { node }, Some(Recorded::Crash(hit))) => node == hit,
+            _ => false,
+        };
+        let mut candidates = (0..plan.nodes).map(|node| kind.of(node, plan.nodes));
+        if let Some(fixed) = candidates.find(is_target) {
+            fault.what = fixed;
+        }
+    }
+    plan
 }
 
 /// Tries to reproduce a finding in further runs.
@@ -210,6 +245,25 @@ struct Reproducer<'a, S> {
 }
 
 impl<S: Subject> Reproducer<'_, S> {
+    /// Shrinks and replays a plan for real servers. It is not replayed first, which would take the time of several excerpts.
+    fn on_servers(
+        mut self,
+        FirstFailure { plan, observed, .. }: &FirstFailure,
+        limit: Duration,
+        progress: &mut dyn FnMut(u64, usize),
+    ) -> Reproduction {
+        let (interrupt, plan) = (self.interrupt, with_fixed_targets(plan, observed));
+        let shrink = || self.shrink((&plan, observed), Some(limit), progress);
+        let (shrunk, smallest) = interrupt.within(limit, shrink);
+        let (replayed, repeats) = self.replay(&shrunk.plan, limit / 2);
+        Reproduction {
+            smallest: replayed.map(|run| (shrunk.plan, run)).or(smallest),
+            tries: shrunk.tries,
+            repeats,
+            notes: self.notes(),
+        }
+    }
+
     /// Runs a plan, and returns the run if it reproduces the finding.
     fn run(&mut self, plan: &Plan) -> Option<Observed> {
         if self.interrupt.is_raised() {
@@ -241,15 +295,18 @@ impl<S: Subject> Reproducer<'_, S> {
         failures.chain(error).collect()
     }
 
-    /// Runs a plan several times. Returns a run that reproduces the finding, if there was one, and how often the
-    /// finding occurred, unless every run was the same.
-    fn replay(&mut self, plan: &Plan) -> (Option<Observed>, Option<Repeats>) {
+    /// Runs a plan several times, but starts no run after `limit`. Returns a run that reproduces the finding, if there was
+    /// one, and how often the finding occurred, unless every run was the same.
+    fn replay(&mut self, plan: &Plan, limit: Duration) -> (Option<Observed>, Option<Repeats>) {
         let mut reproduction: Option<Observed> = None;
         let (mut failed, mut runs, mut identical) = (0, 0, true);
         let watch = Stopwatch::start();
-        let finding = self.finding;
-        let in_time = || finding.is_worth_many_runs() || watch.elapsed() < MAX_REPLAY_TIME;
-        while runs < REPLAYS && in_time() && !self.interrupt.is_raised() {
+        let limit = if self.finding.is_worth_many_runs() {
+            limit
+        } else {
+            MAX_REPLAY_TIME
+        };
+        while runs < REPLAYS && watch.elapsed() < limit && !self.interrupt.is_raised() {
             let replayed = self.run(plan);
             if replayed.is_none() && self.interrupt.is_raised() {
                 // An interrupted run does not count.
@@ -269,7 +326,7 @@ impl<S: Subject> Reproducer<'_, S> {
             }
             reproduction = Some(replayed);
         }
-        let is_deterministic = failed == runs && identical;
+        let is_deterministic = failed == runs && identical && plan.time != Time::Real;
         (
             reproduction,
             (!is_deterministic && runs > 0).then_some(Repeats { failed, runs }),

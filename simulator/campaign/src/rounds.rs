@@ -28,6 +28,9 @@ const LEADER_LEVEL_BUDGET: Duration = Duration::from_secs(20);
 /// After this time a slow subject gets no more runs, even if it has had fewer than the minimum.
 const MAX_CAMPAIGN_TIME: Duration = Duration::from_secs(30);
 
+/// The same if each run is long. It replaces the deadline of a check, too.
+const MAX_TIME_OF_LONG_RUNS: Duration = Duration::from_mins(2);
+
 /// The maximum number of runs at a level, even if they are fast.
 const MAX_RUNS: u64 = 500;
 
@@ -150,7 +153,11 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         let watch = Stopwatch::start();
         let min_rounds = fewest_runs(self.shape.groups);
         let budget = time_budget.share_of(self.default_budget());
-        let available = time_budget.for_runs();
+        let (available, max_time) = if self.subject.has_long_runs() {
+            (MAX_TIME_OF_LONG_RUNS, MAX_TIME_OF_LONG_RUNS)
+        } else {
+            (time_budget.for_runs(), MAX_CAMPAIGN_TIME.max(budget))
+        };
         // The number of rounds, unless each level has a planned number of runs.
         let mut rounds = min_rounds;
         // The number of runs scheduled so far at each level.
@@ -167,7 +174,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                     let fitting =
                         rounds_fitting_in(available.saturating_sub(elapsed), elapsed, round);
                     batch_rounds = batch_rounds.min(fitting);
-                    if fitting == 0 || elapsed > MAX_CAMPAIGN_TIME.max(budget) {
+                    if fitting == 0 || elapsed > max_time {
                         rounds = round;
                     }
                 }
@@ -229,7 +236,10 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     fn plan_rounds(&mut self, rounds: u64) {
         for position in 0..self.rungs.len() {
             let level = &self.rungs[position];
-            let is_reduced = self.has_no_leader_faults(level) && position + 1 < self.rungs.len()
+            // Among long runs, those without faults are the short ones, and have the most contention.
+            let is_reduced = self.has_no_leader_faults(level)
+                && position + 1 < self.rungs.len()
+                && !self.subject.has_long_runs()
                 || position > 0 && self.coverage().has_nothing_to_affect(level);
             self.rungs[position].planned = if is_reduced {
                 rounds.min(REDUCED_RUNS)
@@ -255,6 +265,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         // Later rounds rely on what the first one learns about the subject.
         let max = match round {
             0 => 1,
+            _ if self.subject.has_long_runs() => 1,
             _ if S::IN_A_ROW > 1 => S::IN_A_ROW * self.jobs.max(1) as u64,
             _ => BATCH_SIZE.div_ceil(self.rungs.len().max(1)) as u64,
         };

@@ -14,7 +14,7 @@ use std::{
 use sibcheck_base::random::{mixed, stable_hash};
 use sibcheck_checkers_core::{Judged, history::Action};
 use sibcheck_simulator::{
-    plans::{Plan, Time, hold_messages, mutate},
+    plans::{Plan, Time, contest_elections, hold_messages, mutate},
     runner::Behaviours,
     simulation::{Nanos, Purpose, Random},
 };
@@ -112,6 +112,7 @@ impl<'a, S: Subject> Search<'a, S> {
         let size = match self.runs {
             // Later runs rely on what the first one learns about a program.
             0 if !S::IS_DETERMINISTIC => 1,
+            _ if self.campaign.subject.has_long_runs() => 1,
             _ if S::IS_DETERMINISTIC => S::IN_A_ROW,
             _ => BATCH_SIZE.max(2 * self.campaign.jobs) as u64,
         };
@@ -170,8 +171,11 @@ impl<'a, S: Subject> Search<'a, S> {
             _ => index(&mut random, highest).saturating_add(2).min(highest),
         };
         let mut plan = self.campaign.plan(level, seed);
-        if random.below(4) == 0 {
-            hold_messages(&mut plan, &self.campaign.level_shape(level), &mut random);
+        let shape = self.campaign.level_shape(level);
+        match random.below(4) {
+            0 => hold_messages(&mut plan, &shape, &mut random),
+            1 => contest_elections(&mut plan, &shape, &mut random),
+            _ => {}
         }
         Candidate {
             plan,

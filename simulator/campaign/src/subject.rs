@@ -41,6 +41,11 @@ pub trait Subject: Sync {
         )
     }
 
+    /// Whether each run takes many seconds, as for real servers.
+    fn has_long_runs(&self) -> bool {
+        false
+    }
+
     /// The number of the next run, for subjects that keep files of a run.
     fn next_run(&self) -> u64 {
         0

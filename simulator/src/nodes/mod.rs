@@ -22,7 +22,7 @@ use sibcheck_clocks::Actor;
 use sibcheck_stores::{Change, Load};
 
 use crate::{
-    simulation::{Address, Death, Nanos},
+    simulation::{Address, Death, Nanos, Packets},
     workloads::{Request, Siblings, Workload},
 };
 
@@ -331,6 +331,17 @@ pub trait Nodes<W: Workload = Siblings> {
     fn wall_time(&self) -> Option<Nanos> {
         None
     }
+
+    /// In real time, the packets that nodes have sent over their own sockets since they were last returned. Unless
+    /// `is_urgent`, they may be left for a later call.
+    #[doc(hidden)]
+    fn take_packets(&mut self, _is_urgent: bool) -> Vec<Packets> {
+        Vec::new()
+    }
+
+    /// In real time, applies the partitions that are active now to the nodes' own sockets.
+    #[doc(hidden)]
+    fn cut_links(&mut self, _is_cut: &dyn Fn(u32, u32) -> bool) {}
 
     /// Waits in real time until nodes produce output or the timeout has elapsed, and returns the output.
     fn listen(&mut self, _timeout: Nanos) -> Vec<(u32, Output<Self::Message>)> {

@@ -326,7 +326,7 @@ const MOST_FILE_OPERATIONS: u64 = 5;
 const MOST_DRIFT_PPM: u64 = 200_000;
 
 /// Draws a fault of this kind.
-fn fault(
+pub(super) fn fault(
     name: FaultName,
     (nodes, length): (u32, Nanos),
     shape: &Shape,

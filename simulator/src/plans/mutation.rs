@@ -3,10 +3,10 @@
 //! A correct store must pass a changed plan, too. So faults that lose data or change the members, which the generator
 //! draws within what a cluster can spare, stay as they are.
 
-use super::{Plan, Shape};
+use super::{Plan, Shape, Time, faults::shuffled, leaders::RECOVERIES_TO_START};
 use crate::{
-    choices::narrow,
-    simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, Random},
+    choices::{SeededChoices, narrow},
+    simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, PartitionShape, Random},
 };
 
 /// No fault is added to a plan with this many.
@@ -17,6 +17,9 @@ const HOLD_TIMES: [u64; 3] = [3, 6, 12];
 
 /// The share of messages that are held, in parts per million.
 const HOLD_PPM: [u32; 3] = [5_000, 20_000, 60_000];
+
+/// The share of messages that arrive twice or late in a contested election, in parts per million.
+const CONTESTED_PPM: u32 = 400_000;
 
 fn pick<'a, T>(items: &'a [T], random: &mut Random) -> Option<&'a T> {
     items.get(usize::try_from(random.below(items.len() as u64)).ok()?)
@@ -40,10 +43,16 @@ pub fn hold_messages(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     if !shape.faults.contains(&FaultName::Reorder) || shape.conditions.latency.is_some() {
         return;
     }
+    let late_ns = recovery.times(pick(&HOLD_TIMES, random).copied().unwrap_or(1));
+    hold(plan, late_ns, pick(&HOLD_PPM, random).copied().unwrap_or(0));
+}
+
+/// Delays this share of the messages between nodes by up to `late_ns`.
+fn hold(plan: &mut Plan, late_ns: Nanos, late_ppm: u32) {
     let latency = Latency::SeldomLate {
         max_ns: plan.network.node_latency.round_trip(),
-        late_ns: recovery.times(pick(&HOLD_TIMES, random).copied().unwrap_or(1)),
-        late_ppm: pick(&HOLD_PPM, random).copied().unwrap_or(0),
+        late_ns,
+        late_ppm,
     };
     let pairs = (0..plan.nodes).flat_map(|from| (0..plan.nodes).map(move |to| (from, to)));
     let links = pairs.filter(|(from, to)| from != to);
@@ -53,6 +62,85 @@ pub fn hold_messages(plan: &mut Plan, shape: &Shape, random: &mut Random) {
         begin_ns: Nanos::ZERO,
         end_ns: length(plan).times(2),
     });
+}
+
+/// Replaces the faults of a plan by contested elections, which random timeouts make rare. Again and again, two nodes are
+/// paused until both their timers have expired, and resume at the same time without hearing each other. Meanwhile the
+/// others restart, or messages arrive twice or late, as far as the bounds allow. Does nothing unless three or more nodes
+/// follow a leader, and may be paused and partitioned.
+pub fn contest_elections(plan: &mut Plan, shape: &Shape, random: &mut Random) {
+    let allows = |fault| shape.faults.contains(&fault);
+    let is_possible = plan.nodes > 2 && allows(FaultName::Pause) && allows(FaultName::Partition);
+    let Some(recovery) = shape
+        .recovery
+        .filter(|_| is_possible && plan.time != Time::Real)
+    else {
+        return;
+    };
+    let mut extras = vec![FaultName::Crash, FaultName::Duplicate, FaultName::Reorder];
+    extras.retain(|fault| allows(*fault));
+    let extra = pick(&extras, random).copied();
+    // The plan's timeouts suit its own latencies, so only these are safe.
+    let latency = plan.network.node_latency.round_trip().0 / 2;
+    let choices = &mut SeededChoices::new(random.below(u64::MAX));
+    let (mut at, end) = (recovery.times(RECOVERIES_TO_START), length(plan));
+    plan.faults.clear();
+    while at < end && plan.faults.len() < 2 * MAX_FAULTS {
+        let order = shuffled(plan.nodes, choices);
+        let (one, other, resume) = (order[0], order[1], at + recovery);
+        let heal = resume + recovery + Nanos(random.below(recovery.times(2).0));
+        let mut add = |what, begin_ns, end_ns| {
+            plan.faults.push(Fault {
+                what,
+                begin_ns,
+                end_ns,
+            });
+        };
+        for node in [one, other] {
+            add(FaultKind::Pause { node }, at, resume);
+        }
+        // A message that waits for the end of a pause could reset the timer.
+        let cut = (0..plan.nodes).flat_map(|from| [(from, one), (from, other)]);
+        let mut cut: Vec<_> = cut.filter(|(from, to)| from != to).collect();
+        cut.sort_unstable();
+        add(
+            FaultKind::Partition {
+                shape: PartitionShape::OneWay,
+                cut,
+            },
+            at,
+            resume,
+        );
+        let cut = vec![
+            (one.min(other), one.max(other)),
+            (one.max(other), one.min(other)),
+        ];
+        add(
+            FaultKind::Partition {
+                shape: PartitionShape::MajorityRing,
+                cut,
+            },
+            resume,
+            heal,
+        );
+        match extra {
+            Some(FaultName::Crash) => {
+                // Otherwise it might get writes meanwhile, and refuse both its vote.
+                add(FaultKind::Crash { node: order[2] }, at, resume);
+                let down = resume + Nanos(1) + Nanos(random.below(2 * latency));
+                add(FaultKind::Crash { node: order[2] }, down, down + Nanos(1));
+            }
+            Some(FaultName::Duplicate) => {
+                let probability_ppm = CONTESTED_PPM;
+                add(FaultKind::Duplication { probability_ppm }, resume, heal);
+            }
+            _ => {}
+        }
+        at = heal + Nanos(random.below(recovery.0));
+    }
+    if extra == Some(FaultName::Reorder) && shape.conditions.latency.is_none() {
+        hold(plan, recovery, CONTESTED_PPM);
+    }
 }
 
 /// Changes what happens in a plan from about the time `at` on, so that its run takes another course from there. New

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::{Plan, Shape, Time, faults, generate, rotation};
+use super::{NetworkKind, Plan, Shape, Time, faults, generate, rotation, servers};
 use crate::{
     choices::Choices,
     simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, PartitionShape, Purpose},
@@ -16,7 +16,7 @@ use crate::{
 const FAILOVER_TIME: Nanos = Nanos::from_millis(10_000);
 
 /// The latency of pipes on one machine. With none at all, no two requests would overlap.
-const LOCAL: Latency = Latency::Uniform {
+pub(super) const LOCAL: Latency = Latency::Uniform {
     min_ns: Nanos::from_micros(100),
     max_ns: Nanos::from_micros(500),
 };
@@ -36,6 +36,8 @@ pub struct Schedule {
     pub fault_interval: Option<Nanos>,
     /// In a steady schedule, the number of writes after which a key is replaced by a new one.
     pub writes_per_key: Option<u32>,
+    /// The network. Namespaces get the long plans of real servers, and no steady ones.
+    pub network: NetworkKind,
 }
 
 impl Schedule {
@@ -47,6 +49,9 @@ impl Schedule {
 
     /// Draws a plan. A steady one has no faults but partitions and reordering.
     pub fn generate(&self, shape: &Shape, choices: &mut impl Choices, origin: String) -> Plan {
+        if self.network == NetworkKind::Namespaces {
+            return servers::draw(shape, self.balanced, choices, origin);
+        }
         let Some(duration) = self.steady_for else {
             return generate::generate_mix(shape, self.balanced, choices, origin);
         };
@@ -78,6 +83,14 @@ impl Schedule {
         plan
     }
 
+    /// The time after which the clients of a new plan begin no further step, however much timeouts have delayed them.
+    pub fn time_limit(&self, plan: &Plan) -> Option<Nanos> {
+        match self.network {
+            NetworkKind::Namespaces => Some(plan.end_of_faults()? + plan.settle_ns),
+            NetworkKind::Simulated => self.steady_for,
+        }
+    }
+
     /// The flags of `sibcheck check` for this schedule, each after a space.
     pub fn flags(&self) -> String {
         let time = |name: &str, span: Option<Nanos>| {
@@ -90,6 +103,7 @@ impl Schedule {
             time("fault-interval", self.fault_interval),
             self.writes_per_key
                 .map(|writes| format!(" --writes-per-key {writes}")),
+            (self.network == NetworkKind::Namespaces).then(|| servers::FLAG.to_owned()),
         ];
         flags.into_iter().flatten().collect()
     }

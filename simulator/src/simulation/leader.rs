@@ -16,6 +16,9 @@ const WINDOW_PER_NODE: usize = 2;
 /// A message that a node sends within this time of receiving one counts as its reaction.
 const MAX_REACTION_TIME: Nanos = Nanos::from_millis(5);
 
+/// The size of the sliding window of packets. It spans several heartbeats of most servers.
+const PACKET_WINDOW: Nanos = Nanos::from_millis(1_000);
+
 /// The messages that a node has sent since it last received one from another node.
 #[derive(Clone, Debug, Default)]
 struct Reaction {
@@ -30,8 +33,10 @@ struct Reaction {
 pub struct Leadership {
     /// The sender and the receiver of each message, oldest first.
     window: VecDeque<(u32, u32)>,
-    /// The number of those messages that each node sent or received.
-    message_counts: Vec<u32>,
+    /// The time, link and number of packets that nodes sent over their own sockets, oldest first.
+    packets: VecDeque<(Nanos, (u32, u32), u64)>,
+    /// The number of those messages and packets that each node sent or received.
+    message_counts: Vec<u64>,
     /// The current reaction of each node.
     reactions: Vec<Reaction>,
     /// The node that took over most recently.
@@ -43,6 +48,7 @@ impl Leadership {
     pub fn new(nodes: u32) -> Self {
         Self {
             window: VecDeque::new(),
+            packets: VecDeque::new(),
             message_counts: vec![0; nodes as usize],
             reactions: vec![Reaction::default(); nodes as usize],
             last_takeover: None,
@@ -88,6 +94,18 @@ impl Leadership {
         self.window.push_back((from, to));
         self.message_counts[from as usize] += 1;
         self.message_counts[to as usize] += 1;
+    }
+
+    /// Notes that packets from one node have arrived at another since the last count. Amortized O(1).
+    pub(super) fn note_packets(&mut self, (from, to): (u32, u32), count: u64, now: Nanos) {
+        let is_old = |(at, ..): &mut (Nanos, _, _)| now.since(*at) > PACKET_WINDOW;
+        while let Some((_, (from, to), count)) = self.packets.pop_front_if(is_old) {
+            self.message_counts[from as usize] -= count;
+            self.message_counts[to as usize] -= count;
+        }
+        self.packets.push_back((now, (from, to), count));
+        self.message_counts[from as usize] += count;
+        self.message_counts[to as usize] += count;
     }
 
     /// The leader, as inferred from the messages. `None` before any message. O(nodes).

@@ -12,6 +12,7 @@ mod leader;
 mod moments;
 mod nemesis;
 mod network;
+mod packets;
 mod queue;
 mod trace;
 
@@ -23,6 +24,8 @@ pub use leader::Leadership;
 pub(crate) use moments::FaultPoint;
 pub use nemesis::{AffectedMessage, FaultRecord};
 pub use network::{Link, NetworkPlan, Traffic};
+#[doc(hidden)]
+pub use packets::Packets;
 pub use sibcheck_base::{
     disk::Disk,
     fault_name::FaultName,
@@ -314,7 +317,7 @@ impl<M: Clone> Simulation<M> {
     ) {
         let at = self.now;
         let message = AffectedMessage { at, from, to };
-        self.nemesis.attribute(epoch, message, could_cause);
+        self.nemesis.attribute(epoch, (message, 1), could_cause);
     }
 
     /// Sends a message now. The network decides whether, when and how often it arrives.

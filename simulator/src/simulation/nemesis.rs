@@ -185,11 +185,12 @@ impl Nemesis {
         (record.began, record.ended) = (None, None);
     }
 
-    /// Attributes an effect on a message to the faults that were active in `epoch` and could have caused it. O(faults).
+    /// Attributes an effect on `count` messages to the faults that were active in `epoch` and could have caused it.
+    /// O(faults).
     pub(super) fn attribute(
         &mut self,
         epoch: Epoch,
-        message: AffectedMessage,
+        (message, count): (AffectedMessage, u64),
         could_cause: impl Fn(&FaultKind) -> bool,
     ) {
         for TrackedFault {
@@ -199,7 +200,7 @@ impl Nemesis {
         } in &mut self.faults
         {
             if active.contains(&epoch) && could_cause(&fault.what) {
-                record.messages += 1;
+                record.messages += count;
                 if record.first.len() < FaultRecord::SHOWN {
                     record.first.push(message);
                 }

@@ -197,7 +197,12 @@ fn fuzz_program(
 ) -> Result<(), Failure> {
     let check = &session.arguments.check;
     let _nodes = IfEmpty::goes(&folder_of_nodes(check));
-    let mut detected = detect(check, command_line, &session.listening.interrupt)?;
+    let mut detected = detect(
+        check,
+        command_line,
+        Depth::Fuzz,
+        &session.listening.interrupt,
+    )?;
     let dialects = fitting(check, &detected.dialects)?;
     let slots: Vec<OnceCell<Prepared>> = dialects.iter().map(|_| OnceCell::new()).collect();
     let mut announced = Vec::new();

@@ -16,6 +16,8 @@ pub(super) struct Status {
     started: Stopwatch,
     last_line: Duration,
     last_new: Duration,
+    /// Whether the last line shows the latest batch.
+    is_current: bool,
 }
 
 impl Status {
@@ -24,12 +26,14 @@ impl Status {
             started,
             last_line: Duration::ZERO,
             last_new: Duration::ZERO,
+            is_current: false,
         }
     }
 
     /// Records a batch, and prints a line if one is due.
     pub(super) fn update<S: Subject>(&mut self, progress: Progress, targets: &[Target<'_, S>]) {
         let now = self.started.elapsed();
+        self.is_current = false;
         if progress.has_new_behaviour {
             self.last_new = now;
         }
@@ -39,8 +43,11 @@ impl Status {
         }
     }
 
-    /// Prints a line.
-    pub(super) fn print<S: Subject>(&self, targets: &[Target<'_, S>]) {
+    /// Prints a line, unless it would repeat the last one.
+    pub(super) fn print<S: Subject>(&mut self, targets: &[Target<'_, S>]) {
+        if std::mem::replace(&mut self.is_current, true) {
+            return;
+        }
         let counts: Vec<_> = targets.iter().map(Target::counts).collect();
         let [runs, behaviours, findings] =
             [0, 1, 2].map(|at| counts.iter().map(|counts| counts[at]).sum::<u64>());

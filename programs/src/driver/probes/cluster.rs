@@ -12,8 +12,8 @@ use std::{
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_process::{
-    ExternalError, Idle, Launch, Line, Process, Tracing, Unsettled, WaitOutcome, await_any,
-    await_startup, now,
+    ExternalError, Idle, Launch, Line, Namespaces, Process, Tracing, Unsettled, WaitOutcome,
+    await_any, await_startup, now,
 };
 use sibcheck_simulator::{
     simulation::{Leadership, NodeClock},
@@ -29,6 +29,7 @@ use crate::{
         envelope::MessageIds,
         framing::Framer,
         parse,
+        private_network::init_body,
         silence::SilenceCause,
         startup::{GREETING_TIMEOUT, INIT_TIMEOUT},
     },
@@ -75,6 +76,8 @@ struct Member {
 
 /// A probe cluster.
 pub(in crate::driver) struct Cluster {
+    /// The network namespaces of the nodes, if they have any. They are dropped before the members.
+    namespaces: Option<Namespaces>,
     names: Vec<Actor>,
     members: Vec<Member>,
     simulated: bool,
@@ -105,7 +108,7 @@ impl Cluster {
     pub(in crate::driver) fn start(
         program: &Program,
         nodes: u32,
-        folder: &Path,
+        (folder, namespaces): (&Path, Option<Namespaces>),
         simulated: bool,
         ids: MessageIds,
     ) -> Result<Self, ProbeError> {
@@ -113,7 +116,7 @@ impl Cluster {
         let mut members = Vec::new();
         for (node, name) in (0_u32..).zip(&names) {
             let stderr = folder.join(format!("{name}.stderr"));
-            let launch = Launch {
+            let mut launch = Launch {
                 tracing: simulated.then(|| Tracing {
                     seed: 0,
                     stream: node.into(),
@@ -123,6 +126,11 @@ impl Cluster {
                 }),
                 ..program.launch(name.as_str(), folder.join(name.as_str()), stderr)
             };
+            if let Some(namespaces) = &namespaces {
+                launch = namespaces
+                    .wrap(node as usize, launch)
+                    .map_err(not_started)?;
+            }
             let mut process = Process::spawn(&launch).map_err(not_started)?;
             process.set_patience(STARTUP_SLICE);
             members.push(Member {
@@ -138,6 +146,7 @@ impl Cluster {
             await_startup(processes, program.start_patience).map_err(not_started)?;
         }
         let mut cluster = Self {
+            namespaces,
             leadership: Leadership::new(nodes),
             names,
             members,
@@ -168,9 +177,7 @@ impl Cluster {
 
     fn initialise(&mut self, program: &Program) -> Result<(), ProbeError> {
         for node in 0..self.members.len() {
-            let body = json!({
-                "type": "init", "msg_id": 1, "node_id": self.names[node], "node_ids": self.names,
-            });
+            let body = init_body(&self.names[node], &self.names, self.namespaces.as_ref());
             self.send_json(
                 None,
                 node,
@@ -194,6 +201,10 @@ impl Cluster {
             && self.network.sent < MAX_STARTUP_MESSAGES
             && self.step(until)?
         {
+            if !self.simulated {
+                // Only the timeout for `init` limits the start.
+                self.begin_probe();
+            }
             while let Some(node) = self.members.iter().position(|member| member.starting)
                 && watch.elapsed()
                     < program.start_patience

@@ -24,13 +24,13 @@ pub use vocabulary::{UnknownRequest, UnsupportedKind, Vocabulary};
 use std::{fs, time::Duration};
 
 use sibcheck_process::CpuPin;
-use sibcheck_simulator::workloads::Dialect;
+use sibcheck_simulator::{plans::NetworkKind, workloads::Dialect};
 
-use super::{FailureKind, NodeNames, Program, envelope::MessageIds};
+use super::{FailureKind, NodeFailure, NodeNames, Program, envelope::MessageIds};
 use cluster::Cluster;
 use error::ProbeError;
 
-/// The response timeout in simulated time.
+/// The response timeout in simulated time, and of real servers.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The retry interval for nodes that need consensus to respond, on a simulated clock.
@@ -46,6 +46,7 @@ pub struct Prober {
     nodes: u32,
     /// Whether probes use a simulated clock, which some programs do not allow.
     simulated: bool,
+    network: NetworkKind,
     /// Whether the program was observed never to become idle.
     never_idle: bool,
     /// Whether the program was observed to busy-poll for input.
@@ -72,6 +73,7 @@ impl Prober {
             },
             nodes: nodes.max(1),
             simulated: true,
+            network: NetworkKind::Simulated,
             never_idle: false,
             is_busy_polling: false,
             misaddressed: false,
@@ -80,6 +82,12 @@ impl Prober {
             cpu: None,
             started: 0,
         }
+    }
+
+    /// Sets the network of the next probes. In namespaces they run in real time.
+    pub fn use_network(&mut self, network: NetworkKind) {
+        self.end();
+        (self.network, self.simulated) = (network, network == NetworkKind::Simulated);
     }
 
     /// Sets the dialect of the next probes.
@@ -148,7 +156,20 @@ impl Prober {
             self.started += 1;
             let folder = program.folder.join(self.started.to_string());
             let ids = MessageIds::new(&program.dialect, needs_ids);
-            Cluster::start(&program, self.nodes, &folder, self.simulated, ids)
+            let create = || program.create_namespaces(self.nodes, &folder);
+            let namespaces = (self.network == NetworkKind::Namespaces).then(create);
+            let namespaces = namespaces.transpose().map_err(|error| {
+                let failure =
+                    NodeFailure::with_message(FailureKind::Start, error.to_string(), None);
+                ProbeError::NotStarted(failure)
+            })?;
+            Cluster::start(
+                &program,
+                self.nodes,
+                (&folder, namespaces),
+                self.simulated,
+                ids,
+            )
         };
         let has_died = |started: &Result<Cluster, ProbeError>| match started {
             Err(ProbeError::NotStarted(failure)) => failure.kind() == FailureKind::Death,
@@ -169,7 +190,7 @@ impl Prober {
 
     /// The response timeout on the cluster's clock.
     fn response_timeout(&self) -> Duration {
-        if self.simulated {
+        if self.simulated || self.network == NetworkKind::Namespaces {
             RESPONSE_TIMEOUT
         } else {
             self.program.patience

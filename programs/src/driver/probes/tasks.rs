@@ -3,6 +3,7 @@
 //! Each task adds a way to read or to write. One request shows whether the program supports it; exactly-once writes
 //! take several requests to verify.
 
+use serde_json::Map;
 use sibcheck_simulator::workloads::{AnySchema, Dialect, registers::Task};
 
 use super::Prober;
@@ -51,6 +52,25 @@ impl Prober {
         self.end();
         self.remove_files();
         supported
+    }
+
+    /// Whether the program collects old versions on request. Only stores that combine transactions with regions do.
+    pub fn collects_garbage(&mut self) -> bool {
+        let body = Map::from_iter([("type".to_owned(), "mvcc_gc".into())]);
+        let (timeout, interval) = (self.response_timeout(), self.retry_interval());
+        let accepts = self.with_cluster(|cluster| {
+            for attempt in 0..ATTEMPTS {
+                let response = cluster.request(attempt % cluster.names().len(), &body, timeout)?;
+                if response.is_some_and(|body| body.get("type") == Some(&"mvcc_gc_ok".into())) {
+                    return Ok(true);
+                }
+                cluster.run_for(interval)?;
+            }
+            Ok(false)
+        });
+        self.end();
+        self.remove_files();
+        accepts.unwrap_or(false)
     }
 
     /// Whether a program that applies a duplicate write again still treats writes differently if they have a

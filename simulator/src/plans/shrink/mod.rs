@@ -15,6 +15,8 @@
 //!    everything after it;
 //! 5. make several random changes at once, moving from one failing plan to the next (`wander.rs`).
 //!
+//! Plans for real servers get excerpts of their own (`servers.rs`), and then only the second kind.
+//!
 //! After each success it starts over, and it ends when no edit helps any more. No plan is tried
 //! twice, and the result depends only on the plan and on the results of its runs.
 
@@ -22,6 +24,7 @@ mod excerpt;
 mod faults;
 mod operations;
 mod script;
+mod servers;
 mod wander;
 
 use std::{
@@ -38,7 +41,7 @@ use self::{
     script::{Script, Spacing},
     wander::Wanderer,
 };
-use super::{Plan, faults::loses_too_many_disks};
+use super::{NetworkKind, Plan, faults::loses_too_many_disks};
 
 /// The position of a step in a plan: its client, and its index among the client's steps.
 pub type Position = (usize, usize);
@@ -69,6 +72,7 @@ pub struct Shrinker {
     candidate: Option<Plan>,
     /// Digests of the plans that were proposed before.
     seen: BTreeSet<u64>,
+    stages: &'static [Stage],
     stage: usize,
     edits: Vec<Edit>,
     /// The next edit to try.
@@ -86,6 +90,7 @@ enum Edit {
     Suspects(usize, Option<Spacing>),
     /// Keep the excerpt that this seed selects.
     Excerpt(u64),
+    ServerExcerpt(servers::Excerpt),
     /// Remove the faults that affected nothing.
     DropIdle,
     Operations(OperationEdit),
@@ -97,8 +102,23 @@ enum Edit {
     Steady(u64, Option<usize>),
 }
 
+/// Lists the edits of one kind.
+type Stage = fn(&Shrinker) -> Vec<Edit>;
+
+/// The stages for real servers. Other edits squeeze time, or need hundreds of tries.
+const SERVER_STAGES: [Stage; 3] = [
+    |_| all(servers::excerpts(), Edit::ServerExcerpt),
+    |shrinker| all(faults::cuts(&shrinker.script), Edit::Faults),
+    |shrinker| {
+        if shrinker.best.operations() > FEW {
+            return Vec::new();
+        }
+        all(operations::cuts(&shrinker.script), Edit::Operations)
+    },
+];
+
 /// The stages, the most promising first.
-const STAGES: [fn(&Shrinker) -> Vec<Edit>; 12] = [
+const STAGES: [Stage; 12] = [
     |shrinker| {
         let suspects = 0..shrinker.sighting.suspects.len();
         let ways = [None, Some(Spacing::ALL[0]), Some(Spacing::ALL[1])];
@@ -180,6 +200,11 @@ impl Edit {
             Self::Excerpt(seed) => {
                 excerpt::excerpt(&mut edited, shrinker.sighting.suspects.first()?, seed)?;
             }
+            Self::ServerExcerpt(excerpt) => {
+                // The second set has the sources of contexts, too.
+                let suspects = &shrinker.sighting.suspects;
+                excerpt.apply(&mut edited, suspects.get(1).or(suspects.first())?)?;
+            }
             Self::DropIdle => {
                 let mut position = 0;
                 edited.plan.faults.retain(|_| {
@@ -232,6 +257,10 @@ impl Shrinker {
             sighting: sighting.clone(),
             candidate: None,
             seen: BTreeSet::from([digest(&failing)]),
+            stages: match failing.network_kind() {
+                NetworkKind::Simulated => &STAGES,
+                NetworkKind::Namespaces => &SERVER_STAGES,
+            },
             stage: 0,
             edits: Vec::new(),
             next: 0,
@@ -240,7 +269,7 @@ impl Shrinker {
             wandered: 0,
             best: failing,
         };
-        shrinker.edits = STAGES[0](&shrinker);
+        shrinker.begin();
         shrinker
     }
 
@@ -257,7 +286,7 @@ impl Shrinker {
     /// Proposes the next smaller plan, or `None` when nothing is left to try.
     pub fn propose(&mut self) -> Option<&Plan> {
         self.candidate = None;
-        while self.stage < STAGES.len() {
+        while self.stage < self.stages.len() {
             if let Some(edit) = self.edits.get(self.next) {
                 self.next += 1;
                 if let Some(edited) = edit.apply(self)
@@ -268,12 +297,15 @@ impl Shrinker {
                 continue;
             }
             self.stage += 1;
-            if self.stage == STAGES.len() && self.improved {
+            if self.stage == self.stages.len() && self.improved {
                 self.begin();
-            } else if let Some(edits) = STAGES.get(self.stage) {
+            } else if let Some(edits) = self.stages.get(self.stage) {
                 self.edits = edits(self);
                 self.next = 0;
             }
+        }
+        if self.best.network_kind() == NetworkKind::Namespaces {
+            return None;
         }
         let mut repetitions = 0;
         while self.wandered < patience(self.best.operations()) && repetitions < MOST_REPETITIONS {
@@ -294,11 +326,11 @@ impl Shrinker {
         };
         self.script = Script::new(&plan, sighting);
         self.sighting.clone_from(sighting);
-        if self.stage < STAGES.len() {
+        if self.stage < self.stages.len() {
             self.best = plan;
             self.improved = true;
             // The positions have shifted, so continue near the same place in the new list.
-            self.edits = STAGES[self.stage](self);
+            self.edits = self.stages[self.stage](self);
             self.next = self.next.saturating_sub(1);
         } else if plan.size() < self.best.size() {
             self.best = plan;
@@ -310,7 +342,7 @@ impl Shrinker {
     /// Starts over with the first edits on the current plan.
     fn begin(&mut self) {
         self.stage = 0;
-        self.edits = STAGES[0](self);
+        self.edits = self.stages[0](self);
         self.next = 0;
         self.improved = false;
     }

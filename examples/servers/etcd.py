@@ -1,0 +1,51 @@
+#!/usr/bin/env python3
+"""etcd as linearizable registers. With --serializable-reads, each member reads from its own state."""
+
+import base64
+import json
+import sys
+
+import shim
+
+
+def encode(value):
+    return base64.b64encode(json.dumps(value).encode()).decode()
+
+
+class Etcd(shim.Shim):
+    def start(self):
+        clients, peers = f"http://{self.address}:2379", f"http://{self.address}:2380"
+        cluster = ",".join(f"{name}=http://{address}:2380" for name, address in self.addresses.items())
+        self.spawn(
+            "etcd", f"--name={self.name}", "--data-dir=data", f"--initial-cluster={cluster}",
+            f"--listen-client-urls={clients}", f"--advertise-client-urls={clients}",
+            f"--listen-peer-urls={peers}", f"--initial-advertise-peer-urls={peers}",
+            "--heartbeat-interval=50", "--election-timeout=500", "--logger=zap", "--log-level=warn",
+        )
+
+    def ready(self):
+        return self.call("range", key=encode("ready"))
+
+    def call(self, method, **body):
+        status, response = shim.request(self.address, 2379, "POST", "/v3/kv/" + method, body)
+        if status != 200:
+            raise shim.Error(shim.UNKNOWN, response["message"])
+        return response
+
+    def on_read(self, body):
+        found = self.call("range", key=encode(body["key"]), serializable="--serializable-reads" in sys.argv)
+        if not found.get("kvs"):
+            raise shim.Error(shim.ABSENT)
+        return {"value": json.loads(base64.b64decode(found["kvs"][0]["value"]))}
+
+    def on_write(self, body):
+        self.call("put", key=encode(body["key"]), value=encode(body["value"]))
+
+    def on_cas(self, body):
+        compare = {"key": encode(body["key"]), "target": "VALUE", "value": encode(body["from"])}
+        put = {"requestPut": {"key": encode(body["key"]), "value": encode(body["to"])}}
+        if not self.call("txn", compare=[compare], success=[put]).get("succeeded"):
+            raise shim.Error(shim.MISMATCH)
+
+
+Etcd().run()

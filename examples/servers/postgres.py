@@ -1,0 +1,73 @@
+#!/usr/bin/env python3
+"""PostgreSQL with transactions on lists. The first node is the primary, and the others are streaming replicas.
+
+Transactions are serializable, or with --repeatable-read at that level. With --replica-reads, those that only read run
+at the node's own server.
+"""
+
+import glob
+import json
+import os
+import struct
+import subprocess
+import sys
+
+import shim
+
+LEVEL = "repeatable read" if "--repeatable-read" in sys.argv else "serializable"
+APPEND = "insert into lists values ({}, array[{}]) on conflict (key) do update set list = lists.list || excluded.list"
+STARTUP = struct.pack("!i", 3 << 16) + b"user\0postgres\0\0"
+
+
+def tool(name):
+    return shim.find(name, *sorted(glob.glob("/usr/lib/postgresql/*/bin"), reverse=True))
+
+
+def exchange(stream, kind, payload):
+    """Sends a message of the frontend protocol, and returns the JSON in the only column of the last row."""
+    stream.write(kind + struct.pack("!i", len(payload) + 4) + payload)
+    stream.flush()
+    value = None
+    while kind != b"Z":
+        kind, length = struct.unpack("!ci", stream.read(5))
+        data = stream.read(length - 4)
+        if kind == b"E":  # the states 40… are rollbacks; after others the transaction may have committed
+            raise shim.Error(shim.CONFLICT if b"\0C40" in data else shim.UNKNOWN, data.decode().replace("\0", " "))
+        value = json.loads(data[6:]) if kind == b"D" else value
+    return value
+
+
+def run(address, *statements):
+    with shim.connect(address, 5432) as stream:
+        exchange(stream, b"", STARTUP)
+        return [exchange(stream, b"Q", statement.encode() + b"\0") for statement in statements]
+
+
+class Postgres(shim.Shim):
+    def start(self):
+        if self.address == self.first and not os.path.exists("data"):
+            subprocess.run([tool("initdb"), "-U", "postgres", "--no-sync", "data"], stdout=sys.stderr, check=True)
+            with open("data/pg_hba.conf", "w") as rules:
+                rules.write("host all all all trust\nhost replication all all trust\n")
+        while not os.path.exists("data"):  # until the primary is up
+            subprocess.run([tool("pg_basebackup"), "-h", self.first, "-U", "postgres", "-NR", "-c", "fast", "-D", "data"])
+        settings = ["listen_addresses=*", "unix_socket_directories=", "dynamic_shared_memory_type=mmap", "deadlock_timeout=20ms"]
+        self.spawn(tool("postgres"), "-D", "data", *("--" + setting for setting in settings))
+
+    def ready(self):
+        create = "create table if not exists lists (key bigint primary key, list bigint[])"
+        return run(self.address, create if self.address == self.first else "select from lists where false")
+
+    def on_txn(self, body):
+        if any(kind == "w" for kind, _, _ in body["txn"]):
+            raise shim.Error(shim.NOT_SUPPORTED, "keys hold lists")
+        read = "select to_json(list) from lists where key = {}"
+        statements = [read.format(int(k)) if f == "r" else APPEND.format(int(k), int(v)) for f, k, v in body["txn"]]
+        is_local = "--replica-reads" in sys.argv and all(kind == "r" for kind, _, _ in body["txn"])
+        # A replica offers no more than repeatable read.
+        address, level = (self.address, "repeatable read") if is_local else (self.first, LEVEL)
+        results = run(address, f"begin isolation level {level}", *statements, "commit")[1:]
+        return {"txn": [[f, k, result if f == "r" else v] for (f, k, v), result in zip(body["txn"], results)]}
+
+
+Postgres().run()

@@ -1,0 +1,223 @@
+//! The network of a cluster: a network namespace for each node, and a veth pair between every two nodes.
+//!
+//! A node has a host route to each peer and no other route, and every device ends in the cluster, so no packet can leave.
+//! To cut a link, the sender's route is pointed at a gateway whose MAC address nobody has. The sender sees no error and
+//! its counter still counts, but the receiver discards the frames.
+
+use std::{
+    fs::File,
+    io::{self, Read, Seek},
+    net::Ipv4Addr,
+    os::fd::AsRawFd,
+};
+
+use netlink_packet_core::{
+    NLM_F_ACK, NLM_F_CREATE, NLM_F_REPLACE, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload,
+};
+use netlink_packet_route::{
+    AddressFamily, RouteNetlinkMessage as Request,
+    address::{AddressAttribute, AddressMessage},
+    link::{
+        AfSpecInet6, AfSpecUnspec, In6AddrGenMode, InfoData, InfoKind, InfoVeth, LinkAttribute,
+        LinkFlags, LinkInfo, LinkMessage,
+    },
+    neighbour::{NeighbourAddress, NeighbourAttribute, NeighbourMessage, NeighbourState},
+    route::{
+        RouteAddress, RouteAttribute, RouteFlags, RouteHeader, RouteMessage, RouteProtocol,
+        RouteScope, RouteType,
+    },
+};
+use netlink_sys::{Socket, SocketAddr, protocols::NETLINK_ROUTE};
+use nix::sched::{CloneFlags, unshare};
+
+use super::address_of;
+
+/// The position of a node that does not exist. It is the gateway of cut links.
+const NOBODY: u8 = 253;
+
+/// The index of the loopback device.
+const LOOPBACK: u32 = 1;
+
+/// The index of the device that leads to the first node. The kernel may have put tunnel devices before it.
+const FIRST_LINK: u32 = 100;
+
+/// The column of `/proc/net/dev` with the packets sent, counted after the device's name.
+const PACKETS_SENT_COLUMN: usize = 9;
+
+/// The network namespace of one node.
+pub(super) struct Host {
+    position: u8,
+    pub(super) namespace: File,
+    /// A socket and a file of `/proc` stay in the namespace in which they were opened.
+    netlink: Socket,
+    statistics: File,
+}
+
+/// Creates the namespaces of a cluster and all links between them. Leaves this thread in an empty namespace.
+pub(super) fn create(nodes: u8) -> io::Result<Vec<Host>> {
+    let hosts = (0..nodes).map(Host::create);
+    let hosts = hosts.collect::<io::Result<Vec<_>>>()?;
+    unshare(CloneFlags::CLONE_NEWNET)?;
+    for (at, host) in hosts.iter().enumerate() {
+        for peer in &hosts[..at] {
+            host.connect(peer).map_err(|error| {
+                let remedy = "the kernel needs the module veth: sudo modprobe veth";
+                io::Error::other(format!("cannot create a link: {error}; {remedy}"))
+            })?;
+            host.configure(peer.position)?;
+            peer.configure(host.position)?;
+        }
+    }
+    Ok(hosts)
+}
+
+fn device_index(peer: u8) -> u32 {
+    FIRST_LINK + u32::from(peer)
+}
+
+fn device_name(peer: u8) -> String {
+    format!("peer{}", peer + 1)
+}
+
+fn mac_address(node: u8) -> Vec<u8> {
+    vec![2, 0, 0, 0, 0, node + 1]
+}
+
+fn link(index: u32, attributes: Vec<LinkAttribute>) -> LinkMessage {
+    let mut message = LinkMessage::default();
+    (message.header.index, message.attributes) = (index, attributes);
+    message
+}
+
+impl Host {
+    fn create(position: u8) -> io::Result<Self> {
+        unshare(CloneFlags::CLONE_NEWNET)?;
+        let netlink = Socket::new(NETLINK_ROUTE)?;
+        netlink.connect(&SocketAddr::new(0, 0))?;
+        let host = Self {
+            position,
+            namespace: File::open("/proc/self/ns/net")?,
+            netlink,
+            statistics: File::open("/proc/self/net/dev")?,
+        };
+        host.bring_up(LOOPBACK)?;
+        Ok(host)
+    }
+
+    const fn address(&self) -> Ipv4Addr {
+        address_of(self.position)
+    }
+
+    /// Creates the veth pair between this node and a peer.
+    fn connect(&self, peer: &Self) -> io::Result<()> {
+        let end = |at: &Self, to: &Self| {
+            let attributes = vec![
+                LinkAttribute::IfName(device_name(to.position)),
+                LinkAttribute::Address(mac_address(at.position)),
+            ];
+            link(device_index(to.position), attributes)
+        };
+        let (mut near, mut far) = (end(self, peer), end(peer, self));
+        let namespace = LinkAttribute::NetNsFd(peer.namespace.as_raw_fd());
+        far.attributes.push(namespace);
+        near.attributes.push(LinkAttribute::LinkInfo(vec![
+            LinkInfo::Kind(InfoKind::Veth),
+            LinkInfo::Data(InfoData::Veth(InfoVeth::Peer(far))),
+        ]));
+        self.call(Request::NewLink(near), NLM_F_CREATE)
+    }
+
+    /// Sets up this node's end of the link to a peer. With static neighbours and without IPv6, the kernel sends no packets
+    /// of its own.
+    fn configure(&self, peer: u8) -> io::Result<()> {
+        let index = device_index(peer);
+        let no_ipv6 = AfSpecUnspec::Inet6(vec![AfSpecInet6::AddrGenMode(In6AddrGenMode::None)]);
+        let no_ipv6 = link(index, vec![LinkAttribute::AfSpecUnspec(vec![no_ipv6])]);
+        // This fails if the kernel has no IPv6 at all.
+        let _ = self.call(Request::SetLink(no_ipv6), 0);
+        self.bring_up(index)?;
+        for neighbour in [peer, NOBODY] {
+            let mut message = NeighbourMessage::default();
+            message.header.family = AddressFamily::Inet;
+            message.header.ifindex = index;
+            message.header.state = NeighbourState::Permanent;
+            message.attributes = vec![
+                NeighbourAttribute::Destination(NeighbourAddress::Inet(address_of(neighbour))),
+                NeighbourAttribute::LinkLayerAddress(mac_address(neighbour)),
+            ];
+            self.call(Request::NewNeighbour(message), NLM_F_CREATE)?;
+        }
+        self.route(peer, false)
+    }
+
+    /// Enables a device, and gives it the node's address.
+    fn bring_up(&self, index: u32) -> io::Result<()> {
+        let mut up = link(index, Vec::new());
+        (up.header.flags, up.header.change_mask) = (LinkFlags::Up, LinkFlags::Up);
+        self.call(Request::SetLink(up), 0)?;
+        let mut address = AddressMessage::default();
+        address.header.family = AddressFamily::Inet;
+        address.header.prefix_len = 32;
+        address.header.index = index;
+        address.attributes = vec![AddressAttribute::Local(self.address().into())];
+        self.call(Request::NewAddress(address), NLM_F_CREATE)
+    }
+
+    /// Sets the route to a peer.
+    pub(super) fn route(&self, peer: u8, is_cut: bool) -> io::Result<()> {
+        let mut route = RouteMessage::default();
+        route.header = RouteHeader {
+            address_family: AddressFamily::Inet,
+            destination_prefix_length: 32,
+            table: RouteHeader::RT_TABLE_MAIN,
+            protocol: RouteProtocol::Static,
+            scope: RouteScope::Link,
+            kind: RouteType::Unicast,
+            ..RouteHeader::default()
+        };
+        route.attributes = vec![
+            RouteAttribute::Destination(RouteAddress::Inet(address_of(peer))),
+            RouteAttribute::PrefSource(RouteAddress::Inet(self.address())),
+            RouteAttribute::Oif(device_index(peer)),
+        ];
+        if is_cut {
+            (route.header.scope, route.header.flags) = (RouteScope::Universe, RouteFlags::Onlink);
+            let gateway = RouteAddress::Inet(address_of(NOBODY));
+            route.attributes.push(RouteAttribute::Gateway(gateway));
+        }
+        self.call(Request::NewRoute(route), NLM_F_CREATE | NLM_F_REPLACE)
+    }
+
+    /// The number of packets that this node has sent to each of the nodes.
+    pub(super) fn packets_sent(&self, nodes: u8) -> io::Result<Vec<u64>> {
+        let (mut file, mut text) = (&self.statistics, String::new());
+        file.rewind()?;
+        file.read_to_string(&mut text)?;
+        let count = |peer| {
+            let label = device_name(peer) + ":";
+            let mut rows = text.lines();
+            let row = rows.find_map(|row| row.trim_start().strip_prefix(&label))?;
+            row.split_whitespace()
+                .nth(PACKETS_SENT_COLUMN)?
+                .parse()
+                .ok()
+        };
+        Ok((0..nodes).map(|peer| count(peer).unwrap_or(0)).collect())
+    }
+
+    /// Sends a request to the kernel, and waits for its acknowledgement.
+    fn call(&self, request: Request, flags: u16) -> io::Result<()> {
+        let mut message = NetlinkMessage::from(request);
+        message.header.flags = NLM_F_REQUEST | NLM_F_ACK | flags;
+        message.finalize();
+        let mut bytes = vec![0; message.buffer_len()];
+        message.serialize(&mut bytes);
+        self.netlink.send(&bytes, 0)?;
+        let (bytes, _) = self.netlink.recv_from_full()?;
+        let response = NetlinkMessage::<Request>::deserialize(&bytes).map_err(io::Error::other)?;
+        match response.payload {
+            NetlinkPayload::Error(error) if error.code.is_some() => Err(error.to_io()),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! Runs in which each node has a network namespace: faults act on its routes and on all its processes.
+
+use std::{
+    io,
+    path::Path,
+    time::{Duration, Instant},
+};
+
+use serde_json::{Value as Json, json};
+use sibcheck_clocks::Actor;
+use sibcheck_process::{Namespaces, now};
+use sibcheck_simulator::{
+    nodes::Grace,
+    simulation::{Nanos, Packets},
+    workloads::Workload,
+};
+
+use super::{External, FailureKind, Program, Wire};
+
+/// How often packets are counted, besides whenever a fault begins or ends.
+const COUNT_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How long final reads are repeated while they differ or fail. TCP alone may stay silent for as long as a link was cut.
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The pause between two rounds of final reads.
+const ROUND: Nanos = Nanos::from_millis(500);
+
+/// The namespaces of a run, and the state of their links. Links are at the index sender × nodes + receiver.
+pub(super) struct PrivateNetwork {
+    pub(super) namespaces: Namespaces,
+    cut: Vec<bool>,
+    packets_sent: Vec<u64>,
+    counted_at: Option<Instant>,
+    /// When the final reads first differed.
+    diverged_at: Option<Instant>,
+}
+
+impl Program {
+    /// Creates the namespaces for a cluster whose files are in `folder`.
+    ///
+    /// # Errors
+    ///
+    /// When the system does not allow it. The message has the remedy.
+    pub fn create_namespaces(&self, nodes: u32, folder: &Path) -> io::Result<Namespaces> {
+        let names = (0..nodes).map(|node| self.names.of(node).to_string());
+        Namespaces::create(self.guard.as_deref(), names.collect(), folder)
+    }
+}
+
+/// The body of a node's `init`.
+pub(super) fn init_body(name: &Actor, names: &[Actor], namespaces: Option<&Namespaces>) -> Json {
+    let mut body = json!({"type": "init", "msg_id": 1, "node_id": name, "node_ids": names});
+    if let Some(namespaces) = namespaces {
+        let addresses = namespaces.addresses();
+        let addresses = addresses.map(|(name, address)| (name, address.to_string()));
+        body["addresses"] = addresses.collect();
+    }
+    body
+}
+
+impl PrivateNetwork {
+    /// The time until the next round of final reads; `None` when the nodes have had enough.
+    pub(super) fn next_round(&mut self, is_restarting: bool) -> Option<Grace<Wire>> {
+        if is_restarting {
+            self.diverged_at = None;
+        }
+        let diverged_at = *self.diverged_at.get_or_insert_with(now);
+        (now() - diverged_at < CONVERGENCE_TIMEOUT).then(|| Grace {
+            outputs: Vec::new(),
+            settle: ROUND,
+        })
+    }
+}
+
+impl<W: Workload> External<'_, W> {
+    /// Makes the nodes start in these namespaces.
+    pub(crate) fn use_namespaces(&mut self, namespaces: Namespaces) {
+        let links = self.names.len().pow(2);
+        self.network = Some(PrivateNetwork {
+            namespaces,
+            cut: vec![false; links],
+            packets_sent: vec![0; links],
+            counted_at: None,
+            diverged_at: None,
+        });
+    }
+
+    pub(super) fn namespaces(&self) -> Option<&Namespaces> {
+        self.network.as_ref().map(|network| &network.namespaces)
+    }
+
+    /// Acts on the run's network, if it has one. An error ends the run.
+    pub(super) fn with_network<T>(
+        &mut self,
+        action: impl FnOnce(&mut PrivateNetwork) -> io::Result<T>,
+    ) -> Option<T> {
+        let result = action(self.network.as_mut()?).map_err(|error| {
+            let what = format!("its network namespace failed: {error}");
+            self.fail(FailureKind::Start, 0, &what, "run the check again");
+        });
+        result.ok()
+    }
+
+    /// Every directed link, in the order of its index.
+    fn links(&self) -> impl Iterator<Item = (u32, u32)> + use<W> {
+        let nodes = u32::try_from(self.names.len()).unwrap_or(0);
+        (0..nodes).flat_map(move |from| (0..nodes).map(move |to| (from, to)))
+    }
+
+    /// Changes the routes of the links that were cut or healed since the last call.
+    pub(super) fn update_routes(&mut self, is_cut: &dyn Fn(u32, u32) -> bool) {
+        let links = self.links();
+        self.with_network(|network| {
+            for ((from, to), was_cut) in links.zip(&mut network.cut) {
+                if from != to && is_cut(from, to) != *was_cut {
+                    *was_cut = !*was_cut;
+                    network.namespaces.set_cut(from, to, *was_cut)?;
+                }
+            }
+            Ok(())
+        });
+    }
+
+    /// Returns the packets since the last count, if `is_urgent` or the next count is due.
+    pub(super) fn count_packets(&mut self, is_urgent: bool) -> Vec<Packets> {
+        let links = self.links();
+        let packets = self.with_network(|network| {
+            let is_recent = |at: Instant| now() - at < COUNT_INTERVAL;
+            if !is_urgent && network.counted_at.is_some_and(is_recent) {
+                return Ok(Vec::new());
+            }
+            network.counted_at = Some(now());
+            let sent = network.namespaces.packets_sent()?;
+            let before = std::mem::replace(&mut network.packets_sent, sent);
+            let counts = network.packets_sent.iter().zip(before);
+            let counts = counts.map(|(sent, before)| sent.saturating_sub(before));
+            let used = links.zip(counts).filter(|(_, count)| *count > 0);
+            Ok(used
+                .map(|((from, to), count)| Packets::new(from, to, count))
+                .collect())
+        });
+        packets.unwrap_or_default()
+    }
+}
