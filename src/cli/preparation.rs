@@ -193,7 +193,7 @@ pub(super) fn prepare(
         if replicated {
             "3, as they share their registers; for another number: --nodes"
         } else {
-            "1, as three exchanged no message, so replication is NOT checked; for that: --nodes 3"
+            "1, as three exchanged no message, so replication is NOT checked; for that: --nodes 3, or --network namespaces"
         }
     });
     Ok(Prepared {

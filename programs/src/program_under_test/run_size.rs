@@ -90,6 +90,12 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
     } else {
         groups(start, usual.saturating_sub(start))
     };
+    // Elections make the times vary by more than the operations take, so a large estimate is most likely noise.
+    let groups = if shape.recovery.is_some() {
+        groups.min(GROUPS[1])
+    } else {
+        groups
+    };
     let has_keys = with_words!(subject.dialect().words(), W, schema => {
         <<W as Workload>::Words as Schema<_>>::has_keys(schema)
     });

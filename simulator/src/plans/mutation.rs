@@ -18,6 +18,9 @@ const HOLD_TIMES: [u64; 3] = [3, 6, 12];
 /// The share of messages that are held, in parts per million.
 const HOLD_PPM: [u32; 3] = [5_000, 20_000, 60_000];
 
+/// How long two candidates are paused, in failovers. A failover waits only for the shortest of the nodes' timeouts.
+const PAUSE_RECOVERIES: u64 = 3;
+
 /// The share of messages that arrive twice or late in a contested election, in parts per million.
 const CONTESTED_PPM: u32 = 400_000;
 
@@ -83,11 +86,12 @@ pub fn contest_elections(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     // The plan's timeouts suit its own latencies, so only these are safe.
     let latency = plan.network.node_latency.round_trip().0 / 2;
     let choices = &mut SeededChoices::new(random.below(u64::MAX));
-    let (mut at, end) = (recovery.times(RECOVERIES_TO_START), length(plan));
+    // Timeouts make clients take longer than their pauses.
+    let (mut at, end) = (recovery.times(RECOVERIES_TO_START), length(plan).times(3));
     plan.faults.clear();
     while at < end && plan.faults.len() < 2 * MAX_FAULTS {
         let order = shuffled(plan.nodes, choices);
-        let (one, other, resume) = (order[0], order[1], at + recovery);
+        let (one, other, resume) = (order[0], order[1], at + recovery.times(PAUSE_RECOVERIES));
         let heal = resume + recovery + Nanos(random.below(recovery.times(2).0));
         let mut add = |what, begin_ns, end_ns| {
             plan.faults.push(Fault {
