@@ -33,6 +33,49 @@ pub(super) struct Storage {
     is_synced: Option<bool>,
 }
 
+impl Storage {
+    /// The faults that the program's storage is built for, each with its reason. Without a `depth` no new experiment is run.
+    fn faults(
+        &mut self,
+        depth: Option<Depth>,
+        (subject, program): (&ProgramUnderTest, &Program),
+        shape: &Shape,
+    ) -> Vec<(FaultName, &'static str)> {
+        let survives = |known: &mut Option<bool>, wanted: bool, fault: fn(u32) -> FaultKind| {
+            if known.is_none() && wanted {
+                *known = Some(experiments::survives(subject, shape, fault));
+            }
+            *known == Some(true)
+        };
+        let (has_leader, is_fuzz) = (shape.recovery.is_some(), depth == Some(Depth::Fuzz));
+        let stop = |node| FaultKind::Stop { node };
+        let is_persistent = survives(&mut self.is_persistent, depth.is_some(), stop)
+            || has_leader && Prober::new(program, shape.nodes).survives_crashes();
+        if !is_persistent {
+            // Consensus needs all of its state to be durable, or none.
+            let is_partly_durable = is_fuzz
+                && has_leader
+                && shape.workload() == WorkloadName::Registers
+                && experiments::syncs_files(subject, shape);
+            let crash = (FaultName::Crash, "nodes with a leader sync files");
+            return Vec::from_iter(is_partly_durable.then_some(crash));
+        }
+        let power_loss = |node| FaultKind::PowerLoss {
+            node,
+            nth: None,
+            keeps_names: true,
+        };
+        let mut faults = vec![(FaultName::Crash, "a write survived a restart of all nodes")];
+        if shape.time == Time::Virtual && survives(&mut self.is_synced, is_fuzz, power_loss) {
+            faults.push((
+                FaultName::PowerLoss,
+                "a write survived a power loss of all nodes",
+            ));
+        }
+        faults
+    }
+}
+
 /// The faults and the claim that were inferred for one dialect.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Inferred {
@@ -75,46 +118,12 @@ pub(super) fn infer(
             }
         };
         let is_virtual = shape.time == Time::Virtual;
-        let survives = |known: &mut Option<bool>, fault: fn(u32) -> FaultKind| {
-            if known.is_none() && experiments {
-                *known = Some(experiments::survives(subject, shape, fault));
+        if !arguments.network.has_namespaces() {
+            let probes = experiments.then_some(depth);
+            for (fault, why) in storage.faults(probes, (subject, program), shape) {
+                add(fault, true, why);
             }
-            *known == Some(true)
-        };
-        let is_persistent = survives(&mut storage.is_persistent, |node| FaultKind::Stop { node })
-            || shape.recovery.is_some()
-                && !arguments.network.has_namespaces()
-                && Prober::new(program, shape.nodes).survives_crashes();
-        add(
-            FaultName::Crash,
-            is_persistent,
-            "a write survived a restart of all nodes",
-        );
-        // Consensus needs all of its state to be durable, or none.
-        let is_replicated_log =
-            shape.recovery.is_some() && shape.workload() == WorkloadName::Registers;
-        let is_partly_durable = is_fuzz
-            && experiments
-            && is_replicated_log
-            && !is_persistent
-            && experiments::syncs_files(subject, shape);
-        add(
-            FaultName::Crash,
-            is_partly_durable,
-            "nodes with a leader sync files",
-        );
-        let power_loss = |node| FaultKind::PowerLoss {
-            node,
-            nth: None,
-            keeps_names: true,
-        };
-        let is_synced =
-            is_fuzz && is_persistent && is_virtual && survives(&mut storage.is_synced, power_loss);
-        add(
-            FaultName::PowerLoss,
-            is_synced,
-            "a write survived a power loss of all nodes",
-        );
+        }
         add(
             FaultName::ClientLoss,
             dialect.retries_writes(),

@@ -192,7 +192,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     for case in (0..).zip(cases).filter_map(here) {
         // One bad file must not hide the verdicts of the others.
         match case.judge_adapted(programs.of(&case.path), &|plan, program| {
-            arguments.adapt(plan, program)
+            arguments.adapt(plan, program);
         }) {
             Ok(verdict) => replayed.judged.push((case.into(), verdict)),
             Err(error) => replayed.unreadable.push((case.path, to_failure(error))),

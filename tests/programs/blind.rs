@@ -61,6 +61,29 @@ fn membership_changes_are_inferred_where_nodes_accept_them() {
 }
 
 #[test]
+fn two_phase_commit_is_searched_where_nodes_offer_it() {
+    let said = fuzz(
+        "two-phase",
+        &served("raft"),
+        "--runs 1 --ops 10 --faults none",
+    );
+    assert!(said.stderr.contains("dialect store-2pc-occ"), "{said:?}");
+    assert!(matches!(said.code, Some(0 | 3)), "{said:?}");
+}
+
+#[test]
+fn a_raft_that_syncs_its_votes_but_not_its_log_is_crashed() {
+    if have("python3") {
+        let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py lost-log");
+        let said = fuzz("lost-log", &node, "--runs 1 --ops 10 --dialect lin-kv");
+        assert!(
+            said.stderr.contains("nodes with a leader sync files"),
+            "{said:?}"
+        );
+    }
+}
+
+#[test]
 fn a_store_in_memory_is_not_accused_of_forgetting() {
     if have("python3") {
         let said = fuzz(

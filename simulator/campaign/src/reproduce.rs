@@ -253,8 +253,8 @@ impl<S: Subject> Reproducer<'_, S> {
         progress: &mut dyn FnMut(u64, usize),
     ) -> Reproduction {
         let (interrupt, plan) = (self.interrupt, with_fixed_targets(plan, observed));
-        let shrink = || self.shrink((&plan, observed), Some(limit), progress);
-        let (shrunk, smallest) = interrupt.within(limit, shrink);
+        let search = || self.shrink((&plan, observed), Some(limit), progress);
+        let (shrunk, smallest) = interrupt.within(limit, search);
         let (replayed, repeats) = self.replay(&shrunk.plan, limit / 2);
         Reproduction {
             smallest: replayed.map(|run| (shrunk.plan, run)).or(smallest),

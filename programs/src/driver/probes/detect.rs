@@ -335,9 +335,9 @@ impl Prober {
                 for attempt in 0..attempts {
                     for (at, body) in probe.iter().enumerate() {
                         let mut response = None;
-                        // A store may abort any transaction, even without a conflict.
-                        for _ in 0..ROUNDS {
-                            response = if W::AGREES_FIRST {
+                        // A store may abort any transaction, and copies of one at several nodes may conflict.
+                        for round in 0..ROUNDS {
+                            response = if W::AGREES_FIRST || round > 0 {
                                 cluster.request(attempt % nodes, body, timeout)?
                             } else {
                                 cluster.request_all(0..nodes, body, timeout)?

@@ -49,11 +49,11 @@ pub(super) struct Excerpt {
 pub(super) fn excerpts() -> Vec<Excerpt> {
     let kinds = [
         (1, Timing::Overlapping),
-        (1, Timing::Recent),
+        (usize::MAX, Timing::Recent),
         (0, Timing::AtOnce),
         (1, Timing::BackToBack),
         (0, Timing::Overlapping),
-        (3, Timing::Earlier),
+        (usize::MAX, Timing::Earlier),
     ];
     let of_attempt = |attempt| {
         kinds.map(|(earlier_writes, timing)| Excerpt {
@@ -106,14 +106,15 @@ impl Excerpt {
         (script.lines.len() < before).then_some(())
     }
 
-    /// Keeps the evidence, and the latest writes to its keys that began before it.
+    /// Keeps the evidence, and the latest writes to its keys that began before its last operation.
     fn select(self, lines: &mut Vec<Line>, evidence: &BTreeSet<Position>) -> Option<()> {
         let is_evidence = |line: &Line| evidence.contains(&line.origin);
-        let first = lines.iter().position(is_evidence)?;
+        let last = lines.iter().rposition(is_evidence)?;
         let of_evidence = lines.iter().filter(|line| is_evidence(line));
         let keys: BTreeSet<u32> = of_evidence.flat_map(|line| line.step.keys()).collect();
-        let writes = lines[..first].iter().rev().filter(|line| {
-            !line.step.act.values().is_empty()
+        let writes = lines[..last].iter().rev().filter(|line| {
+            !is_evidence(line)
+                && !line.step.act.values().is_empty()
                 && line.step.keys().iter().any(|key| keys.contains(key))
         });
         let writes: Vec<Position> = writes
@@ -122,5 +123,49 @@ impl Excerpt {
             .collect();
         lines.retain(|line| is_evidence(line) || writes.contains(&line.origin));
         Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{ShrinkHints, shrink};
+    use super::*;
+    use crate::{
+        plans::{NetworkKind, Plan, Schedule, SeededChoices, Shape},
+        simulation::FaultName,
+        workloads::Dialect,
+    };
+
+    #[test]
+    fn the_first_try_is_short_and_keeps_the_evidence_within_its_fault() {
+        let shape = Shape {
+            faults: vec![FaultName::Partition],
+            operations: 400,
+            ..Shape::of_program(Dialect::LinKv, 3)
+        };
+        let schedule = Schedule {
+            network: NetworkKind::Namespaces,
+            ..Schedule::default()
+        };
+        let plan = schedule.generate(&shape, &mut SeededChoices::new(1), String::new());
+        let fault = plan.faults[2].clone();
+        let lines = Script::new(&plan, &ShrinkHints::default()).lines;
+        let line = lines.iter().find(|line| line.at > fault.begin_ns).unwrap();
+        let hints = ShrinkHints {
+            suspects: vec![[line.origin].into()],
+            ..ShrinkHints::default()
+        };
+        let fails = |_: &Plan| Some(ShrinkHints::default());
+        let excerpt = shrink(plan, &hints, fails, |tries| tries < 1).plan;
+        assert!(excerpt.operations() <= 2);
+        assert_eq!(excerpt.network_kind(), NetworkKind::Namespaces);
+        let [kept] = &excerpt.faults[..] else {
+            panic!("{:?}", excerpt.faults)
+        };
+        assert_eq!(kept.what, fault.what);
+        let moved = Script::new(&excerpt, &ShrinkHints::default()).lines;
+        assert_eq!(moved[0].at.min(kept.begin_ns), LEAD_TIME);
+        let offset = moved[moved.len() - 1].at.since(kept.begin_ns);
+        assert_eq!(offset, line.at.since(fault.begin_ns));
     }
 }
