@@ -35,6 +35,12 @@ pub(super) const ANTI_ENTROPY: Nanos = Nanos::from_millis(50);
 /// How much longer a client waits for a node in real time, on a machine that may be busy.
 pub(super) const REAL_TIMEOUT: Nanos = Nanos::from_millis(1_000);
 
+/// The latency of pipes on one machine. With none at all, no two requests would overlap.
+pub(super) const LOCAL: Latency = Latency::Uniform {
+    min_ns: Nanos::from_micros(100),
+    max_ns: Nanos::from_micros(500),
+};
+
 /// The time between two deliveries if nodes get several messages at once. It is longer than most latencies,
 /// so most clients and peers have a message under way.
 const BURSTS: Nanos = Nanos::from_millis(2);

@@ -5,21 +5,19 @@
 
 use std::time::Duration;
 
-use super::{NetworkKind, Plan, Shape, Time, faults, generate, rotation, servers};
+use super::{
+    NetworkKind, Plan, Shape, Time, faults,
+    generate::{self, LOCAL},
+    rotation, servers,
+};
 use crate::{
     choices::Choices,
-    simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, PartitionShape, Purpose},
+    simulation::{Fault, FaultKind, FaultName, Link, Nanos, PartitionShape, Purpose},
     workloads::{Schema as _, WorkloadName, with_words},
 };
 
 /// The time from the last request to the final reads.
 const FAILOVER_TIME: Nanos = Nanos::from_millis(10_000);
-
-/// The latency of pipes on one machine. With none at all, no two requests would overlap.
-pub(super) const LOCAL: Latency = Latency::Uniform {
-    min_ns: Nanos::from_micros(100),
-    max_ns: Nanos::from_micros(500),
-};
 
 /// How long clients of registers wait at least, and for how many latencies.
 const REGISTER_TIMEOUT: (Nanos, u64) = (Nanos::from_millis(1_000), 10);
@@ -50,7 +48,12 @@ impl Schedule {
     /// Draws a plan. A steady one has no faults but partitions and reordering.
     pub fn generate(&self, shape: &Shape, choices: &mut impl Choices, origin: String) -> Plan {
         if self.network == NetworkKind::Namespaces {
-            return servers::draw(shape, self.balanced, choices, origin);
+            return servers::draw(
+                shape,
+                (self.balanced, Self::WRITES_PER_KEY),
+                choices,
+                origin,
+            );
         }
         let Some(duration) = self.steady_for else {
             return generate::generate_mix(shape, self.balanced, choices, origin);

@@ -7,7 +7,11 @@ use std::str::FromStr;
 
 use strum::VariantArray;
 
-use super::{Plan, Schedule, Shape, Time, faults, generate, rotation, schedule::LOCAL};
+use super::{
+    Plan, Shape, Time, faults,
+    generate::{self, LOCAL},
+    rotation,
+};
 use crate::{
     choices::{Choices, narrow},
     simulation::{Fault, FaultKind, FaultName, LeaderFault, Nanos, Purpose},
@@ -95,7 +99,7 @@ impl Plan {
 /// Draws a plan. Without faults, clients send requests as fast as in any plan, which makes them contend.
 pub(super) fn draw(
     shape: &Shape,
-    balanced: bool,
+    (balanced, writes_per_key): (bool, u32),
     choices: &mut impl Choices,
     origin: String,
 ) -> Plan {
@@ -132,7 +136,7 @@ pub(super) fn draw(
         .is_some_and(TransactionOptions::rotates_keys);
     if plan.program.as_ref().is_some_and(has_keys) && !is_rotated {
         let in_use = narrow(plan.keys.len() as u64);
-        rotation::rotate_keys(&mut plan, (in_use, Schedule::WRITES_PER_KEY), |key| key);
+        rotation::rotate_keys(&mut plan, (in_use, writes_per_key), |key| key);
     }
     plan.on_network(NetworkKind::Namespaces)
 }
@@ -217,7 +221,12 @@ mod tests {
             operations: 200,
             ..Shape::of_program(dialect.clone(), 3)
         };
-        draw(&shape, false, &mut SeededChoices::new(seed), String::new())
+        draw(
+            &shape,
+            (false, 16),
+            &mut SeededChoices::new(seed),
+            String::new(),
+        )
     }
 
     #[test]

@@ -3,6 +3,8 @@
 //! It has as many nodes as the check. They exchange messages and their timers run, or stores that need consensus would
 //! never respond. If the program allows it, its clock is simulated, so an election takes no real time.
 
+mod init;
+
 use std::{
     collections::BTreeMap,
     path::Path,
@@ -15,23 +17,14 @@ use sibcheck_process::{
     ExternalError, Idle, Launch, Line, Namespaces, Process, Tracing, Unsettled, WaitOutcome,
     await_any, await_startup, now,
 };
-use sibcheck_simulator::{
-    simulation::{Leadership, NodeClock},
-    with_words,
-    workloads::{Schema as _, Topology},
-};
+use sibcheck_simulator::simulation::{Leadership, NodeClock};
 
 use crate::driver::failures;
 use crate::{
     big_integers,
     driver::{
-        FailureKind, INITIATOR, NodeFailure, Program, deviations,
-        envelope::MessageIds,
-        framing::Framer,
-        parse,
-        private_network::init_body,
-        silence::SilenceCause,
-        startup::{GREETING_TIMEOUT, INIT_TIMEOUT},
+        FailureKind, INITIATOR, NodeFailure, Program, deviations, envelope::MessageIds,
+        framing::Framer, parse, startup::GREETING_TIMEOUT,
     },
     services::Services,
 };
@@ -53,9 +46,6 @@ const MIN_TIMER_BUDGET: Duration = Duration::from_secs(4);
 /// The real-time limit of one probe, and the maximum number of messages that a cluster may send.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_MESSAGES: u64 = 200_000;
-
-/// The message limit until all nodes have responded to `init`. A program such as `cat` echoes messages forever.
-const MAX_STARTUP_MESSAGES: u64 = 10_000;
 
 /// The polling interval in real time.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -173,75 +163,6 @@ impl Cluster {
             Err(error) => Err(error),
             Ok(()) => Ok(cluster),
         }
-    }
-
-    fn initialise(&mut self, program: &Program) -> Result<(), ProbeError> {
-        for node in 0..self.members.len() {
-            let body = init_body(&self.names[node], &self.names, self.namespaces.as_ref());
-            self.send_json(
-                None,
-                node,
-                &json!({"src": INITIATOR, "dest": self.names[node], "body": body}),
-            );
-        }
-        let timeout = if self.simulated {
-            INIT_TIMEOUT
-        } else {
-            program.start_patience
-        };
-        let until = self.time() + timeout;
-        let watch = now();
-        let silent = |cluster: &Self| {
-            cluster
-                .members
-                .iter()
-                .position(|member| !member.initialised)
-        };
-        while silent(self).is_some()
-            && self.network.sent < MAX_STARTUP_MESSAGES
-            && self.step(until)?
-        {
-            if !self.simulated {
-                // Only the timeout for `init` limits the start.
-                self.begin_probe();
-            }
-            while let Some(node) = self.members.iter().position(|member| member.starting)
-                && watch.elapsed()
-                    < program.start_patience
-                        + self.members[node].process.extension(program.start_patience)
-            {
-                self.members[node].starting = false;
-                let mut lines = Vec::new();
-                let idle = self.members[node].process.settle(&mut lines);
-                self.handle_output(node, &lines, idle)?;
-            }
-        }
-        if let Some(node) = silent(self) {
-            let stalled = self.any_stalled();
-            let process = &mut self.members[node].process;
-            let is_response = |message: &Map<String, Json>| {
-                message.get("dest").is_some_and(|dest| dest == INITIATOR)
-            };
-            let cause = SilenceCause::diagnose(
-                process,
-                (self.network.sent > self.names.len() as u64, stalled),
-                is_response,
-            );
-            return Err(ProbeError::Failed(cause.failure(
-                FailureKind::Silence,
-                self.names[node].as_str(),
-                "no answer to its init came",
-                "it should answer init with init_ok",
-            )));
-        }
-        for member in &mut self.members {
-            member.process.set_patience(program.busy_patience);
-        }
-        self.began = now();
-        let schema = program.dialect.words();
-        let greeting =
-            with_words!(schema, W, schema => schema.greeting(&self.names, Topology::default()));
-        self.send_greeting(greeting)
     }
 
     /// Sends a workload's greeting to every node, and waits for the responses.

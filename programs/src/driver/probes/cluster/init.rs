@@ -1,0 +1,89 @@
+//! Sends the nodes of a probe cluster their `init`, and waits for the responses.
+
+use serde_json::{Map, Value as Json, json};
+use sibcheck_process::now;
+use sibcheck_simulator::{
+    with_words,
+    workloads::{Schema as _, Topology},
+};
+
+use super::Cluster;
+use crate::driver::{
+    FailureKind, INITIATOR, Program, private_network::init_body, probes::error::ProbeError,
+    silence::SilenceCause, startup::INIT_TIMEOUT,
+};
+
+/// The message limit until all nodes have responded to `init`. A program such as `cat` echoes messages forever.
+const MAX_STARTUP_MESSAGES: u64 = 10_000;
+
+impl Cluster {
+    /// Waits until every node has responded to its `init`, and to the greeting of the dialect.
+    pub(super) fn initialise(&mut self, program: &Program) -> Result<(), ProbeError> {
+        for node in 0..self.members.len() {
+            let body = init_body(&self.names[node], &self.names, self.namespaces.as_ref());
+            self.send_json(
+                None,
+                node,
+                &json!({"src": INITIATOR, "dest": self.names[node], "body": body}),
+            );
+        }
+        let timeout = if self.simulated {
+            INIT_TIMEOUT
+        } else {
+            program.start_patience
+        };
+        let until = self.time() + timeout;
+        let watch = now();
+        let silent = |cluster: &Self| {
+            cluster
+                .members
+                .iter()
+                .position(|member| !member.initialised)
+        };
+        while silent(self).is_some()
+            && self.network.sent < MAX_STARTUP_MESSAGES
+            && self.step(until)?
+        {
+            if !self.simulated {
+                // Only the timeout for `init` limits the start.
+                self.begin_probe();
+            }
+            while let Some(node) = self.members.iter().position(|member| member.starting)
+                && watch.elapsed()
+                    < program.start_patience
+                        + self.members[node].process.extension(program.start_patience)
+            {
+                self.members[node].starting = false;
+                let mut lines = Vec::new();
+                let idle = self.members[node].process.settle(&mut lines);
+                self.handle_output(node, &lines, idle)?;
+            }
+        }
+        if let Some(node) = silent(self) {
+            let stalled = self.any_stalled();
+            let process = &mut self.members[node].process;
+            let is_response = |message: &Map<String, Json>| {
+                message.get("dest").is_some_and(|dest| dest == INITIATOR)
+            };
+            let cause = SilenceCause::diagnose(
+                process,
+                (self.network.sent > self.names.len() as u64, stalled),
+                is_response,
+            );
+            return Err(ProbeError::Failed(cause.failure(
+                FailureKind::Silence,
+                self.names[node].as_str(),
+                "no answer to its init came",
+                "it should answer init with init_ok",
+            )));
+        }
+        for member in &mut self.members {
+            member.process.set_patience(program.busy_patience);
+        }
+        self.began = now();
+        let schema = program.dialect.words();
+        let greeting =
+            with_words!(schema, W, schema => schema.greeting(&self.names, Topology::default()));
+        self.send_greeting(greeting)
+    }
+}
