@@ -8,9 +8,12 @@ atomically, so the document also lists what it `replaces`, and reads leave those
 """
 
 import contextlib
+import itertools
 import json
 import os
 import sys
+import threading
+import time
 from urllib.parse import quote
 
 import shim
@@ -24,7 +27,7 @@ class CouchDb(shim.Shim):
         shim.write_once("local.ini", (
             f"[couchdb]\ndatabase_dir={data}\nview_index_dir={data}\nsingle_node=true\n[cluster]\nn=1\nq=1\n"
             "[chttpd]\nbind_address=0.0.0.0\n[admins]\nadmin=admin\n[log]\nlevel=error\n"
-            "[replicator]\nretries_per_request=20\nstartup_jitter=0\n"
+            "[replicator]\nconnection_timeout=3000\nretries_per_request=1\nstartup_jitter=0\n"
         ))
         # Erlang's busy waiting would take the processors from the other nodes.
         flags = f'-couch_ini "{home}/etc/default.ini" "{data}/local.ini" -setcookie shim +S 1 +sbwt none +sbwtdio none'
@@ -38,13 +41,16 @@ class CouchDb(shim.Shim):
 
     def ready(self):
         self.call("PUT", "/db", allowed=[412])
-        database = lambda address: {"url": f"http://{address}:5984/db", "headers": HEADERS}
-        for peer in set(self.addresses.values()) - {self.address}:
-            # A replication that fails at its start is not tried again for half a minute.
-            if shim.request(peer, 5984, "GET", "/db", None, HEADERS)[0] != 200:
-                return False
-            self.call("POST", "/_replicate", {"source": database(peer), "target": database(self.address), "continuous": True})
+        threading.Thread(target=self.replicate, daemon=True).start()
         return True
+
+    def replicate(self):
+        """Keeps a replication from each peer running. CouchDB removes one that has failed, and ignores a duplicate."""
+        database = lambda address: {"url": f"http://{address}:5984/db", "headers": HEADERS}
+        for peer in itertools.cycle(set(self.addresses.values()) - {self.address}):
+            with contextlib.suppress(Exception):
+                self.call("POST", "/_replicate", {"source": database(peer), "target": database(self.address), "continuous": True})
+            time.sleep(0.2)
 
     def on_get(self, body):
         path = "/db/k" + quote(body["key"], safe="")

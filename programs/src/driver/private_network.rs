@@ -11,6 +11,7 @@ use sibcheck_clocks::Actor;
 use sibcheck_process::{Namespaces, now};
 use sibcheck_simulator::{
     nodes::Grace,
+    plans::Plan,
     simulation::{Nanos, Packets},
     workloads::Workload,
 };
@@ -20,8 +21,12 @@ use super::{External, FailureKind, Program, Wire};
 /// How often packets are counted, besides whenever a fault begins or ends.
 const COUNT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long final reads are repeated while they differ or fail. TCP alone may stay silent for as long as a link was cut.
-const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long final reads are repeated at least while they differ or fail. TCP alone may stay silent for as long as a link was
+/// cut.
+const MIN_CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The same as a multiple of a plan's time to settle, which grows with the failover time.
+const SETTLE_TIMES: u64 = 30;
 
 /// The pause between two rounds of final reads.
 const ROUND: Nanos = Nanos::from_millis(500);
@@ -32,6 +37,7 @@ pub(super) struct PrivateNetwork {
     cut: Vec<bool>,
     packets_sent: Vec<u64>,
     counted_at: Option<Instant>,
+    convergence_timeout: Duration,
     /// When the final reads first differed.
     diverged_at: Option<Instant>,
 }
@@ -66,7 +72,7 @@ impl PrivateNetwork {
             self.diverged_at = None;
         }
         let diverged_at = *self.diverged_at.get_or_insert_with(now);
-        (now() - diverged_at < CONVERGENCE_TIMEOUT).then(|| Grace {
+        (now() - diverged_at < self.convergence_timeout).then(|| Grace {
             outputs: Vec::new(),
             settle: ROUND,
         })
@@ -74,14 +80,16 @@ impl PrivateNetwork {
 }
 
 impl<W: Workload> External<'_, W> {
-    /// Makes the nodes start in these namespaces.
-    pub(crate) fn use_namespaces(&mut self, namespaces: Namespaces) {
+    /// Makes the nodes of a plan start in these namespaces.
+    pub(crate) fn use_namespaces(&mut self, namespaces: Namespaces, plan: &Plan) {
+        let settle_times = Duration::from_nanos(plan.settle_ns.times(SETTLE_TIMES).0);
         let links = self.names.len().pow(2);
         self.network = Some(PrivateNetwork {
             namespaces,
             cut: vec![false; links],
             packets_sent: vec![0; links],
             counted_at: None,
+            convergence_timeout: MIN_CONVERGENCE_TIMEOUT.max(settle_times),
             diverged_at: None,
         });
     }

@@ -292,7 +292,8 @@ impl ProgramUnderTest {
         );
         if plan.network_kind() == NetworkKind::Namespaces {
             let namespaces = self.program.create_namespaces(plan.nodes, &folder);
-            nodes.use_namespaces(namespaces.map_err(|error| RunError::Machine(error.to_string()))?);
+            let namespaces = namespaces.map_err(|error| RunError::Machine(error.to_string()))?;
+            nodes.use_namespaces(namespaces, plan);
         }
         match purpose {
             Purpose::Search => nodes.time_limit = self.schedule.time_limit(plan),
