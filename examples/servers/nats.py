@@ -1,0 +1,62 @@
+#!/usr/bin/env python3
+"""The key-value store of NATS JetStream as registers. A read first publishes a barrier, and then asks the leader."""
+
+import base64
+import json
+import uuid
+
+import shim
+
+ERRORS = {10037: shim.ABSENT, 10071: shim.ABORTED}  # no message, wrong last sequence
+
+
+def subject(key):
+    return "$KV.b.k" + json.dumps(key).encode().hex()
+
+
+class Nats(shim.Shim):
+    def start(self):
+        routes = ",".join(f"nats://{peer}:6222" for peer in self.addresses.values() if peer != self.address)
+        cluster = ["--cluster_name", "c", "--cluster", f"nats://{self.address}:6222", "--routes", routes] if routes else []
+        self.spawn(shim.find("nats-server", "/usr/sbin"), "-js", "-sd", "data", "-n", self.name, "-a", self.address, *cluster)
+
+    def ready(self):
+        if self.address == self.first:
+            stream = {"name": "KV_b", "subjects": ["$KV.b.>"], "max_msgs_per_subject": 1, "discard": "new"}
+            self.call("$JS.API.STREAM.CREATE.KV_b", {**stream, "num_replicas": len(self.addresses)})
+        return self.call("$KV.b.barrier", 0)
+
+    def call(self, to, body, header=""):
+        inbox, head, payload = "_INBOX." + uuid.uuid4().hex, f"NATS/1.0\r\n{header}\r\n", json.dumps(body)
+        publish = f"HPUB {to} {inbox} {len(head)} {len(head + payload)}\r\n{head}" if header else f"PUB {to} {inbox} {len(payload)}\r\n"
+        with shim.connect(self.address, 4222) as stream:
+            stream.write(f'CONNECT {{"headers":true,"no_responders":true}}\r\nSUB {inbox} 1\r\n{publish}{payload}\r\n'.encode())
+            stream.flush()
+            while (words := stream.readline().split())[0] not in (b"MSG", b"HMSG"):
+                pass
+            if words[0] == b"HMSG":
+                raise shim.Error(shim.UNKNOWN, "no responders")
+            response = json.loads(stream.read(int(words[-1])))
+        if "error" in response:
+            raise shim.Error(ERRORS.get(response["error"].get("err_code"), shim.UNKNOWN), response["error"]["description"])
+        return response
+
+    def get(self, key):
+        self.call("$KV.b.barrier", 0)
+        message = self.call("$JS.API.STREAM.MSG.GET.KV_b", {"last_by_subj": subject(key)})["message"]
+        return json.loads(base64.b64decode(message["data"])), message["seq"]
+
+    def on_read(self, body):
+        return {"value": self.get(body["key"])[0]}
+
+    def on_write(self, body):
+        self.call(subject(body["key"]), body["value"])
+
+    def on_cas(self, body):
+        value, sequence = self.get(body["key"])
+        if value != body["from"]:
+            raise shim.Error(shim.MISMATCH)
+        self.call(subject(body["key"]), body["to"], f"Nats-Expected-Last-Subject-Sequence: {sequence}\r\n")
+
+
+Nats().run()
