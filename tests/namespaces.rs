@@ -16,7 +16,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value as Json;
 use sibcheck_process::{Launch, Namespaces};
 
-use crate::support::{code, empty_folder, have, path, python, stderr, stdout};
+use crate::support::{code, empty_folder, have, python, sibcheck_as_given, stderr, stdout};
 
 const SIBCHECK: &str = env!("CARGO_BIN_EXE_sibcheck");
 const STORE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/tcp_store.py");
@@ -55,9 +55,8 @@ fn at_node(cluster: &Namespaces, node: usize, argv: &[&str]) -> Command {
 }
 
 fn check(folder: &Path, flags: &[&str], options: &str) -> Command {
-    let mut command = Command::new(SIBCHECK);
     let program = shell_words::join(python(STORE, flags));
-    command.args([
+    let words = [
         "check",
         "--network",
         "namespaces",
@@ -65,11 +64,9 @@ fn check(folder: &Path, flags: &[&str], options: &str) -> Command {
         "1",
         "--bin",
         &program,
-    ]);
-    command
-        .args(options.split_whitespace())
-        .current_dir(folder)
-        .env("PATH", path());
+    ];
+    let mut command = sibcheck_as_given(folder, &words);
+    command.args(options.split_whitespace());
     command
 }
 
@@ -234,9 +231,7 @@ fn a_stale_read_is_caught_and_its_plan_replays_in_namespaces() {
     let plan = saved.unwrap().unwrap().path().join("plan.json");
     let replay = |options: &[&str]| {
         let program = shell_words::join(python(STORE, &["--local-reads"]));
-        let mut command = Command::new(SIBCHECK);
-        command
-            .args(["replay", "--bin", &program])
+        sibcheck_as_given(&folder, &["replay", "--bin", &program])
             .arg(&plan)
             .args(options)
             .output()
@@ -322,11 +317,8 @@ fn options_of_the_simulated_network_are_refused() {
         ("--bin cat --nodes 17", "16 nodes"),
         ("--store raft", "--store"),
     ] {
-        let mut command = Command::new(SIBCHECK);
-        command
-            .args(["check", "--network", "namespaces"])
-            .args(options.split(' '));
-        let output = command.current_dir(&folder).output().unwrap();
+        let mut command = sibcheck_as_given(&folder, &["check", "--network", "namespaces"]);
+        let output = command.args(options.split(' ')).output().unwrap();
         assert_eq!(code(&output), 2, "{options}");
         assert!(stderr(&output).contains(word), "{}", stderr(&output));
     }

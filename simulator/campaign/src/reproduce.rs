@@ -27,7 +27,7 @@ const REPLAYS: u32 = 5;
 /// The time limit for replaying the failure of a node, which is replayed at least once.
 const MAX_REPLAY_TIME: Duration = Duration::from_secs(2);
 
-/// The default time limit for shrinking a plan for real servers, and for replaying the smallest one.
+/// The default time limit for shrinking a plan for real servers. Replays of the smallest one get half as long.
 const SERVER_TIME: Duration = Duration::from_secs(30);
 
 /// The first run with a finding: its claim was violated, or a node failed.

@@ -83,7 +83,7 @@ pub fn contest_elections(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     let mut extras = vec![FaultName::Crash, FaultName::Duplicate, FaultName::Reorder];
     extras.retain(|fault| allows(*fault));
     let extra = pick(&extras, random).copied();
-    // The plan's timeouts suit its own latencies, so only these are safe.
+    // A voter restarts within about one message delay, so between the two requests for its vote.
     let latency = plan.network.node_latency.round_trip().0 / 2;
     let choices = &mut SeededChoices::new(random.below(u64::MAX));
     // Timeouts make clients take longer than their pauses.
@@ -129,7 +129,7 @@ pub fn contest_elections(plan: &mut Plan, shape: &Shape, random: &mut Random) {
         );
         match extra {
             Some(FaultName::Crash) => {
-                // Otherwise it might get writes meanwhile, and refuse both its vote.
+                // If the voter got writes during the pause, it would reject both candidates.
                 add(FaultKind::Crash { node: order[2] }, at, resume);
                 let down = resume + Nanos(1) + Nanos(random.below(2 * latency));
                 add(FaultKind::Crash { node: order[2] }, down, down + Nanos(1));
