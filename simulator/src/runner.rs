@@ -397,8 +397,8 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             }
             let event = match self.until {
                 Some(until) => self.simulation.next_event_by(until),
-                None if self.plan.time == Time::Real && self.nodes.wall_time().is_some() => {
-                    match self.next_event_in_real_time() {
+                None if self.nodes.wall_time().or(self.nodes.time()).is_some() => {
+                    match self.next_scheduled_event() {
                         None if next.at.is_some() => continue,
                         event => event,
                     }
@@ -414,9 +414,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         }
     }
 
-    /// Takes what is scheduled next, but nothing later, which may not be due yet. The start of a partition, for one, is no
-    /// event for the runner.
-    fn next_event_in_real_time(&mut self) -> Option<Event<N::Message>> {
+    /// Takes what is scheduled next, but nothing later: nodes with timers of their own may have to act before that. The start
+    /// of a partition, for one, is no event for the runner, and neither is a lost message.
+    fn next_scheduled_event(&mut self) -> Option<Event<N::Message>> {
         let simulation = &mut self.simulation;
         for packets in self.nodes.take_packets(simulation.is_fault_next()) {
             simulation.note_packets(packets);

@@ -56,6 +56,39 @@ fn a_program_with_timers_is_run_in_virtual_time_and_others_in_lockstep() {
 }
 
 #[test]
+fn timers_fire_on_time_while_messages_are_lost() {
+    if have("python3") {
+        let bin = format!("python3 {NODES}/punctual.py");
+        let check = [
+            "check",
+            "--bin",
+            &bin,
+            "--dialect",
+            "broadcast",
+            "--nodes",
+            "3",
+        ];
+        let flags = [
+            "--faults",
+            "partition",
+            "--no-ladder",
+            "--runs",
+            "6",
+            "--ops",
+            "6",
+            "--seed",
+            "1",
+        ];
+        let folder = empty_folder("time-punctual");
+        Said::by(&mut support::sibcheck(
+            &folder,
+            &[&check[..], &flags].concat(),
+        ))
+        .expect(0, &["VALID"]);
+    }
+}
+
+#[test]
 fn a_store_that_hears_from_others_before_it_answers_is_answered_in_every_run() {
     let folder = empty_folder("time-agrees-first");
     let bin = format!("{} node --store dynamo", env!("CARGO_BIN_EXE_sibcheck"));
