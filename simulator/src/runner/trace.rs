@@ -11,6 +11,20 @@ use crate::{
     workloads::Workload,
 };
 
+/// Once the text of a trace has this length, it omits long messages. A storm of them would otherwise fill gigabytes.
+const FULL_TEXT_BYTES: usize = 32 << 20;
+
+/// The longest message that is never omitted.
+const SHORT_MESSAGE_BYTES: usize = 256;
+
+/// The JSON of a message as it is added to a text of this length.
+fn abridged(message: String, written: usize) -> String {
+    if written > FULL_TEXT_BYTES && message.len() > SHORT_MESSAGE_BYTES {
+        return format!(r#""({} bytes omitted)""#, message.len());
+    }
+    message
+}
+
 /// A trace of all messages, and of all starts and stops of nodes.
 #[derive(Clone, Debug)]
 pub struct Trace<M>(pub(super) Vec<Traced<M>>);
@@ -66,15 +80,15 @@ impl<M: Clone> Trace<M> {
                     let kind = kind.map_or(String::new(), |kind| {
                         format!(r#","type":{}"#, Json::from(kind))
                     });
+                    let shown = abridged(nodes.shown(message), text.len());
                     // Writing to a string cannot fail.
                     let _ = writeln!(
                         text,
-                        r#"{{"ns":{},"event":"{}"{how},"from":{},"to":{}{number}{kind},"message":{}}}"#,
+                        r#"{{"ns":{},"event":"{}"{how},"from":{},"to":{}{number}{kind},"message":{shown}}}"#,
                         at.0,
                         fate.name(),
                         name(*from),
                         name(*to),
-                        nodes.shown(message)
                     );
                     continue;
                 }
@@ -92,5 +106,18 @@ impl<M: Clone> Trace<M> {
         }
         changes.for_each(|change| write_change(&mut text, change));
         text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_long_messages_of_long_traces_are_omitted() {
+        let long = Json::from("x".repeat(998)).to_string();
+        assert_eq!(abridged(long.clone(), FULL_TEXT_BYTES), long);
+        assert_eq!(abridged("{}".into(), usize::MAX), "{}");
+        assert_eq!(abridged(long, usize::MAX), r#""(1000 bytes omitted)""#);
     }
 }
