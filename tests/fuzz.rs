@@ -48,8 +48,8 @@ fn findings_are_grouped_shrunk_and_saved_for_replay() {
 fn correct_stores_pass_changed_plans() {
     let folder = empty_folder("fuzz-correct");
     let stores = "--store dotted --store dynamo:3-2-2-blocking --store raft --store raft:lease";
-    run(&folder, &format!("fuzz {stores} --seed 1 --runs 256"))
-        .expect(0, &["runs 1024 ", "raft: VALID"]);
+    run(&folder, &format!("fuzz {stores} --seed 1 --runs 384"))
+        .expect(0, &["runs 1536 ", "raft: VALID"]);
 }
 
 #[test]
@@ -80,13 +80,13 @@ fn the_corpus_depends_on_seed_and_shard_but_not_on_threads() {
     let corpus = |name: &str, options: &str| {
         run(
             &folder,
-            &format!("fuzz --store dotted --seed 1 --runs 200 --corpus {name} {options}"),
+            &format!("fuzz --store dotted --seed 1 --runs 400 --corpus {name} {options}"),
         )
         .expect(0, &[]);
         plans(&folder.join(name))
     };
     let one = corpus("one", "--jobs 1");
-    assert!((10..200).contains(&one.len()), "{one:?}");
+    assert!((10..400).contains(&one.len()), "{one:?}");
     assert_eq!(one, corpus("three", "--jobs 3"));
     assert!(one.is_disjoint(&corpus("shard", "--shard 2/2")));
 }
@@ -122,14 +122,8 @@ fn a_corpus_survives_a_kill_and_a_damaged_plan() {
     );
 }
 
-/// `cargo test --test all fuzz:: -- --ignored`
 #[test]
-#[ignore = "thousands of runs"]
-fn held_messages_reveal_the_late_heartbeat() {
-    let folder = empty_folder("fuzz-heartbeat");
-    run(
-        &folder,
-        "fuzz --store faulty:late-heartbeat --seed 1 --runs 50000 --first",
-    )
-    .expect(1, &["Stale read"]);
+fn scripted_reigns_reveal_the_late_heartbeat() {
+    let search = "fuzz --store faulty:late-heartbeat --seed 1 --runs 500 --first --shrink-for 0s";
+    run(&empty_folder("fuzz-heartbeat"), search).expect(1, &["Stale read"]);
 }

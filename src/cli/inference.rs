@@ -31,6 +31,8 @@ pub(super) enum Depth {
 pub(super) struct Storage {
     is_persistent: Option<bool>,
     is_synced: Option<bool>,
+    /// Whether disks are replaced in an earlier dialect. Later ones may have smaller quorums than the nodes are built for.
+    was_replaced: bool,
 }
 
 impl Storage {
@@ -82,10 +84,27 @@ pub(super) struct Inferred {
     /// The faults besides the default ones, each with its reason.
     faults: Vec<(FaultName, &'static str)>,
     claim: Option<Claim>,
+    /// Whether disks are replaced, at times when the other nodes have all data.
+    pub(super) replaces_disks: bool,
 }
+
+/// The reason for faults that make a request arrive twice.
+const DEDUPLICATES: &str = "nodes deduplicate retried writes";
 
 /// The reason for faults that need no support from a program.
 const ANY_NETWORK: &str = "any deployment can suffer it";
+
+/// The faults that replace a disk, with their reason.
+const REPLACED_DISKS: [(FaultName, &str); 2] = [
+    (
+        FaultName::DiskLoss,
+        "nodes can join, so machines get replaced",
+    ),
+    (
+        FaultName::OldDisk,
+        "nodes can join, so machines get replaced",
+    ),
+];
 
 /// Runs the experiments, and widens the bounds by their results.
 pub(super) fn infer(
@@ -127,7 +146,7 @@ pub(super) fn infer(
         add(
             FaultName::ClientLoss,
             dialect.retries_writes(),
-            "nodes deduplicate retried writes",
+            DEDUPLICATES,
         );
         // Leases may rely on clocks, versions may not.
         let reads_clock =
@@ -145,12 +164,25 @@ pub(super) fn infer(
             has_members,
             "a node accepted the request to join",
         );
+        // Stronger claims, which are never inferred, may rely on a node's own disk.
+        inferred.replaces_disks = is_fuzz
+            && has_members
+            && has_siblings
+            && is_virtual
+            && storage.is_persistent == Some(true)
+            && arguments.claim.is_none()
+            && !shape.replica_monotonic
+            && !std::mem::replace(&mut storage.was_replaced, true);
         // Maelstrom has neither, and programs for its workloads rely on that.
-        add(
-            FaultName::Duplicate,
-            is_fuzz && !dialect.is_maelstrom_workload(),
-            ANY_NETWORK,
-        );
+        if is_fuzz {
+            add(
+                FaultName::Duplicate,
+                !dialect.is_maelstrom_workload(),
+                ANY_NETWORK,
+            );
+        } else {
+            add(FaultName::Duplicate, dialect.retries_writes(), DEDUPLICATES);
+        }
         add(
             FaultName::Loss,
             is_fuzz && !dialect.is_maelstrom_workload(),
@@ -197,10 +229,9 @@ impl Inferred {
     }
 
     fn lines_about(&self, is_relevant: impl Fn(FaultName) -> bool) -> impl Iterator<Item = String> {
-        let faults = self
-            .faults
-            .iter()
-            .filter(move |(fault, _)| is_relevant(*fault));
+        let disks = REPLACED_DISKS.iter().filter(|_| self.replaces_disks);
+        let faults = self.faults.iter().chain(disks);
+        let faults = faults.filter(move |(fault, _)| is_relevant(*fault));
         let faults = faults.map(|(fault, why)| {
             format!(
                 "inferred the fault {}: {why}; --faults replaces it",

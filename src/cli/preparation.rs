@@ -6,12 +6,12 @@ use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{FaultLevel, WantedFaults, fault_levels, single_level};
 use sibcheck_programs::{
     driver::{NodeNames, Prober, Program, Vocabulary},
-    program_under_test::{Logging, ProgramUnderTest, settle_time, size_runs},
+    program_under_test::{Logging, ProgramUnderTest, may_follow_leader, settle_time, size_runs},
 };
 use sibcheck_simulator::{
     plans::{Shape, Time},
     simulation::FaultName,
-    with_words, with_workload,
+    with_words,
     workloads::{AnySchema, Dialect, Schema, Workload, WorkloadName, siblings},
 };
 
@@ -22,7 +22,7 @@ use super::{
     inference::{Depth, Inferred, Storage, infer},
     runs,
     servers::{check_namespaces, fit_to_servers},
-    tasks::{add_combined_tasks, with_tasks},
+    tasks::{add_combined_tasks, add_quorum_options, with_tasks},
 };
 
 /// A program, and the dialects in which it is to be checked.
@@ -97,8 +97,12 @@ pub(super) fn detect(
     } else {
         let found = bin::found_out(&mut probes, true, arguments.node_names.is_none(), interrupt)?;
         let mut found = with_tasks(&mut probes, found);
-        if depth == Depth::Fuzz {
+        // A check with a fixed number of runs is meant to repeat.
+        if depth == Depth::Fuzz || arguments.runs.is_empty() {
             add_combined_tasks(&mut probes, &mut found);
+        }
+        if depth == Depth::Fuzz {
+            add_quorum_options(&mut probes, &mut found);
         }
         found
     };
@@ -149,9 +153,10 @@ pub(super) fn prepare(
     probes.set_cluster(program.names.clone(), shape.nodes);
     // The rest is measured, by requests and runs within the bounds so far.
     let vocabulary = vocabulary(arguments, probes, &mut shape, &program);
-    let earlier = detected.with_leader.as_ref().filter(|earlier| {
-        earlier.nodes == shape.nodes && with_workload!(shape.workload(), W => W::AGREES_FIRST)
-    });
+    let earlier = detected
+        .with_leader
+        .as_ref()
+        .filter(|earlier| earlier.nodes == shape.nodes && may_follow_leader(dialect));
     let is_measured = !arguments.network.has_namespaces();
     let (restless, clock_refused) = if !is_measured {
         (false, None)
@@ -188,7 +193,7 @@ pub(super) fn prepare(
         &mut shape,
     );
     let faults = inferred.fault_names(arguments, &shape);
-    let rungs = rungs(arguments, &faults, &shape);
+    let rungs = rungs(arguments, &faults, &shape, depth);
     let surveyed = replicated.map(|replicated| {
         if replicated {
             "3, as they share their registers; for another number: --nodes"
@@ -256,14 +261,14 @@ fn refuse_unsteady_faults(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
-/// The rungs of the ladder, with the faults that may occur on each.
-fn rungs(arguments: &Arguments, faults: &[String], shape: &Shape) -> Vec<FaultLevel> {
+/// The rungs of the ladder, with the faults that may occur on each. A search mixes the faults by itself.
+fn rungs(arguments: &Arguments, faults: &[String], shape: &Shape, depth: Depth) -> Vec<FaultLevel> {
     let wanted = match faults {
         [] => WantedFaults::Usual,
         [all] if all == "all" => WantedFaults::All,
         named => WantedFaults::Named(asked_by_name(named)),
     };
-    if arguments.no_ladder {
+    if arguments.no_ladder || depth == Depth::Fuzz {
         return single_level(wanted.of(&shape.faults), arguments.bursts);
     }
     fault_levels(&wanted, &shape.faults, arguments.bursts)
@@ -277,7 +282,7 @@ pub(super) fn folder_of_nodes(arguments: &Arguments) -> PathBuf {
 
 /// If `--runs` lists numbers one by one, there must be one for each rung.
 fn enough_runs(arguments: &Arguments, shape: &Shape) -> Result<(), Failure> {
-    let rungs = rungs(arguments, &arguments.faults, shape);
+    let rungs = rungs(arguments, &arguments.faults, shape, Depth::Check);
     runs::check(
         &arguments.runs,
         "fault levels",

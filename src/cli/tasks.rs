@@ -1,4 +1,4 @@
-//! The tasks of a store on Raft that a program does besides those of `lin-kv`.
+//! The dialects that a program speaks besides those that are detected by their message types.
 
 use sibcheck_programs::driver::Prober;
 use sibcheck_simulator::workloads::{Dialect, calls::TransactionOptions, registers::Task};
@@ -34,5 +34,22 @@ pub(super) fn add_combined_tasks(probes: &mut Prober, found: &mut Vec<Dialect>) 
                 .is_some_and(TransactionOptions::combines_tasks)
         });
         found.splice(1..1, combined.cloned());
+    }
+}
+
+/// If a program speaks `dvv-full`, puts it first, since it covers `dvv`. If requests can choose their quorums, the two
+/// extreme pairs that overlap come next.
+pub(super) fn add_quorum_options(probes: &mut Prober, found: &mut Vec<Dialect>) {
+    if let Some(at) = found
+        .iter()
+        .position(|dialect| dialect.name() == "dvv-full")
+    {
+        found[..=at].rotate_right(1);
+        let pairs = probes.replicas().map(|all| [(1, all), (all, 1)]);
+        let pairs = pairs.into_iter().flatten();
+        found.splice(
+            1..1,
+            pairs.map(|(reads, writes)| Dialect::with_quorums(reads, writes)),
+        );
     }
 }

@@ -47,14 +47,20 @@ fn served_bugs_are_found_with_what_is_inferred() {
 }
 
 #[test]
-fn membership_changes_are_inferred_where_nodes_accept_them() {
+fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
     of_each(
         &[("dotted", false), ("dynamo", true)],
         |(store, expected)| {
             let said = fuzz(store, &served(store), "--runs 2 --ops 20");
             assert!(said.stderr.contains("dialect dvv-full"), "{said:?}");
-            assert_eq!(said.stderr.contains("fault leave"), *expected, "{said:?}");
-            assert_eq!(said.stderr.contains("claim quorum"), *expected, "{said:?}");
+            for inferred in [
+                "fault leave",
+                "fault disk-loss",
+                "claim quorum",
+                "dvv-full-r1-w3",
+            ] {
+                assert_eq!(said.stderr.contains(inferred), *expected, "{said:?}");
+            }
             assert!(matches!(said.code, Some(0 | 3)), "{said:?}");
         },
     );
@@ -69,6 +75,22 @@ fn two_phase_commit_is_searched_where_nodes_offer_it() {
     );
     assert!(said.stderr.contains("dialect store-2pc-occ"), "{said:?}");
     assert!(matches!(said.code, Some(0 | 3)), "{said:?}");
+}
+
+#[test]
+fn a_replaced_disk_reveals_reused_dots() {
+    let options = "--runs 60 --ops 100 --dialect dvv-full";
+    fuzz("disk-forgotten", &served("faulty:disk-forgotten"), options)
+        .expect(1, &["VIOLATED", "inferred the fault disk-loss"]);
+}
+
+#[test]
+fn scripted_reigns_reveal_a_forgotten_vote() {
+    if have("python3") {
+        let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py two-votes");
+        let options = "--runs 60 --ops 100 --dialect lin-kv --faults partition,pause";
+        fuzz("two-votes", &node, options).expect(1, &["VIOLATED"]);
+    }
 }
 
 #[test]

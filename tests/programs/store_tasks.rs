@@ -74,3 +74,14 @@ fn the_served_store_meets_the_samples_and_survives_kills_with_regions() {
     let check = "check --seed 1 --runs 4 --ops 60 --nodes 3 --recovery 300ms --no-ladder --faults crash --dialect store-2pc-occ";
     run(check, &bin).expect(0, &["VALID (claim strict-serializable"]);
 }
+
+#[test]
+fn faults_hit_the_leader_of_a_store_of_transactions() {
+    let bin = format!("{} node --store raft", env!("CARGO_BIN_EXE_sibcheck"));
+    let check = "check --seed 1 --nodes 3 --dialect store-regions --runs 2 --ops 20";
+    run(
+        &format!("{check} --faults partition --no-ladder --verbose"),
+        &bin,
+    )
+    .expect(0, &["VALID", "failover takes about"]);
+}

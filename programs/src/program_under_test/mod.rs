@@ -12,7 +12,7 @@ pub use sibcheck_campaign::{
     Effort, FaultLevel, FirstFailure, Observed, Purpose, Repeats, Reproduction, WantedFaults,
     fault_levels, had_no_effect, reproduce_and_shrink, single_level,
 };
-pub use time::{NeedsVirtualTime, settle_time};
+pub use time::{NeedsVirtualTime, may_follow_leader, settle_time};
 
 use std::{
     collections::BTreeMap,

@@ -5,7 +5,7 @@ use sibcheck_simulator::{
     plans::{Shape, Time},
     simulation::{FaultName, Nanos},
     with_workload,
-    workloads::Workload as _,
+    workloads::{Dialect, Workload as _},
 };
 
 use crate::driver::{Followers, IsolatedBehaviour, Prober, Program, probe_isolated};
@@ -28,10 +28,22 @@ const NO_TIMERS_DIVISOR: u32 = 6;
 /// The usual interval at which a node retries a silent service. It cannot be observed while services respond.
 const SERVICE_RETRY_INTERVAL: Nanos = Nanos::from_millis(1_000);
 
+/// Whether stores of this dialect may need consensus to respond: those of registers, and of transactions outside Maelstrom.
+pub fn may_follow_leader(dialect: &Dialect) -> bool {
+    let transactions = dialect.transactions();
+    transactions.is_some_and(|options| !options.is_maelstrom())
+        || with_workload!(dialect.workload(), W => W::AGREES_FIRST)
+}
+
 /// Probes how the nodes of a cluster fail over, if they need consensus to respond.
 fn followers(program: &Program, nodes: u32) -> Option<Followers> {
-    let agrees_first = with_workload!(program.dialect.workload(), W => W::AGREES_FIRST);
-    (agrees_first && nodes > 1).then(|| Prober::new(program, nodes).followers())?
+    if nodes < 2 || !may_follow_leader(&program.dialect) {
+        return None;
+    }
+    let found = Prober::new(program, nodes).followers()?;
+    // Stores of transactions may well have no leader.
+    let has_failover = found.recovery.is_some() && !found.at_once;
+    (has_failover || program.dialect.transactions().is_none()).then_some(found)
 }
 
 /// Chooses the time mode for the runs of a program, and detects the period of its timers unless the shape

@@ -14,7 +14,7 @@ use std::{
 use sibcheck_base::random::{mixed, stable_hash};
 use sibcheck_checkers_core::{Judged, history::Action};
 use sibcheck_simulator::{
-    plans::{Plan, Time, contest_elections, hold_messages, mutate},
+    plans::{Plan, Time, hold_messages, mutate, replace_disk, script_reigns},
     runner::Behaviours,
     simulation::{Nanos, Purpose, Random},
 };
@@ -29,8 +29,8 @@ const POOL_SIZE: usize = 512;
 /// The number of kept plans among which the one with the rarest behaviour is changed next.
 const CONTESTANTS: usize = 6;
 
-/// Only new plans are run until this many were, since all behaviour is rare before.
-const WARM_UP_RUNS: u64 = 64;
+/// Only new plans are run until this many were. Changed plans find deep bugs sooner, but shallow ones later.
+const WARM_UP_RUNS: u64 = 256;
 
 /// The fewest runs of a batch.
 const BATCH_SIZE: usize = 8;
@@ -42,6 +42,8 @@ pub struct Search<'a, S: Subject> {
     pub campaign: CampaignOn<'a, S>,
     /// Whether kept plans are changed. Otherwise every plan is new.
     pub has_feedback: bool,
+    /// Whether some plans replace a disk, at a time when the other nodes have all its data.
+    pub replaces_disks: bool,
     runs: u64,
     /// The number of runs that showed each behaviour.
     counts: Vec<u32>,
@@ -52,7 +54,6 @@ pub struct Search<'a, S: Subject> {
 #[derive(Debug)]
 struct Kept {
     plan: Plan,
-    level: usize,
     behaviour: usize,
     at: Nanos,
 }
@@ -60,7 +61,6 @@ struct Kept {
 /// A plan that is about to run.
 struct Candidate {
     plan: Plan,
-    level: usize,
     seed: u64,
     number: u64,
 }
@@ -76,11 +76,12 @@ pub struct Batch {
 }
 
 impl<'a, S: Subject> Search<'a, S> {
-    /// Creates a search with feedback, within the bounds and fault levels of a campaign.
+    /// Creates a search with feedback, within the bounds and the highest fault level of a campaign.
     pub fn new(campaign: CampaignOn<'a, S>) -> Self {
         Self {
             campaign,
             has_feedback: true,
+            replaces_disks: false,
             runs: 0,
             counts: vec![0; Behaviours::RANGE],
             pool: Vec::new(),
@@ -137,52 +138,43 @@ impl<'a, S: Subject> Search<'a, S> {
     /// Draws the plan of a run, unless a saved one is given.
     fn candidate(&self, run: u64, saved: Option<Plan>) -> Candidate {
         let seed = self.campaign.seed.wrapping_add(run);
-        let mut random = Random::new(mixed(seed, 0), Purpose::Faults);
+        let random = &mut Random::new(mixed(seed, 0), Purpose::Faults);
         let number = self.campaign.subject.next_run();
-        let highest = self.campaign.rungs.len().saturating_sub(1);
-        if let Some(plan) = saved {
-            return Candidate {
-                plan,
-                level: highest,
-                seed,
-                number,
-            };
-        }
+        let plan = saved.unwrap_or_else(|| self.draw(run, seed, random));
+        Candidate { plan, seed, number }
+    }
+
+    /// Draws a new plan, or changes a kept one.
+    fn draw(&self, run: u64, seed: u64, random: &mut Random) -> Plan {
+        let bounds = self.campaign.level_shape(self.level());
         let is_changed = self.has_feedback && run >= WARM_UP_RUNS && random.below(2) == 0;
-        if let Some(parent) = self.parent(&mut random).filter(|_| is_changed) {
-            let (mut plan, level) = (parent.plan.clone(), parent.level);
-            mutate(
-                &mut plan,
-                parent.at,
-                &self.campaign.plan(level, seed),
-                &mut random,
+        if let Some(parent) = self.parent(random).filter(|_| is_changed) {
+            let (mut plan, donor) = (
+                parent.plan.clone(),
+                self.campaign.subject.plan(seed, &bounds),
             );
-            return Candidate {
-                plan,
-                level,
-                seed,
-                number,
-            };
+            mutate(&mut plan, parent.at, &donor, random);
+            return plan;
         }
-        // Every level runs once. Then half of the runs have all faults, and the others fewer, which hide less.
-        let level = match usize::try_from(run) {
-            Ok(run) if run <= highest => run,
-            _ if random.below(2) == 0 => highest,
-            _ => index(&mut random, highest).saturating_add(2).min(highest),
-        };
-        let mut plan = self.campaign.plan(level, seed);
-        let shape = self.campaign.level_shape(level);
-        match random.below(4) {
-            0 => hold_messages(&mut plan, &shape, &mut random),
-            1 => contest_elections(&mut plan, &shape, &mut random),
+        // Swarm testing: faults hide each other. The plans of built-in stores have mixes of their own.
+        let mut shape = bounds.clone();
+        if shape.store.is_none() && (run == 0 || random.below(2) == 0) {
+            shape.faults.retain(|_| run > 0 && random.below(2) == 0);
+        }
+        let mut plan = self.campaign.subject.plan(seed, &shape);
+        match random.below(6) {
+            _ if run == 0 => {}
+            0 if self.replaces_disks => replace_disk(&mut plan, random),
+            0 => hold_messages(&mut plan, &bounds, random),
+            1..=3 => script_reigns(&mut plan, &bounds, random),
             _ => {}
         }
-        Candidate {
-            plan,
-            level,
-            seed,
-            number,
-        }
+        plan
+    }
+
+    /// The position of the highest fault level, at which all runs are counted.
+    fn level(&self) -> usize {
+        self.campaign.rungs.len().saturating_sub(1)
     }
 
     /// Draws a kept plan, most likely one whose behaviour has stayed rare.
@@ -228,12 +220,8 @@ impl<'a, S: Subject> Search<'a, S> {
         mut behaviours: Behaviours,
         batch: &mut Batch,
     ) {
-        let Candidate {
-            mut plan,
-            level,
-            seed,
-            ..
-        } = candidate;
+        let Candidate { mut plan, seed, .. } = candidate;
+        let level = self.level();
         self.runs += 1;
         self.campaign.rungs[level].planned += 1;
         if observed.failure.is_none() || observed.is_violation() {
@@ -272,7 +260,6 @@ impl<'a, S: Subject> Search<'a, S> {
         batch.kept.push(plan.clone());
         self.pool.push(Kept {
             plan,
-            level,
             behaviour,
             at,
         });

@@ -3,10 +3,10 @@
 //! A correct store must pass a changed plan, too. So faults that lose data or change the members, which the generator
 //! draws within what a cluster can spare, stay as they are.
 
-use super::{Plan, Shape, Time, faults::shuffled, leaders::RECOVERIES_TO_START};
+use super::{Plan, Shape, Step};
 use crate::{
-    choices::{SeededChoices, narrow},
-    simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, PartitionShape, Random},
+    choices::narrow,
+    simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, Random},
 };
 
 /// No fault is added to a plan with this many.
@@ -17,12 +17,6 @@ const HOLD_TIMES: [u64; 3] = [3, 6, 12];
 
 /// The share of messages that are held, in parts per million.
 const HOLD_PPM: [u32; 3] = [5_000, 20_000, 60_000];
-
-/// How long two candidates are paused, in failovers. A failover waits only for the shortest of the nodes' timeouts.
-const PAUSE_RECOVERIES: u64 = 3;
-
-/// The share of messages that arrive twice or late in a contested election, in parts per million.
-const CONTESTED_PPM: u32 = 400_000;
 
 fn pick<'a, T>(items: &'a [T], random: &mut Random) -> Option<&'a T> {
     items.get(usize::try_from(random.below(items.len() as u64)).ok()?)
@@ -48,10 +42,15 @@ pub fn hold_messages(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     }
     let late_ns = recovery.times(pick(&HOLD_TIMES, random).copied().unwrap_or(1));
     hold(plan, late_ns, pick(&HOLD_PPM, random).copied().unwrap_or(0));
+    plan.faults.push(Fault {
+        what: FaultKind::Reorder,
+        begin_ns: Nanos::ZERO,
+        end_ns: length(plan).times(2),
+    });
 }
 
-/// Delays this share of the messages between nodes by up to `late_ns`.
-fn hold(plan: &mut Plan, late_ns: Nanos, late_ppm: u32) {
+/// Delays this share of the messages between nodes by up to `late_ns`, while messages are reordered.
+pub(super) fn hold(plan: &mut Plan, late_ns: Nanos, late_ppm: u32) {
     let latency = Latency::SeldomLate {
         max_ns: plan.network.node_latency.round_trip(),
         late_ns,
@@ -60,91 +59,44 @@ fn hold(plan: &mut Plan, late_ns: Nanos, late_ppm: u32) {
     let pairs = (0..plan.nodes).flat_map(|from| (0..plan.nodes).map(move |to| (from, to)));
     let links = pairs.filter(|(from, to)| from != to);
     plan.network.links = links.map(|(from, to)| Link { from, to, latency }).collect();
-    plan.faults.push(Fault {
-        what: FaultKind::Reorder,
-        begin_ns: Nanos::ZERO,
-        end_ns: length(plan).times(2),
-    });
 }
 
-/// Replaces the faults of a plan by contested elections, which random timeouts make rare. Again and again, two nodes are
-/// paused until both their timers have expired, and resume at the same time without hearing each other. Meanwhile the
-/// others restart, or messages arrive twice or late, as far as the bounds allow. Does nothing unless three or more nodes
-/// follow a leader, and may be paused and partitioned.
-pub fn contest_elections(plan: &mut Plan, shape: &Shape, random: &mut Random) {
-    let allows = |fault| shape.faults.contains(&fault);
-    let is_possible = plan.nodes > 2 && allows(FaultName::Pause) && allows(FaultName::Partition);
-    let Some(recovery) = shape
-        .recovery
-        .filter(|_| is_possible && plan.time != Time::Real)
-    else {
+/// Replaces the disk of a node by an empty one or a backup, at a time when the others have all its data: the first half of
+/// each client's steps runs without faults, and the cluster settles. New clients then take the other steps, with the plan's
+/// faults. So no store loses data, on however few disks it acknowledges a write. Does nothing to a plan without faults.
+pub fn replace_disk(plan: &mut Plan, random: &mut Random) {
+    // Such plans have a timeout of seconds, which would make the wait long.
+    if plan.faults.is_empty() {
         return;
-    };
-    let mut extras = vec![FaultName::Crash, FaultName::Duplicate, FaultName::Reorder];
-    extras.retain(|fault| allows(*fault));
-    let extra = pick(&extras, random).copied();
-    // A voter restarts within about one message delay, so between the two requests for its vote.
-    let latency = plan.network.node_latency.round_trip().0 / 2;
-    let choices = &mut SeededChoices::new(random.below(u64::MAX));
-    // Timeouts make clients take longer than their pauses.
-    let (mut at, end) = (recovery.times(RECOVERIES_TO_START), length(plan).times(3));
-    plan.faults.clear();
-    while at < end && plan.faults.len() < 2 * MAX_FAULTS {
-        let order = shuffled(plan.nodes, choices);
-        let (one, other, resume) = (order[0], order[1], at + recovery.times(PAUSE_RECOVERIES));
-        let heal = resume + recovery + Nanos(random.below(recovery.times(2).0));
-        let mut add = |what, begin_ns, end_ns| {
-            plan.faults.push(Fault {
-                what,
-                begin_ns,
-                end_ns,
-            });
-        };
-        for node in [one, other] {
-            add(FaultKind::Pause { node }, at, resume);
-        }
-        // A message that waits for the end of a pause could reset the timer.
-        let cut = (0..plan.nodes).flat_map(|from| [(from, one), (from, other)]);
-        let mut cut: Vec<_> = cut.filter(|(from, to)| from != to).collect();
-        cut.sort_unstable();
-        add(
-            FaultKind::Partition {
-                shape: PartitionShape::OneWay,
-                cut,
-            },
-            at,
-            resume,
-        );
-        let cut = vec![
-            (one.min(other), one.max(other)),
-            (one.max(other), one.min(other)),
-        ];
-        add(
-            FaultKind::Partition {
-                shape: PartitionShape::MajorityRing,
-                cut,
-            },
-            resume,
-            heal,
-        );
-        match extra {
-            Some(FaultName::Crash) => {
-                // If the voter got writes during the pause, it would reject both candidates.
-                add(FaultKind::Crash { node: order[2] }, at, resume);
-                let down = resume + Nanos(1) + Nanos(random.below(2 * latency));
-                add(FaultKind::Crash { node: order[2] }, down, down + Nanos(1));
-            }
-            Some(FaultName::Duplicate) => {
-                let probability_ppm = CONTESTED_PPM;
-                add(FaultKind::Duplication { probability_ppm }, resume, heal);
-            }
-            _ => {}
-        }
-        at = heal + Nanos(random.below(recovery.0));
     }
-    if extra == Some(FaultName::Reorder) && shape.conditions.latency.is_none() {
-        hold(plan, recovery, CONTESTED_PPM);
+    let halves = plan
+        .clients
+        .iter_mut()
+        .map(|steps| steps.split_off(steps.len() / 2));
+    let mut later: Vec<_> = halves.filter(|steps| !steps.is_empty()).collect();
+    plan.clients.retain(|steps| !steps.is_empty());
+    let operations = |steps: &Vec<Step>| steps.iter().map(|step| step.act.operations()).sum();
+    let operations: u32 = plan.clients.iter().map(operations).max().unwrap_or(0);
+    let lost = length(plan) + plan.timeout_ns.times(operations.into()) + plan.settle_ns;
+    let node = narrow(random.below(plan.nodes.into()));
+    let age_ns = lost.since(Nanos(random.below(length(plan).0)));
+    for fault in &mut plan.faults {
+        (fault.begin_ns, fault.end_ns) = (fault.begin_ns + lost, fault.end_ns + lost);
     }
+    plan.faults.push(Fault {
+        what: match random.below(2) {
+            0 => FaultKind::DiskLoss { node },
+            _ => FaultKind::OldDisk { node, age_ns },
+        },
+        begin_ns: lost,
+        end_ns: lost + Nanos(1),
+    });
+    for steps in &mut later {
+        steps[0].think_ns = steps[0].think_ns + lost;
+        // The node must take writes before it has heard from the others.
+        steps[0].node = node;
+    }
+    plan.clients.append(&mut later);
 }
 
 /// Changes what happens in a plan from about the time `at` on, so that its run takes another course from there. New
@@ -152,7 +104,12 @@ pub fn contest_elections(plan: &mut Plan, shape: &Shape, random: &mut Random) {
 pub fn mutate(plan: &mut Plan, at: Nanos, donor: &Plan, random: &mut Random) {
     let is_free =
         |fault: &Fault| !fault.what.name().loses_disks() && fault.what.name() != FaultName::Leave;
-    let at = at.min(length(plan));
+    // A program's disk may be replaced only after a time without faults.
+    let replaced = plan
+        .faults
+        .iter()
+        .filter(|fault| plan.store.is_none() && fault.what.name().loses_disks());
+    let at = replaced.fold(at.min(length(plan)), |at, fault| at.max(fault.begin_ns));
     let soon = length(plan).0 / 16;
     let donated: Vec<&Fault> = donor.faults.iter().filter(|fault| is_free(fault)).collect();
     if random.below(2) == 0 {
@@ -182,6 +139,35 @@ pub fn mutate(plan: &mut Plan, at: Nanos, donor: &Plan, random: &mut Random) {
             if time > at && may_roam && random.below(4) == 0 {
                 step.node = narrow(random.below(plan.nodes.into()));
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        plans::{SeededChoices, generate},
+        simulation::Purpose,
+        workloads::Dialect,
+    };
+
+    #[test]
+    fn no_fault_precedes_a_replaced_disk_even_after_mutation() {
+        let shape = Shape::of_program(Dialect::Dvv, 3);
+        let draw = |seed| generate(&shape, &mut SeededChoices::new(seed), String::new());
+        for seed in (0..50).filter(|seed| !draw(*seed).faults.is_empty()) {
+            let (mut plan, random) = (draw(seed), &mut Random::new(seed, Purpose::Faults));
+            replace_disk(&mut plan, random);
+            mutate(&mut plan, Nanos::ZERO, &draw(seed + 1), random);
+            assert_eq!(plan.operations(), draw(seed).operations());
+            let replaced = plan
+                .faults
+                .iter()
+                .find(|fault| fault.what.name().loses_disks());
+            let lost = replaced.unwrap().begin_ns;
+            assert!(lost > plan.settle_ns);
+            assert!(plan.faults.iter().all(|fault| fault.begin_ns >= lost));
         }
     }
 }

@@ -149,6 +149,14 @@ impl Dialect {
         Self::Custom(Arc::new(transactions(options)))
     }
 
+    /// `dvv-full` with requests that choose these quorums.
+    #[doc(hidden)]
+    pub fn with_quorums(reads: u32, writes: u32) -> Self {
+        let name = format!("{}-r{reads}-w{writes}", siblings::schema::DVV_FULL);
+        let schema = siblings::schema::dvv_full_with(&name, Some((reads, writes)));
+        Self::Custom(Arc::new(AnySchema::Siblings(Box::new(schema))))
+    }
+
     /// Its options, if it is a dialect of transactions.
     pub fn transactions(&self) -> Option<TransactionOptions> {
         match self.words() {

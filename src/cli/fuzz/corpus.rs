@@ -34,7 +34,7 @@ impl Corpus {
     /// Opens the subfolder of `root` for a subject and its bounds.
     pub(super) fn open(
         root: &Path,
-        (name, command_line): (&str, &str),
+        (name, identity): (&str, &str),
         store: Option<Store>,
         shape: &Shape,
     ) -> Result<Self, Failure> {
@@ -46,7 +46,7 @@ impl Corpus {
             groups: 1,
             ..shape.clone()
         };
-        let id = stable_hash(&format!("{command_line} {}", serde_json::json!(bounds))) >> 32;
+        let id = stable_hash(&format!("{identity} {}", serde_json::json!(bounds))) >> 32;
         let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
         let folder = root.join(format!("{name}-{id:08x}"));
         let list = || {

@@ -26,9 +26,8 @@ use super::{
 use status::Status;
 use target::Target;
 
-/// The longest time by which the search in a dialect starts after that in the one before. Probing a dialect takes
-/// seconds, and the first ones cover the most.
-const MAX_HEAD_START: Duration = Duration::from_secs(10);
+/// The longest time that the search in a target is assumed to need for probes and a first batch.
+const MAX_OPENING_TIME: Duration = Duration::from_secs(3);
 
 /// Search for bugs until stopped, guided by the behaviour of the nodes
 #[derive(Debug, Args)]
@@ -91,40 +90,33 @@ impl Session<'_> {
             || limit.is_some_and(|limit| self.started.elapsed() >= *limit)
     }
 
-    /// Searches in up to `count` targets, which `open` creates when their turn comes. The next batch goes to the one that
-    /// has had the least time.
+    /// Searches in up to `count` targets, which `open` creates when their turn comes. The time of each is inversely
+    /// proportional to its `rank`.
     fn search<'s, S: Subject>(
         &self,
         count: usize,
+        rank: fn(usize) -> usize,
         mut open: impl FnMut(usize) -> Result<Target<'s, S>, Failure>,
     ) -> Result<Vec<Target<'s, S>>, Failure> {
-        let count_squared = u32::try_from(count * count).unwrap_or(u32::MAX).max(1);
         let limit = self.arguments.check.duration;
-        let head_start = limit.map_or(MAX_HEAD_START, |limit| {
-            MAX_HEAD_START.min(*limit / count_squared)
-        });
+        let opening = limit.map_or(MAX_OPENING_TIME, |limit| MAX_OPENING_TIME.min(*limit / 20));
         let mut targets: Vec<Target<'s, S>> = Vec::new();
         let mut status = Status::new(self.started);
         while targets.is_empty() || !self.is_over() {
-            let open_targets = targets.len();
-            let active = targets.iter_mut().zip((1..=open_targets).rev());
-            let active = active.filter(|(target, _)| !target.is_finished(self));
-            let turns = active.map(|(target, later)| {
-                let lead = head_start * u32::try_from(later).unwrap_or(u32::MAX);
-                (target.elapsed().saturating_sub(lead), target)
-            });
-            let progress = match turns.min_by_key(|(spent, target)| (*spent, target.elapsed())) {
-                Some((spent, target)) if spent.is_zero() || open_targets == count => {
-                    target.take_turn(self)?
-                }
-                _ if open_targets == count => break,
-                _ => {
-                    let mut target = open(open_targets)?;
-                    let progress = target.take_turn(self)?;
-                    targets.push(target);
-                    progress
-                }
+            let is_active = |at: &usize| {
+                targets
+                    .get(*at)
+                    .is_none_or(|target| !target.is_finished(self))
             };
+            let next = (0..count).filter(is_active).min_by_key(|at| {
+                let elapsed = targets.get(*at).map_or(Duration::ZERO, Target::elapsed);
+                (elapsed + opening).as_nanos() * rank(*at) as u128
+            });
+            let Some(at) = next else { break };
+            if at == targets.len() {
+                targets.push(open(at)?);
+            }
+            let progress = targets[at].run_batch(self)?;
             status.update(progress, &targets);
             if progress.has_finding && self.arguments.first {
                 break;
@@ -184,7 +176,7 @@ fn fuzz_stores(session: &Session<'_>, report: &mut Report) -> Result<(), Failure
         let campaign = CampaignOn::new(store, shape, levels, session.seed);
         Target::new(session, campaign, &store.to_string(), "")
     };
-    for target in session.search(stores.len(), open)? {
+    for target in session.search(stores.len(), |_| 1, open)? {
         report.checked.extend(target.results(check, None));
     }
     Ok(())
@@ -229,9 +221,14 @@ fn fuzz_program(
             }
         }
         let campaign = CampaignOn::new(subject, shape.clone(), rungs.clone(), session.seed);
-        Target::new(session, campaign, dialect.name(), command_line)
+        let identity = command_line.to_owned() + &inferred.lines().collect::<String>();
+        let mut target = Target::new(session, campaign, dialect.name(), &identity)?;
+        target.search.replaces_disks = inferred.replaces_disks;
+        Ok(target)
     };
-    let targets = session.search(dialects.len(), open)?;
+    // The first few dialects cover most of the others.
+    let rank = |at| if at < 4 { at + 2 } else { 4 * at };
+    let targets = session.search(dialects.len(), rank, open)?;
     for (target, prepared) in targets
         .into_iter()
         .zip(slots.iter().filter_map(OnceCell::get))

@@ -19,7 +19,7 @@ const NODE_FAILURE: &str = "node failure";
 
 /// A search with what it has found.
 pub(super) struct Target<'s, S: Subject> {
-    search: Search<'s, S>,
+    pub(super) search: Search<'s, S>,
     corpus: Option<Corpus>,
     findings: Vec<Finding>,
     /// The time spent in runs.
@@ -51,12 +51,12 @@ fn causes(observed: &Observed) -> Vec<&'static str> {
 }
 
 impl<'s, S: Subject> Target<'s, S> {
-    /// Opens the corpus of a store, or of a dialect of the program with this command line.
+    /// Opens the corpus of a store, or of a dialect of a program. `identity` tells programs and their bounds apart.
     pub(super) fn new(
         session: &Session<'_>,
         mut campaign: CampaignOn<'s, S>,
         name: &str,
-        command_line: &str,
+        identity: &str,
     ) -> Result<Self, Failure> {
         let arguments = session.arguments;
         campaign.jobs = jobs(&arguments.check);
@@ -65,7 +65,7 @@ impl<'s, S: Subject> Target<'s, S> {
             .clone()
             .unwrap_or_else(|| arguments.check.results.join("corpus"));
         let store = campaign.subject.built_in();
-        let open = || Corpus::open(&root, (name, command_line), store, &campaign.shape);
+        let open = || Corpus::open(&root, (name, identity), store, &campaign.shape);
         let corpus = (!arguments.no_feedback).then(open).transpose()?;
         let mut search = Search::new(campaign);
         search.has_feedback = !arguments.no_feedback;
@@ -96,13 +96,7 @@ impl<'s, S: Subject> Target<'s, S> {
 
     fn runs_left(&self, session: &Session<'_>) -> u64 {
         let limit = session.arguments.check.runs.first();
-        let limit = limit.map_or(u64::MAX, |limit| self.min_runs().max(*limit));
-        limit.saturating_sub(self.search.runs())
-    }
-
-    /// Every fault level runs once, however short the search is: a verdict speaks of all.
-    fn min_runs(&self) -> u64 {
-        self.campaign().rungs.len() as u64
+        limit.map_or(u64::MAX, |limit| limit.saturating_sub(self.search.runs()))
     }
 
     /// Whether all its runs are done, or a node has failed. Each further failure would leave the node's folder behind.
@@ -112,34 +106,13 @@ impl<'s, S: Subject> Target<'s, S> {
             || findings.any(|finding| finding.causes.contains(&NODE_FAILURE))
     }
 
-    /// Executes a batch, and more until each fault level has run or something is found.
-    pub(super) fn take_turn(&mut self, session: &Session<'_>) -> Result<Progress, Failure> {
-        loop {
-            let progress = self.run_batch(session)?;
-            if progress.has_finding
-                || self.search.runs() >= self.min_runs()
-                || session.listening.interrupt.is_raised()
-            {
-                return Ok(progress);
-            }
-        }
-    }
-
     /// Executes a batch, and saves its new plans and findings.
-    fn run_batch(&mut self, session: &Session<'_>) -> Result<Progress, Failure> {
+    pub(super) fn run_batch(&mut self, session: &Session<'_>) -> Result<Progress, Failure> {
         let watch = Stopwatch::start();
-        let (limit, is_first) = (
-            self.runs_left(session),
-            self.search.runs() < self.min_runs(),
-        );
-        let interrupt = &session.listening.interrupt;
-        let should_stop = || {
-            if is_first {
-                interrupt.is_raised()
-            } else {
-                session.is_over()
-            }
-        };
+        // However short the search is, there must be something to report.
+        let (limit, is_first) = (self.runs_left(session).max(1), self.search.runs() == 0);
+        let should_stop =
+            || session.listening.interrupt.is_raised() || !is_first && session.is_over();
         let batch =
             self.search
                 .run_batch(&mut self.corpus.iter_mut().flatten(), limit, &should_stop);

@@ -12,6 +12,7 @@ mod followers;
 mod guess;
 mod membership;
 mod network;
+mod quorums;
 mod survey;
 mod tasks;
 mod vocabulary;

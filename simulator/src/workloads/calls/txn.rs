@@ -76,7 +76,7 @@ impl TransactionOptions {
         !self.is_maelstrom() && self.messages != Messages::Execute
     }
 
-    /// Whether the dialect combines tasks, with requests that only the store `raft` has. Only `fuzz` detects it.
+    /// Whether the dialect combines tasks, with requests that only the store `raft` has.
     #[doc(hidden)]
     pub const fn combines_tasks(self) -> bool {
         matches!(

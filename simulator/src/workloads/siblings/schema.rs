@@ -389,22 +389,35 @@ pub(crate) fn dvv() -> Schema {
 
 /// `dvv-full`: dotted versions with resolving writes, deletes and membership changes.
 pub(crate) fn dvv_full() -> Schema {
+    dvv_full_with(DVV_FULL, None)
+}
+
+/// `dvv-full` under this name. With `quorums`, each read has the first in its field `r`, and each write the second in `w`.
+pub(crate) fn dvv_full_with(name: &str, quorums: Option<(u32, u32)>) -> Schema {
     let dvv = dvv();
+    let template = |mut body: Json| {
+        match quorums {
+            Some((reads, _)) if body["type"] == "get" => body["r"] = reads.into(),
+            Some((_, writes)) => body["w"] = writes.into(),
+            None => {}
+        }
+        Template::new(body)
+    };
     let write = |kind: &str| WriteSchema {
-        request: Template::new(
+        request: template(
             json!({"type": kind, "key": "${key}", "value": "${value}", "context": "${context}"}),
         ),
         ..dvv.write.clone()
     };
     let read = ReadSchema {
-        request: Template::new(json!({"type": "get", "key": "${key}"})),
+        request: template(json!({"type": "get", "key": "${key}"})),
         tombstone: Some(Pointer::new("/deleted")),
         reaped: true,
         ..dvv.read.clone()
     };
     Schema {
         resolve: Some(WriteSchema {
-            blind: Some(Template::new(
+            blind: Some(template(
                 json!({"type": "put", "key": "${key}", "value": "${value}"}),
             )),
             ..write("resolve")
@@ -414,7 +427,7 @@ pub(crate) fn dvv_full() -> Schema {
             join: Template::new(json!({"type": "join"})),
             leave: Template::new(json!({"type": "leave"})),
         }),
-        ..built_in(DVV_FULL, read, write("put"))
+        ..built_in(name, read, write("put"))
     }
 }
 

@@ -1,0 +1,350 @@
+//! Plans that decide who leads in each term, and which followers hear of it (after Twins, Bano et al. 2021).
+//!
+//! Faults that hit whichever node leads seldom let the same node lead again, with what it remembers of its earlier term and
+//! the messages that are still on their way. Any protocol with election timeouts can be steered from outside: while all
+//! other nodes are paused, the chosen one stands, and its requests for votes are the first that they hear. If the steering
+//! fails, the plan is merely another one with pauses and partitions.
+
+use super::{
+    Plan, Shape, Step, Time, faults::shuffled, leaders::RECOVERIES_TO_START, mutation::hold,
+};
+use crate::{
+    choices::{Choices, SeededChoices},
+    simulation::{Fault, FaultKind, FaultName, Latency, Nanos, PartitionShape, Purpose, Random},
+    workloads::WorkloadName,
+};
+
+/// The node that leads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Leader {
+    /// The same node throughout the plan.
+    Favourite,
+    /// Another node, drawn for each repetition of the pattern. It is the last one that the favourite reaches.
+    Rival,
+}
+
+/// How a reign begins.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Election {
+    /// The nodes go on as they are, or elect whom they like.
+    Free,
+    /// Only the leader stands.
+    Steered,
+    /// A second node stands in the same term. The two never hear each other, and both get requests.
+    Contested,
+}
+
+/// The nodes that take part in a reign, including the leader. The others are paused.
+#[derive(Clone, Copy)]
+enum Reach {
+    Minority,
+    Majority,
+    All,
+}
+
+/// A phase of a plan: the leader, how it begins, who takes part, the possible numbers of requests, and the length in
+/// failovers.
+struct Reign(Leader, Election, Reach, &'static [usize], u64);
+
+/// A sequence of reigns that a plan repeats.
+struct Pattern {
+    reigns: &'static [Reign],
+    /// The longest time for which a message is held, in failovers.
+    hold: u64,
+    /// In how many plans, in percent, all nodes are cut off before a steered election. Nodes that count ticks, or that ignore
+    /// candidates while they have a leader, need that to notice that it is gone.
+    isolation_percent: u64,
+}
+
+/// The situations that the safety argument of a consensus protocol has to cover.
+const PATTERNS: [Pattern; 4] = {
+    use Election::{Contested, Free, Steered};
+    use Leader::{Favourite, Rival};
+    use Reach::{All, Majority, Minority};
+    [
+        // A leader returns after its long uncommitted log was replaced by a short one.
+        Pattern {
+            reigns: &[
+                Reign(Favourite, Steered, Minority, &[3, 10], 8),
+                Reign(Rival, Steered, All, &[0, 1, 2], 1),
+            ],
+            hold: 20,
+            isolation_percent: 25,
+        },
+        // Entries of an earlier term reach a majority, and are replaced all the same (figure 8 of the Raft paper).
+        Pattern {
+            reigns: &[
+                Reign(Favourite, Steered, Minority, &[2, 8], 8),
+                Reign(Rival, Steered, Minority, &[1], 1),
+                Reign(Favourite, Steered, Majority, &[0], 3),
+                Reign(Rival, Steered, All, &[0, 1], 1),
+            ],
+            hold: 20,
+            isolation_percent: 25,
+        },
+        // A leader is re-elected, replaced while it is paused, and then gets requests.
+        Pattern {
+            reigns: &[
+                Reign(Favourite, Steered, All, &[2], 5),
+                Reign(Favourite, Steered, All, &[2], 1),
+                Reign(Rival, Free, Majority, &[0], 2),
+                Reign(Rival, Free, Majority, &[8], 1),
+                Reign(Favourite, Free, Minority, &[8], 1),
+            ],
+            hold: 10,
+            isolation_percent: 100,
+        },
+        // Two candidates compete for the same votes.
+        Pattern {
+            reigns: &[
+                Reign(Favourite, Steered, All, &[3], 2),
+                Reign(Rival, Contested, All, &[3, 6], 4),
+            ],
+            hold: 2,
+            isolation_percent: 0,
+        },
+    ]
+};
+
+/// No pattern is repeated after this many reigns.
+const MAX_REIGNS: usize = 24;
+
+/// How long a new leader reaches all nodes, in message delays: not at all, until a pre-vote is over, or until its first
+/// entries have spread.
+const GRACE: [u64; 3] = [0, 3, 10];
+
+/// The share of messages that are held or duplicated, if any are, in parts per million.
+const FAULTY_PPM: u32 = 300_000;
+
+/// The shortest phase, in which nodes only read the messages that have waited for them.
+const INSTANT: Nanos = Nanos(2);
+
+/// The faults and clients of a plan, up to some time.
+struct Script {
+    nodes: u32,
+    /// The time that the nodes need to go on without their leader.
+    recovery: Nanos,
+    /// The longest delay of a message that is not held.
+    latency: Nanos,
+    now: Nanos,
+    faults: Vec<Fault>,
+    /// The steps that are yet to be scheduled.
+    steps: Vec<Step>,
+    clients: Vec<Vec<Step>>,
+    choices: SeededChoices,
+}
+
+impl Script {
+    /// Adds a fault that begins now.
+    fn add(&mut self, what: FaultKind, length: Nanos) {
+        self.faults.push(Fault {
+            what,
+            begin_ns: self.now,
+            end_ns: self.now + length,
+        });
+    }
+
+    /// Lets time pass with these nodes paused and these links cut.
+    fn pass(&mut self, length: Nanos, paused: &[u32], is_cut: impl Fn(u32, u32) -> bool) {
+        for &node in paused {
+            // A node reads what has waited for it as soon as it resumes, so the next faults must have begun by then.
+            self.add(FaultKind::Pause { node }, length + Nanos(INSTANT.0 / 2));
+        }
+        let nodes = self.nodes;
+        let links = (0..nodes).flat_map(|from| (0..nodes).map(move |to| (from, to)));
+        let cut: Vec<_> = links
+            .filter(|&(from, to)| from != to && is_cut(from, to))
+            .collect();
+        if !cut.is_empty() {
+            let shape = PartitionShape::OneWay;
+            self.add(FaultKind::Partition { shape, cut }, length);
+        }
+        self.now = self.now + length;
+    }
+
+    /// Sends requests to a node once an election is over, at random times within `span`. Each has a client of its own,
+    /// since a client that waits for a response would be late for its next request.
+    fn request(&mut self, count: usize, node: u32, span: Nanos) {
+        for step in self.steps.split_off(self.steps.len().saturating_sub(count)) {
+            let delay = Nanos(self.choices.below(Purpose::Operations, span.0.max(1)));
+            self.clients.push(vec![Step {
+                think_ns: self.now + self.latency.times(4) + delay,
+                node,
+                ..step
+            }]);
+        }
+    }
+
+    fn pick<T: Copy>(&mut self, items: &[T]) -> Option<T> {
+        self.choices.pick(Purpose::Faults, items).copied()
+    }
+
+    /// Lets the first node win an election by the votes of the next ones. It then reaches all nodes for the time `grace`.
+    fn steer(&mut self, order: &[u32], reach: Reach, grace: Nanos) {
+        self.pass(self.recovery.times(2), &order[1..], |_, to| to == order[0]);
+        // These may refuse their votes and stand themselves, unless they hear from the new leader first.
+        let rest = &order[order.len() / 2 + 1..];
+        if matches!(reach, Reach::All) {
+            self.pass(grace + self.latency.times(4), rest, |_, _| false);
+        } else {
+            self.pass(grace + INSTANT, &[], |from, _| rest.contains(&from));
+        }
+    }
+
+    /// Lets the first two nodes stand in the same term. With `restarts`, voters crash between the two requests.
+    fn contest(&mut self, order: &[u32], restarts: bool) {
+        let (candidates, voters) = order.split_at(2);
+        let between = |from, to| candidates.contains(&from) && candidates.contains(&to);
+        self.pass(self.recovery.times(2), order, |_, _| true);
+        if !restarts {
+            return self.pass(self.latency.times(2), voters, between);
+        }
+        self.pass(self.latency.times(2), &order[1..], between);
+        self.pass(INSTANT, &order[1..2], between);
+        for &node in &voters[..(order.len() - 1) / 2] {
+            self.add(FaultKind::Crash { node }, INSTANT);
+        }
+        // Entries of the winner would make the voters refuse the other candidate.
+        let is_cut = |from, to| from == order[0] || between(from, to);
+        self.pass(self.latency, &order[1..2], is_cut);
+        self.pass(self.latency.times(2), &[], is_cut);
+    }
+}
+
+/// Replaces the faults of a plan and the timing of its requests by a repeated sequence of reigns. Does nothing unless three
+/// or more nodes of a store of registers follow a leader, and may be paused and partitioned.
+pub fn script_reigns(plan: &mut Plan, shape: &Shape, random: &mut Random) {
+    let allows = |fault| shape.faults.contains(&fault);
+    let is_possible = plan.nodes > 2
+        && plan.time != Time::Real
+        && shape.workload() == WorkloadName::Registers
+        && shape.conditions.latency.is_none()
+        && allows(FaultName::Pause)
+        && allows(FaultName::Partition);
+    let Some(recovery) = shape.recovery.filter(|_| is_possible) else {
+        return;
+    };
+    let mut script = Script {
+        nodes: plan.nodes,
+        recovery,
+        latency: Nanos(recovery.0 / 50),
+        now: recovery.times(RECOVERIES_TO_START),
+        faults: Vec::new(),
+        steps: std::mem::take(&mut plan.clients).concat(),
+        clients: Vec::new(),
+        choices: SeededChoices::new(random.below(u64::MAX)),
+    };
+    let pattern = script.pick(&PATTERNS.each_ref()).unwrap_or(&PATTERNS[0]);
+    let grace = script.pick(&GRACE).unwrap_or(0);
+    let isolates = script
+        .choices
+        .percent(Purpose::Faults, pattern.isolation_percent);
+    // Each plan has one further kind of fault. Only contested elections need the others.
+    let is_contested = pattern
+        .reigns
+        .iter()
+        .any(|reign| reign.1 == Election::Contested);
+    let mut extras = vec![FaultName::Reorder, FaultName::Crash, FaultName::Duplicate];
+    extras.retain(|fault| allows(*fault) && (is_contested || *fault == FaultName::Reorder));
+    let extra = script.pick(&extras);
+
+    plan.timeout_ns = recovery.times(10);
+    plan.network.links.clear();
+    plan.network.node_latency = Latency::Uniform {
+        min_ns: Nanos::ZERO,
+        max_ns: script.latency,
+    };
+    if extra == Some(FaultName::Reorder) {
+        hold(plan, recovery.times(pattern.hold), FAULTY_PPM);
+    }
+    let favourite = shuffled(plan.nodes, &mut script.choices)[0];
+    let minority = (plan.nodes as usize - 1) / 2;
+    for _ in 0..MAX_REIGNS.div_ceil(pattern.reigns.len()) {
+        if script.steps.is_empty() {
+            break;
+        }
+        let mut from_favourite = shuffled(plan.nodes, &mut script.choices);
+        from_favourite.sort_by_key(|node| *node != favourite);
+        for &Reign(leader, election, reach, requests, length) in pattern.reigns {
+            let mut order = from_favourite.clone();
+            if leader == Leader::Rival {
+                order.reverse();
+            }
+            if election == Election::Steered && isolates {
+                script.pass(recovery.times(2), &[], |_, _| true);
+            }
+            match election {
+                Election::Free => {}
+                Election::Steered => script.steer(&order, reach, script.latency.times(grace)),
+                Election::Contested => script.contest(&order, extra == Some(FaultName::Crash)),
+            }
+            let length = recovery.times(length);
+            let leaders = &order[..=usize::from(election == Election::Contested)];
+            for &node in leaders {
+                let count = script.pick(requests).unwrap_or(0);
+                script.request(count, node, Nanos(length.0 / 5));
+            }
+            match extra {
+                Some(FaultName::Reorder) => script.add(FaultKind::Reorder, length),
+                Some(FaultName::Duplicate) => {
+                    let probability_ppm = FAULTY_PPM;
+                    script.add(FaultKind::Duplication { probability_ppm }, length);
+                }
+                _ => {}
+            }
+            let paused = &order[match reach {
+                Reach::Minority => minority,
+                Reach::Majority => order.len() - minority,
+                Reach::All => order.len(),
+            }..];
+            // Held messages of paused nodes can still arrive.
+            script.pass(length, paused, |from, to| {
+                paused.contains(&to) || leaders.contains(&from) && leaders.contains(&to)
+            });
+        }
+    }
+    (plan.faults, plan.clients) = (script.faults, script.clients);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{plans::generate, workloads::Dialect};
+
+    fn scripted(nodes: u32, faults: &[FaultName], seed: u64) -> (Plan, Plan) {
+        let shape = Shape {
+            faults: faults.to_vec(),
+            period: Some(Nanos::from_millis(50)),
+            recovery: Some(Nanos::from_millis(300)),
+            ..Shape::of_program(Dialect::LinKv, nodes)
+        };
+        let drawn = generate(&shape, &mut SeededChoices::new(seed), String::new());
+        let mut plan = drawn.clone();
+        script_reigns(&mut plan, &shape, &mut Random::new(seed, Purpose::Faults));
+        (drawn, plan)
+    }
+
+    #[test]
+    fn scripts_are_valid_and_have_only_the_allowed_faults() {
+        let faults = [FaultName::Partition, FaultName::Pause, FaultName::Crash];
+        for (seed, nodes) in (0..60).zip([3, 4, 5, 8].into_iter().cycle()) {
+            let (drawn, plan) = scripted(nodes, &faults, seed);
+            assert_ne!(drawn, plan);
+            plan.validated().unwrap();
+            assert!(
+                plan.faults
+                    .iter()
+                    .all(|fault| faults.contains(&fault.what.name()))
+            );
+        }
+    }
+
+    #[test]
+    fn a_plan_stays_as_it_is_if_leaders_cannot_be_chosen() {
+        let both = [FaultName::Partition, FaultName::Pause];
+        for (nodes, faults) in [(2, &both[..]), (3, &both[..1]), (3, &both[1..])] {
+            let (drawn, plan) = scripted(nodes, faults, 1);
+            assert_eq!(drawn, plan);
+        }
+    }
+}
