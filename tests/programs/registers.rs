@@ -186,7 +186,7 @@ fn writes_that_are_carried_out_twice_are_caught() {
     let folder = empty_folder("registers-retries");
     let check = |flag: &str, more: &[&str]| {
         let node = format!("{}{flag}", bin(RETRIES));
-        let check = ["check", "--bin", &node, "--nodes", "3", "--seed", "317"];
+        let check = ["check", "--bin", &node, "--nodes", "3", "--seed", "324"];
         let brief = ["--runs", "2", "--ops", "60", "--leave-out", "all"];
         let faults = ["--faults", "partition", "--no-ladder"];
         // How long an election takes differs from one to the next, and the plans follow from it.
