@@ -43,7 +43,7 @@ pub use error::PlanError;
 pub use file::{PlanFile, write_plan};
 pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
-pub use mutation::{hold_messages, mutate, replace_disk};
+pub use mutation::{condense, hold_messages, mutate, replace_disk};
 pub use reigns::script_reigns;
 pub use schedule::Schedule;
 pub use servers::NetworkKind;

@@ -3,7 +3,7 @@
 //! A correct store must pass a changed plan, too. So faults that lose data or change the members, which the generator
 //! draws within what a cluster can spare, stay as they are.
 
-use super::{Plan, Shape, Step};
+use super::{Plan, Shape, Step, leaders::RECOVERIES_TO_START};
 use crate::{
     choices::narrow,
     simulation::{Fault, FaultKind, FaultName, Latency, Link, Nanos, Random},
@@ -17,6 +17,9 @@ const HOLD_TIMES: [u64; 3] = [3, 6, 12];
 
 /// The share of messages that are held, in parts per million.
 const HOLD_PPM: [u32; 3] = [5_000, 20_000, 60_000];
+
+/// The factor by which the pauses of a condensed plan are shorter.
+const CONDENSATION: u64 = 16;
 
 fn pick<'a, T>(items: &'a [T], random: &mut Random) -> Option<&'a T> {
     items.get(usize::try_from(random.below(items.len() as u64)).ok()?)
@@ -59,6 +62,21 @@ pub(super) fn hold(plan: &mut Plan, late_ns: Nanos, late_ppm: u32) {
     let pairs = (0..plan.nodes).flat_map(|from| (0..plan.nodes).map(move |to| (from, to)));
     let links = pairs.filter(|(from, to)| from != to);
     plan.network.links = links.map(|(from, to)| Link { from, to, latency }).collect();
+}
+
+/// Removes the faults of a plan for transactions with a leader, and shortens the pauses that were to outlast elections. More
+/// transactions then overlap, and the run has few heartbeats. Does nothing to other plans.
+pub fn condense(plan: &mut Plan, shape: &Shape) {
+    let Some(recovery) = shape.recovery.filter(|_| plan.transactions().is_some()) else {
+        return;
+    };
+    plan.faults.clear();
+    for steps in &mut plan.clients {
+        let mut start = recovery.times(RECOVERIES_TO_START);
+        for step in steps {
+            step.think_ns = std::mem::take(&mut start) + Nanos(step.think_ns.0 / CONDENSATION);
+        }
+    }
 }
 
 /// Replaces the disk of a node by an empty one or a backup, at a time when the others have all its data: the first half of
