@@ -123,7 +123,7 @@ fn a_corpus_survives_a_kill_and_a_damaged_plan() {
 }
 
 #[test]
-fn scripted_reigns_reveal_the_late_heartbeat() {
+fn leader_schedules_reveal_the_late_heartbeat() {
     let search = "fuzz --store faulty:late-heartbeat --seed 1 --runs 500 --first --shrink-for 0s";
     run(&empty_folder("fuzz-heartbeat"), search).expect(1, &["Stale read"]);
 }

@@ -21,7 +21,7 @@ use crate::support::{Said, empty_folder, of_each, sibcheck};
 fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
     let later: Vec<_> = Store::all()
         .filter(|store| store.released().is_none() && store.bug().is_some())
-        // Only scripted reigns find it: see `fuzz.rs`.
+        // Only leader schedules find it: see `fuzz.rs`.
         .filter(|store| store.to_string() != "faulty:late-heartbeat")
         .collect();
     assert!(!later.is_empty());

@@ -85,7 +85,7 @@ fn a_replaced_disk_reveals_reused_dots() {
 }
 
 #[test]
-fn scripted_reigns_reveal_a_forgotten_vote() {
+fn leader_schedules_reveal_a_forgotten_vote() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py two-votes");
         let options = "--runs 60 --ops 100 --dialect lin-kv --faults partition,pause";

@@ -14,7 +14,7 @@ use std::{
 use sibcheck_base::random::{mixed, stable_hash};
 use sibcheck_checkers_core::{Judged, history::Action};
 use sibcheck_simulator::{
-    plans::{Plan, Time, condense, hold_messages, mutate, replace_disk, script_reigns},
+    plans::{Plan, Time, condense, hold_messages, mutate, replace_disk, schedule_leaders},
     runner::Behaviours,
     simulation::{Nanos, Purpose, Random},
 };
@@ -167,7 +167,7 @@ impl<'a, S: Subject> Search<'a, S> {
             1 | 2 if plan.transactions().is_some() => condense(&mut plan, &bounds),
             0 if self.replaces_disks => replace_disk(&mut plan, random),
             0 => hold_messages(&mut plan, &bounds, random),
-            1..=3 => script_reigns(&mut plan, &bounds, random),
+            1..=3 => schedule_leaders(&mut plan, &bounds, random),
             _ => {}
         }
         plan

@@ -2,7 +2,7 @@
 //!
 //! Faults that hit whichever node leads seldom let the same node lead again, with what it remembers of its earlier term and
 //! the messages that are still on their way. Any protocol with election timeouts can be steered from outside: while all
-//! other nodes are paused, the chosen one stands, and its requests for votes are the first that they hear. If the steering
+//! other nodes are paused, the chosen one becomes a candidate, and its vote requests are the first that they hear. If the steering
 //! fails, the plan is merely another one with pauses and partitions.
 
 use super::{
@@ -18,23 +18,23 @@ use crate::{
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Leader {
     /// The same node throughout the plan.
-    Favourite,
-    /// Another node, drawn for each repetition of the pattern. It is the last one that the favourite reaches.
-    Rival,
+    Recurring,
+    /// Another node, drawn for each repetition of the pattern. It is the last one that the recurring leader reaches.
+    Other,
 }
 
-/// How a reign begins.
+/// How a phase begins.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Election {
     /// The nodes go on as they are, or elect whom they like.
     Free,
-    /// Only the leader stands.
-    Steered,
-    /// A second node stands in the same term. The two never hear each other, and both get requests.
-    Contested,
+    /// Only the leader becomes a candidate.
+    Forced,
+    /// A second node becomes a candidate in the same term. The two never hear each other, and both get requests.
+    SplitVote,
 }
 
-/// The nodes that take part in a reign, including the leader. The others are paused.
+/// The nodes that take part in a phase, including the leader. The others are paused.
 #[derive(Clone, Copy)]
 enum Reach {
     Minority,
@@ -44,61 +44,61 @@ enum Reach {
 
 /// A phase of a plan: the leader, how it begins, who takes part, the possible numbers of requests, and the length in
 /// failovers.
-struct Reign(Leader, Election, Reach, &'static [usize], u64);
+struct Phase(Leader, Election, Reach, &'static [usize], u64);
 
-/// A sequence of reigns that a plan repeats.
+/// A sequence of phases that a plan repeats.
 struct Pattern {
-    reigns: &'static [Reign],
+    phases: &'static [Phase],
     /// The longest time for which a message is held, in failovers.
     hold: u64,
-    /// In how many plans, in percent, all nodes are cut off before a steered election. Nodes that count ticks, or that ignore
+    /// In how many plans, in percent, all nodes are cut off before a forced election. Nodes that count ticks, or that ignore
     /// candidates while they have a leader, need that to notice that it is gone.
     isolation_percent: u64,
 }
 
 /// The situations that the safety argument of a consensus protocol has to cover.
 const PATTERNS: [Pattern; 4] = {
-    use Election::{Contested, Free, Steered};
-    use Leader::{Favourite, Rival};
+    use Election::{Forced, Free, SplitVote};
+    use Leader::{Other, Recurring};
     use Reach::{All, Majority, Minority};
     [
         // A leader returns after its long uncommitted log was replaced by a short one.
         Pattern {
-            reigns: &[
-                Reign(Favourite, Steered, Minority, &[3, 10], 8),
-                Reign(Rival, Steered, All, &[0, 1, 2], 1),
+            phases: &[
+                Phase(Recurring, Forced, Minority, &[3, 10], 8),
+                Phase(Other, Forced, All, &[0, 1, 2], 1),
             ],
             hold: 20,
             isolation_percent: 25,
         },
         // Entries of an earlier term reach a majority, and are replaced all the same (figure 8 of the Raft paper).
         Pattern {
-            reigns: &[
-                Reign(Favourite, Steered, Minority, &[2, 8], 8),
-                Reign(Rival, Steered, Minority, &[1], 1),
-                Reign(Favourite, Steered, Majority, &[0], 3),
-                Reign(Rival, Steered, All, &[0, 1], 1),
+            phases: &[
+                Phase(Recurring, Forced, Minority, &[2, 8], 8),
+                Phase(Other, Forced, Minority, &[1], 1),
+                Phase(Recurring, Forced, Majority, &[0], 3),
+                Phase(Other, Forced, All, &[0, 1], 1),
             ],
             hold: 20,
             isolation_percent: 25,
         },
         // A leader is re-elected, replaced while it is paused, and then gets requests.
         Pattern {
-            reigns: &[
-                Reign(Favourite, Steered, All, &[2], 5),
-                Reign(Favourite, Steered, All, &[2], 1),
-                Reign(Rival, Free, Majority, &[0], 2),
-                Reign(Rival, Free, Majority, &[8], 1),
-                Reign(Favourite, Free, Minority, &[8], 1),
+            phases: &[
+                Phase(Recurring, Forced, All, &[2], 5),
+                Phase(Recurring, Forced, All, &[2], 1),
+                Phase(Other, Free, Majority, &[0], 2),
+                Phase(Other, Free, Majority, &[8], 1),
+                Phase(Recurring, Free, Minority, &[8], 1),
             ],
             hold: 10,
             isolation_percent: 100,
         },
         // Two candidates compete for the same votes.
         Pattern {
-            reigns: &[
-                Reign(Favourite, Steered, All, &[3], 2),
-                Reign(Rival, Contested, All, &[3, 6], 4),
+            phases: &[
+                Phase(Recurring, Forced, All, &[3], 2),
+                Phase(Other, SplitVote, All, &[3, 6], 4),
             ],
             hold: 2,
             isolation_percent: 0,
@@ -106,8 +106,8 @@ const PATTERNS: [Pattern; 4] = {
     ]
 };
 
-/// No pattern is repeated after this many reigns.
-const MAX_REIGNS: usize = 24;
+/// No pattern is repeated after this many phases.
+const MAX_PHASES: usize = 24;
 
 /// How long a new leader reaches all nodes, in message delays: not at all, until a pre-vote is over, or until its first
 /// entries have spread.
@@ -180,9 +180,9 @@ impl Script {
     }
 
     /// Lets the first node win an election by the votes of the next ones. It then reaches all nodes for the time `grace`.
-    fn steer(&mut self, order: &[u32], reach: Reach, grace: Nanos) {
+    fn force_election(&mut self, order: &[u32], reach: Reach, grace: Nanos) {
         self.pass(self.recovery.times(2), &order[1..], |_, to| to == order[0]);
-        // These may refuse their votes and stand themselves, unless they hear from the new leader first.
+        // These may refuse their votes and start an election, unless they hear from the new leader first.
         let rest = &order[order.len() / 2 + 1..];
         if matches!(reach, Reach::All) {
             self.pass(grace + self.latency.times(4), rest, |_, _| false);
@@ -191,8 +191,8 @@ impl Script {
         }
     }
 
-    /// Lets the first two nodes stand in the same term. With `restarts`, voters crash between the two requests.
-    fn contest(&mut self, order: &[u32], restarts: bool) {
+    /// Lets the first two nodes become candidates in the same term. With `restarts`, voters crash between the two requests.
+    fn split_vote(&mut self, order: &[u32], restarts: bool) {
         let (candidates, voters) = order.split_at(2);
         let between = |from, to| candidates.contains(&from) && candidates.contains(&to);
         self.pass(self.recovery.times(2), order, |_, _| true);
@@ -211,9 +211,9 @@ impl Script {
     }
 }
 
-/// Replaces the faults of a plan and the timing of its requests by a repeated sequence of reigns. Does nothing unless three
+/// Replaces the faults of a plan and the timing of its requests by a repeated sequence of phases. Does nothing unless three
 /// or more nodes of a store of registers follow a leader, and may be paused and partitioned.
-pub fn script_reigns(plan: &mut Plan, shape: &Shape, random: &mut Random) {
+pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     let allows = |fault| shape.faults.contains(&fault);
     let is_possible = plan.nodes > 2
         && plan.time != Time::Real
@@ -239,13 +239,13 @@ pub fn script_reigns(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     let isolates = script
         .choices
         .percent(Purpose::Faults, pattern.isolation_percent);
-    // Each plan has one further kind of fault. Only contested elections need the others.
-    let is_contested = pattern
-        .reigns
+    // Each plan has one further kind of fault. Only split votes need the others.
+    let has_split_vote = pattern
+        .phases
         .iter()
-        .any(|reign| reign.1 == Election::Contested);
+        .any(|phase| phase.1 == Election::SplitVote);
     let mut extras = vec![FaultName::Reorder, FaultName::Crash, FaultName::Duplicate];
-    extras.retain(|fault| allows(*fault) && (is_contested || *fault == FaultName::Reorder));
+    extras.retain(|fault| allows(*fault) && (has_split_vote || *fault == FaultName::Reorder));
     let extra = script.pick(&extras);
 
     plan.timeout_ns = recovery.times(10);
@@ -257,29 +257,31 @@ pub fn script_reigns(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     if extra == Some(FaultName::Reorder) {
         hold(plan, recovery.times(pattern.hold), FAULTY_PPM);
     }
-    let favourite = shuffled(plan.nodes, &mut script.choices)[0];
+    let recurring = shuffled(plan.nodes, &mut script.choices)[0];
     let minority = (plan.nodes as usize - 1) / 2;
-    for _ in 0..MAX_REIGNS.div_ceil(pattern.reigns.len()) {
+    for _ in 0..MAX_PHASES.div_ceil(pattern.phases.len()) {
         if script.steps.is_empty() {
             break;
         }
-        let mut from_favourite = shuffled(plan.nodes, &mut script.choices);
-        from_favourite.sort_by_key(|node| *node != favourite);
-        for &Reign(leader, election, reach, requests, length) in pattern.reigns {
-            let mut order = from_favourite.clone();
-            if leader == Leader::Rival {
+        let mut from_recurring = shuffled(plan.nodes, &mut script.choices);
+        from_recurring.sort_by_key(|node| *node != recurring);
+        for &Phase(leader, election, reach, requests, length) in pattern.phases {
+            let mut order = from_recurring.clone();
+            if leader == Leader::Other {
                 order.reverse();
             }
-            if election == Election::Steered && isolates {
+            if election == Election::Forced && isolates {
                 script.pass(recovery.times(2), &[], |_, _| true);
             }
             match election {
                 Election::Free => {}
-                Election::Steered => script.steer(&order, reach, script.latency.times(grace)),
-                Election::Contested => script.contest(&order, extra == Some(FaultName::Crash)),
+                Election::Forced => {
+                    script.force_election(&order, reach, script.latency.times(grace))
+                }
+                Election::SplitVote => script.split_vote(&order, extra == Some(FaultName::Crash)),
             }
             let length = recovery.times(length);
-            let leaders = &order[..=usize::from(election == Election::Contested)];
+            let leaders = &order[..=usize::from(election == Election::SplitVote)];
             for &node in leaders {
                 let count = script.pick(requests).unwrap_or(0);
                 script.request(count, node, Nanos(length.0 / 5));
@@ -320,7 +322,7 @@ mod tests {
         };
         let drawn = generate(&shape, &mut SeededChoices::new(seed), String::new());
         let mut plan = drawn.clone();
-        script_reigns(&mut plan, &shape, &mut Random::new(seed, Purpose::Faults));
+        schedule_leaders(&mut plan, &shape, &mut Random::new(seed, Purpose::Faults));
         (drawn, plan)
     }
 
