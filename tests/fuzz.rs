@@ -86,7 +86,7 @@ fn the_corpus_depends_on_seed_and_shard_but_not_on_threads() {
         plans(&folder.join(name))
     };
     let one = corpus("one", "--jobs 1");
-    assert!((10..400).contains(&one.len()), "{one:?}");
+    assert!((10..200).contains(&one.len()), "{one:?}");
     assert_eq!(one, corpus("three", "--jobs 3"));
     assert!(one.is_disjoint(&corpus("shard", "--shard 2/2")));
 }

@@ -1,7 +1,9 @@
 //! The dialects that a program speaks besides those that are detected by their message types.
 
 use sibcheck_programs::driver::Prober;
-use sibcheck_simulator::workloads::{Dialect, calls::TransactionOptions, registers::Task};
+use sibcheck_simulator::workloads::{
+    Dialect, calls::TransactionOptions, registers::Task, siblings::DVV_FULL,
+};
 
 /// Adds the dialects of the tasks that a program does, if it was found to speak `lin-kv`. Retries come first, since their
 /// check covers most of `lin-kv`, too.
@@ -40,10 +42,7 @@ pub(super) fn add_combined_tasks(probes: &mut Prober, found: &mut Vec<Dialect>) 
 /// If a program speaks `dvv-full`, puts it first, since it covers `dvv`. If requests can choose their quorums, the two
 /// extreme pairs that overlap come next.
 pub(super) fn add_quorum_options(probes: &mut Prober, found: &mut Vec<Dialect>) {
-    if let Some(at) = found
-        .iter()
-        .position(|dialect| dialect.name() == "dvv-full")
-    {
+    if let Some(at) = found.iter().position(|dialect| dialect.name() == DVV_FULL) {
         found[..=at].rotate_right(1);
         let pairs = probes.replicas().map(|all| [(1, all), (all, 1)]);
         let pairs = pairs.into_iter().flatten();

@@ -59,32 +59,10 @@ fn a_program_with_timers_is_run_in_virtual_time_and_others_in_lockstep() {
 fn timers_fire_on_time_while_messages_are_lost() {
     if have("python3") {
         let bin = format!("python3 {NODES}/punctual.py");
-        let check = [
-            "check",
-            "--bin",
-            &bin,
-            "--dialect",
-            "broadcast",
-            "--nodes",
-            "3",
-        ];
-        let flags = [
-            "--faults",
-            "partition",
-            "--no-ladder",
-            "--runs",
-            "6",
-            "--ops",
-            "6",
-            "--seed",
-            "1",
-        ];
-        let folder = empty_folder("time-punctual");
-        Said::by(&mut support::sibcheck(
-            &folder,
-            &[&check[..], &flags].concat(),
-        ))
-        .expect(0, &["VALID"]);
+        let flags = "--dialect broadcast --nodes 3 --faults partition --no-ladder --runs 6 --ops 6 --seed 1";
+        let mut check =
+            support::sibcheck(&empty_folder("time-punctual"), &["check", "--bin", &bin]);
+        Said::by(check.args(flags.split(' '))).expect(0, &["VALID"]);
     }
 }
 

@@ -146,17 +146,14 @@ impl<'a, S: Subject> Search<'a, S> {
 
     /// Draws a new plan, or changes a kept one.
     fn draw(&self, run: u64, seed: u64, random: &mut Random) -> Plan {
-        let bounds = self.campaign.level_shape(self.level());
         let is_changed = self.has_feedback && run >= WARM_UP_RUNS && random.below(2) == 0;
         if let Some(parent) = self.parent(random).filter(|_| is_changed) {
-            let (mut plan, donor) = (
-                parent.plan.clone(),
-                self.campaign.subject.plan(seed, &bounds),
-            );
+            let (mut plan, donor) = (parent.plan.clone(), self.campaign.plan(self.level(), seed));
             mutate(&mut plan, parent.at, &donor, random);
             return plan;
         }
         // Swarm testing: faults hide each other. The plans of built-in stores have mixes of their own.
+        let bounds = self.campaign.level_shape(self.level());
         let mut shape = bounds.clone();
         if shape.store.is_none() && (run == 0 || random.below(2) == 0) {
             shape.faults.retain(|_| run > 0 && random.below(2) == 0);

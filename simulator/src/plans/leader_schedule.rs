@@ -276,7 +276,7 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, random: &mut Random) {
             match election {
                 Election::Free => {}
                 Election::Forced => {
-                    script.force_election(&order, reach, script.latency.times(grace))
+                    script.force_election(&order, reach, script.latency.times(grace));
                 }
                 Election::SplitVote => script.split_vote(&order, extra == Some(FaultName::Crash)),
             }

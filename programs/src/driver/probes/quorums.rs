@@ -1,6 +1,7 @@
 //! Probes whether requests can choose their quorums.
 
-use serde_json::{Map, Value as Json};
+use serde_json::json;
+use sibcheck_simulator::protocol::object;
 
 use super::Prober;
 
@@ -11,12 +12,7 @@ impl Prober {
         let (timeout, nodes) = (self.response_timeout(), self.nodes);
         let largest = self.with_cluster(|cluster| {
             for quorum in (2..=nodes + 1).rev() {
-                let fields: [(_, Json); 3] = [
-                    ("type", "get".into()),
-                    ("key", "x".into()),
-                    ("r", quorum.into()),
-                ];
-                let body = Map::from_iter(fields.map(|(name, value)| (name.to_owned(), value)));
+                let body = object(json!({"type": "get", "key": "x", "r": quorum}));
                 let response = cluster.request(0, &body, timeout)?;
                 if response.is_some_and(|body| body.get("type") == Some(&"get_ok".into())) {
                     return Ok(Some(quorum));
