@@ -221,7 +221,13 @@ fn fuzz_program(
             }
         }
         let campaign = CampaignOn::new(subject, shape.clone(), rungs.clone(), session.seed);
-        let identity = command_line.to_owned() + &inferred.lines().collect::<String>();
+        // All other inferences are part of the bounds.
+        let disks = if inferred.replaces_disks {
+            " disks"
+        } else {
+            ""
+        };
+        let identity = format!("{command_line}{disks}");
         let mut target = Target::new(session, campaign, dialect.name(), &identity)?;
         target.search.replaces_disks = inferred.replaces_disks;
         Ok(target)
