@@ -60,9 +60,12 @@ fn timers_fire_on_time_while_messages_are_lost() {
     if have("python3") {
         let bin = format!("python3 {NODES}/punctual.py");
         let flags = "--dialect broadcast --nodes 3 --faults partition --no-ladder --runs 6 --ops 6 --seed 1";
-        let mut check =
-            support::sibcheck(&empty_folder("time-punctual"), &["check", "--bin", &bin]);
-        Said::by(check.args(flags.split(' '))).expect(0, &["VALID"]);
+        let words: Vec<_> = ["check", "--bin", &bin]
+            .into_iter()
+            .chain(flags.split(' '))
+            .collect();
+        let mut check = support::sibcheck(&empty_folder("time-punctual"), &words);
+        Said::by(&mut check).expect(0, &["VALID"]);
     }
 }
 
