@@ -63,10 +63,17 @@ impl FromStr for Dialect {
     type Err = UnknownDialect;
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
+        let with_quorums = || {
+            let quorums = name.strip_prefix(siblings::DVV_FULL)?.strip_prefix("-r")?;
+            let (reads, writes) = quorums.split_once("-w")?;
+            let size = |text: &str| text.parse().ok().filter(|size| *size > 0);
+            Some(Self::with_quorums(size(reads)?, size(writes)?))
+        };
         Self::all()
             .iter()
             .find(|dialect| dialect.name() == name)
             .cloned()
+            .or_else(with_quorums)
             .ok_or_else(|| UnknownDialect(name.to_owned()))
     }
 }
@@ -346,7 +353,7 @@ impl Dialect {
             let what = "give it a name without spaces and control characters, for the reports";
             return Err(DialectError::meaning("name", what));
         }
-        if name.parse::<Self>().is_ok() {
+        if Self::all().iter().any(|dialect| dialect.name() == name) {
             let what = format!("{name} is a built-in dialect: choose another name");
             return Err(DialectError::meaning("name", what));
         }
@@ -474,5 +481,16 @@ mod tests {
             dialect
         );
         assert!(Dialect::custom(later()).is_err());
+    }
+
+    #[test]
+    fn a_dialect_with_quorums_is_parsed_by_its_name_and_survives_saving() {
+        let dialect = Dialect::with_quorums(1, 3);
+        assert_eq!(dialect.name().parse(), Ok(dialect.clone()));
+        let saved = serde_json::to_value(&dialect).unwrap();
+        assert_eq!(serde_json::from_value::<Dialect>(saved).unwrap(), dialect);
+        for name in ["dvv-full-r0-w3", "dvv-full-r1", "dvv-full-r1-wx"] {
+            assert!(name.parse::<Dialect>().is_err());
+        }
     }
 }
