@@ -110,9 +110,11 @@ pub fn replace_disk(plan: &mut Plan, random: &mut Random) {
         end_ns: lost + Nanos(1),
     });
     for steps in &mut later {
-        steps[0].think_ns = steps[0].think_ns + lost;
         // The node must take writes before it has heard from the others.
-        steps[0].node = node;
+        let is_write = |step: &Step| step.act.values().len() == 1 && step.act.operations() == 1;
+        let first_write = steps.iter().position(is_write).unwrap_or(0);
+        steps.rotate_left(first_write);
+        (steps[0].think_ns, steps[0].node) = (lost + Nanos(2), node);
     }
     plan.clients.append(&mut later);
 }
