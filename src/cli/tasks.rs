@@ -5,6 +5,8 @@ use sibcheck_simulator::workloads::{
     Dialect, calls::TransactionOptions, registers::Task, siblings::DVV_FULL,
 };
 
+const REGIONS: &str = "store-regions";
+
 /// Adds the dialects of the tasks that a program does, if it was found to speak `lin-kv`. Retries come first, since their
 /// check covers most of `lin-kv`, too.
 pub(super) fn with_tasks(trials: &mut Prober, mut found: Vec<Dialect>) -> Vec<Dialect> {
@@ -22,20 +24,18 @@ pub(super) fn with_tasks(trials: &mut Prober, mut found: Vec<Dialect>) -> Vec<Di
 }
 
 /// Adds the dialects that combine transactions with regions, if a program speaks their parts and collects garbage. They come
-/// second, since they cover most of these parts.
+/// second, since they cover most of these parts. Then comes `store-regions`, whose writes take no part in a transaction.
 pub(super) fn add_combined_tasks(probes: &mut Prober, found: &mut Vec<Dialect>) {
     let speaks = |name: &&str| found.iter().any(|dialect| dialect.name() == *name);
-    if ["transactions", "store-occ", "store-regions"]
-        .iter()
-        .all(speaks)
-        && probes.collects_garbage()
-    {
+    if ["transactions", "store-occ", REGIONS].iter().all(speaks) && probes.collects_garbage() {
         let combined = Dialect::all().iter().filter(|dialect| {
             dialect
                 .transactions()
                 .is_some_and(TransactionOptions::combines_tasks)
         });
-        found.splice(1..1, combined.cloned());
+        let regions = found.iter().position(|dialect| dialect.name() == REGIONS);
+        let regions = regions.map(|at| found.remove(at));
+        found.splice(1..1, combined.cloned().chain(regions));
     }
 }
 

@@ -85,9 +85,12 @@ struct Session<'a> {
 impl Session<'_> {
     /// Whether the time is over, or the user has stopped the search.
     fn is_over(&self) -> bool {
+        self.listening.interrupt.is_raised() || self.ends_within(Duration::ZERO)
+    }
+
+    fn ends_within(&self, time: Duration) -> bool {
         let limit = self.arguments.check.duration;
-        self.listening.interrupt.is_raised()
-            || limit.is_some_and(|limit| self.started.elapsed() >= *limit)
+        limit.is_some_and(|limit| self.started.elapsed() + time >= *limit)
     }
 
     /// Searches in up to `count` targets, which `open` creates when their turn comes. The time of each is inversely
@@ -103,14 +106,19 @@ impl Session<'_> {
         let mut targets: Vec<Target<'s, S>> = Vec::new();
         let mut status = Status::new(self.started);
         while targets.is_empty() || !self.is_over() {
+            // A target that is opened at the last moment would be inconclusive.
+            let may_open = targets.is_empty() || !self.ends_within(opening * 2);
             let is_active = |at: &usize| {
-                targets
-                    .get(*at)
-                    .is_none_or(|target| !target.is_finished(self))
+                let target = targets.get(*at);
+                target.map_or(may_open, |target| !target.is_finished(self))
             };
             let next = (0..count).filter(is_active).min_by_key(|at| {
-                let elapsed = targets.get(*at).map_or(Duration::ZERO, Target::elapsed);
-                (elapsed + opening).as_nanos() * rank(*at) as u128
+                let target = targets.get(*at);
+                let elapsed = target.map_or(Duration::ZERO, Target::elapsed);
+                // The first run of a program has no faults, so its turn goes on.
+                let has_had_turn = target.is_none_or(|target| target.search.runs() > 1);
+                let weighted = (elapsed + opening).as_nanos() * rank(*at) as u128;
+                (has_had_turn, weighted)
             });
             let Some(at) = next else { break };
             if at == targets.len() {
@@ -233,7 +241,7 @@ fn fuzz_program(
         Ok(target)
     };
     // The first few dialects cover most of the others.
-    let rank = |at| if at < 4 { at + 2 } else { 4 * at };
+    let rank = |at| if at < 5 { at + 2 } else { 4 * at };
     let targets = session.search(dialects.len(), rank, open)?;
     for (target, prepared) in targets
         .into_iter()
