@@ -346,8 +346,12 @@ pub(super) fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
     notes
 }
 
-/// The rung on which a program first failed. `faultless` is true if the shrunk plan fails without any fault.
+/// The rung on which a program first failed, unless there is one rung with all faults. `faultless` is true if the shrunk plan
+/// fails without any fault.
 fn first_failure(rungs: &[FaultLevel], faultless: bool) -> Option<String> {
+    if matches!(rungs, [only] if !only.faults.is_empty()) {
+        return None;
+    }
     let first = rungs.iter().position(|rung| rung.failed)?;
     let name = rungs[first].name;
     let below: Vec<_> = rungs[..first].iter().map(|rung| rung.name).collect();
@@ -419,5 +423,9 @@ mod tests {
         assert!(told(&rungs, true).starts_with("found with partitions, but the shrunk plan"));
         assert!(told(&rungs[1..], true).starts_with("first failed at the lowest"));
         assert_eq!(first_failure(&rungs[..1], false), None);
+        let mut only = rung("all at once", true);
+        only.faults
+            .push(sibcheck_simulator::simulation::FaultName::Loss);
+        assert_eq!(first_failure(&[only], false), None);
     }
 }
