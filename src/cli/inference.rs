@@ -83,7 +83,8 @@ impl Storage {
 pub(super) struct Inferred {
     /// The faults besides the default ones, each with its reason.
     faults: Vec<(FaultName, &'static str)>,
-    claim: Option<Claim>,
+    /// The claim, if it is stronger than the default one, with its reason.
+    claim: Option<(Claim, &'static str)>,
     /// Whether disks are replaced, at times when the other nodes have all data.
     pub(super) replaces_disks: bool,
 }
@@ -190,11 +191,20 @@ pub(super) fn infer(
         );
         add(FaultName::Pause, is_fuzz, ANY_NETWORK);
     }
-    let may_claim =
-        is_fuzz && experiments && has_siblings && shape.nodes > 1 && arguments.claim.is_none();
+    let may_claim = experiments && has_siblings && shape.nodes > 1 && arguments.claim.is_none();
     let loses_disks = shape.faults.iter().any(|fault| fault.loses_disks());
-    if may_claim && !loses_disks && experiments::keeps(subject, shape, Claim::Quorum) {
-        (shape.claim, inferred.claim) = (Claim::Quorum, Some(Claim::Quorum));
+    // A check must not fail a store with sloppy quorums, which keeps the claim without faults, too.
+    if may_claim
+        && !loses_disks
+        && experiments::keeps(subject, shape, Claim::Quorum)
+        && (is_fuzz || experiments::keeps_when_split(subject, shape, Claim::Quorum))
+    {
+        let why = if is_fuzz {
+            "it held without faults"
+        } else {
+            "it held without faults and in a partition"
+        };
+        (shape.claim, inferred.claim) = (Claim::Quorum, Some((Claim::Quorum, why)));
     }
     shape
         .faults
@@ -238,10 +248,8 @@ impl Inferred {
                 fault.name()
             )
         });
-        let claim = self.claim.map(|claim| {
-            format!(
-                "inferred the claim {claim}: it held without faults; --claim eventual replaces it"
-            )
+        let claim = self.claim.map(|(claim, why)| {
+            format!("inferred the claim {claim}: {why}; --claim eventual replaces it")
         });
         faults.chain(claim)
     }

@@ -67,6 +67,23 @@ fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
 }
 
 #[test]
+fn check_infers_the_quorum_claim_only_of_strict_quorums() {
+    let cases = [
+        ("dynamo", "claim quorum"),
+        ("dynamo:3-2-2-sloppy", "claim eventual"),
+        ("dotted", "claim eventual"),
+    ];
+    of_each(&cases, |(store, claim)| {
+        let bin = served(store);
+        let options = "--nodes 5 --dialect dvv --seed 1 --faults none --for 1s";
+        let words = ["check", "--bin", &bin].into_iter();
+        let words: Vec<&str> = words.chain(options.split(' ')).collect();
+        let folder = empty_folder(&format!("blind-check-{}", store.replace(':', "-")));
+        Said::by(&mut sibcheck(&folder, &words)).expect(0, &[claim]);
+    });
+}
+
+#[test]
 fn two_phase_commit_is_searched_where_nodes_offer_it() {
     let said = fuzz(
         "two-phase",

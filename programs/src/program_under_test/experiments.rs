@@ -4,7 +4,7 @@ use sibcheck_campaign::{CheckedRun, Subject};
 use sibcheck_checkers_core::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, generate},
-    simulation::{Fault, FaultKind, Latency, Nanos},
+    simulation::{Fault, FaultKind, Latency, Nanos, PartitionShape},
     workloads::{Act, registers, siblings},
 };
 
@@ -15,6 +15,9 @@ const BRIEF: Nanos = Nanos::from_millis(1);
 
 /// The number of runs that a claim must pass.
 const CLAIM_RUNS: u64 = 2;
+
+/// How long clients wait for a node that may be cut off from the others.
+const SPLIT_TIMEOUT: Nanos = Nanos::from_millis(50);
 
 /// A plan of the default size without faults.
 fn quiet_plan(shape: &Shape, seed: u64) -> Plan {
@@ -163,4 +166,31 @@ pub fn keeps(subject: &ProgramUnderTest, shape: &Shape, claim: Claim) -> bool {
         };
         passed(subject, &plan).is_some_and(|checked| checked.told.outcome() == Outcome::Valid)
     })
+}
+
+/// Whether a claim holds while the nodes are split into two halves that both get requests. A store that prefers
+/// availability does not keep the quorum claim then.
+pub fn keeps_when_split(subject: &ProgramUnderTest, shape: &Shape, claim: Claim) -> bool {
+    let shape = Shape {
+        claim,
+        ..shape.clone()
+    };
+    let mut plan = quiet_plan(&shape, 0);
+    let nodes = plan.nodes;
+    let steps = plan.clients.iter_mut().flatten();
+    for (step, node) in steps.zip((0..nodes).cycle()) {
+        step.node = node;
+    }
+    let links = (0..nodes).flat_map(|from| (0..nodes).map(move |to| (from, to)));
+    plan.timeout_ns = SPLIT_TIMEOUT;
+    plan.faults = vec![Fault {
+        what: FaultKind::Partition {
+            shape: PartitionShape::Halves,
+            cut: links.filter(|(from, to)| from % 2 != to % 2).collect(),
+        },
+        begin_ns: Nanos::ZERO,
+        // Faults end with the last operation.
+        end_ns: Nanos::from_millis(3_600_000),
+    }];
+    passed(subject, &plan).is_some_and(|checked| checked.told.outcome() == Outcome::Valid)
 }
