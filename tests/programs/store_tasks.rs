@@ -48,6 +48,14 @@ fn each_task_is_detected_and_its_mistakes_are_caught() {
 }
 
 #[test]
+fn a_duplicate_response_does_not_pass_for_that_to_the_next_request_of_a_transaction() {
+    if have("python3") {
+        let check = "check --seed 1 --runs 6 --ops 100 --nodes 3 --dialect store-occ --faults duplicate --no-ladder --verbose";
+        run(check, &format!("{NODE} occ")).expect(0, &["VALID", "answered more than once"]);
+    }
+}
+
+#[test]
 fn conform_finds_a_missing_validation_and_shows_both_values_of_a_difference() {
     if have("python3") {
         run("conform", &format!("{NODE} occ --bug no-validation")).expect(1, &["lost-update"]);

@@ -47,7 +47,7 @@ pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
 pub use wire::Wire;
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     path::PathBuf,
     time::{Duration, Instant},
 };
@@ -112,6 +112,8 @@ pub struct External<'p, W: Workload> {
     requests: BTreeMap<u32, SentRequest<<W::Speaker<'p> as Codec<'p, W>>::Question>>,
     /// The requests of each client by their `msg_id`, which counts from 1 for each client as in Maelstrom.
     by_msg_id: BTreeMap<u32, Vec<u32>>,
+    /// The client and `msg_id` of each request whose response has reached the client.
+    completed: BTreeSet<(u32, u64)>,
     /// The clients by name.
     clients: BTreeMap<CompactString, u32>,
     /// The in-flight requests of each client.
@@ -187,6 +189,7 @@ impl<'p, W: Workload> External<'p, W> {
             folder,
             requests: BTreeMap::new(),
             by_msg_id: BTreeMap::new(),
+            completed: BTreeSet::new(),
             clients: BTreeMap::new(),
             in_flight: BTreeMap::new(),
             failure: None,
@@ -302,7 +305,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         }
     }
 
-    fn reply(&mut self, _client: u32, message: Wire) -> Option<(u32, W::Reply)> {
+    fn reply(&mut self, client: u32, message: Wire) -> Option<(u32, W::Reply)> {
         let Wire::Answer {
             node,
             request,
@@ -311,6 +314,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         else {
             return None;
         };
+        // The requests of one operation share an id, so a duplicate would pass for the response to the next one.
+        if parse::id(&body, "in_reply_to").is_some_and(|id| !self.completed.insert((client, id))) {
+            return None;
+        }
         let context = &self.requests.get(&request)?.context;
         match self.codec.understand(context, &body) {
             Ok(reply) => Some((request, reply)),

@@ -283,7 +283,8 @@ impl<W: Workload> External<'_, W> {
     ) {
         body.values_mut().for_each(big_integers::restore_floats);
         self.check_types(node, &body, frame);
-        let request = if let Some(msg_id) = parse::id(&body, "in_reply_to") {
+        let reply_to = parse::id(&body, "in_reply_to");
+        let request = if let Some(msg_id) = reply_to {
             match self.request_of(client, msg_id) {
                 Some(request) => request,
                 None => match self.in_flight_requests(&body).first().copied() {
@@ -305,6 +306,10 @@ impl<W: Workload> External<'_, W> {
         let Some(sent) = self.requests.get_mut(&request) else {
             return;
         };
+        if reply_to.is_some_and(|id| id != sent.msg_id && self.completed.contains(&(client, id))) {
+            // The operation has gone on with another request, which is still unanswered.
+            return self.record_deviation(node, Deviation::Repeated, frame);
+        }
         let repeated = sent.answered && sent.node == Some(node) && !sent.is_retry;
         sent.answered = true;
         if let Some(receiver) = sent.node {

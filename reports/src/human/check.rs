@@ -42,7 +42,8 @@ pub(super) fn write_check(
 ) -> fmt::Result {
     writeln!(out, "seed {}", report.seed)?;
     let programs = report.checked.iter().flat_map(|checked| &checked.program);
-    let dialects: Vec<&str> = programs.map(|program| program.dialect.name()).collect();
+    let mut dialects: Vec<&str> = programs.map(|program| program.dialect.name()).collect();
+    dialects.dedup();
     if dialects.len() > 1 {
         let text = format!("dialects checked: {}", dialects.join(", "));
         writeln!(out, "{}", wrapped(&text, "", "  ", width))?;
