@@ -66,7 +66,8 @@ pub(super) fn node(arguments: &Arguments) -> Result<Exit, Failure> {
         server = server.for_the_first_time();
     }
     let input = io::BufReader::new(io::stdin());
-    match serve(server, input, io::stdout().lock(), io::stderr()) {
+    let output = io::BufWriter::new(io::stdout().lock());
+    match serve(server, input, output, io::stderr()) {
         Ok(()) => Ok(Exit::Holds),
         // The reader of the answers has closed the pipe, which ends the node normally.
         Err(ServeError::Output(error)) if error.kind() == io::ErrorKind::BrokenPipe => {

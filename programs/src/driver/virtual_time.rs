@@ -30,10 +30,10 @@ pub(super) struct VirtualTime {
     /// When the clients began.
     began: Duration,
     seed: u64,
-    /// Whether the plan has faults that crash nodes at a file operation.
-    has_crash_points: bool,
-    /// Whether the plan has power losses.
-    has_power_losses: bool,
+    /// The nodes that crash at a file operation. Tracing these operations is slow.
+    crash_points: Vec<u32>,
+    /// The nodes that lose power. Each of their syncs costs a copy of the file.
+    power_losses: Vec<u32>,
     /// The number of starts of each node.
     incarnations: Vec<u64>,
     /// The clock of each node's machine.
@@ -47,19 +47,23 @@ impl VirtualTime {
     /// The virtual time of a plan's run, at its start.
     pub(super) fn new(plan: &Plan) -> Self {
         let nodes = plan.nodes as usize;
-        let at_file_operations = |fault: &Fault| {
-            matches!(
-                fault.what,
-                FaultKind::CrashAtFileOperation { .. } | FaultKind::PowerLoss { nth: Some(_), .. }
-            )
+        let crash_point = |fault: &Fault| match fault.what {
+            FaultKind::CrashAtFileOperation { node, .. }
+            | FaultKind::PowerLoss {
+                node, nth: Some(_), ..
+            } => Some(node),
+            _ => None,
         };
-        let power_loss = |fault: &Fault| matches!(fault.what, FaultKind::PowerLoss { .. });
+        let power_loss = |fault: &Fault| match fault.what {
+            FaultKind::PowerLoss { node, .. } => Some(node),
+            _ => None,
+        };
         Self {
             now: Duration::ZERO,
             began: Duration::ZERO,
             seed: plan.network.seed,
-            has_crash_points: plan.faults.iter().any(at_file_operations),
-            has_power_losses: plan.faults.iter().any(power_loss),
+            crash_points: plan.faults.iter().filter_map(crash_point).collect(),
+            power_losses: plan.faults.iter().filter_map(power_loss).collect(),
             incarnations: vec![0; nodes],
             clocks: (0..plan.nodes).map(NodeClock::of_node).collect(),
             leaks: Leaks::default(),
@@ -83,8 +87,8 @@ impl VirtualTime {
             seed: self.seed,
             stream: FIRST_STREAM + (u64::from(node) << 32) + *incarnation,
             clock: self.clocks[node as usize],
-            file_operations: self.has_crash_points,
-            storage: self.has_power_losses,
+            file_operations: self.crash_points.contains(&node),
+            storage: self.power_losses.contains(&node),
         }
     }
 

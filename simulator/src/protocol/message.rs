@@ -57,7 +57,10 @@ impl Envelope {
 
     /// Encodes the message as a line, without the line end.
     pub fn to_line(&self) -> String {
-        json!({"src": self.src, "dest": self.dest, "body": self.body}).to_string()
+        // `json!` would copy the body.
+        let body = serde_json::to_string(&self.body).unwrap_or_default();
+        let (dest, src) = (json!(self.dest), json!(self.src));
+        format!(r#"{{"body":{body},"dest":{dest},"src":{src}}}"#)
     }
 }
 

@@ -155,7 +155,10 @@ impl Storage {
             return Ok(());
         }
         let inode = metadata.ino();
-        copy(&mut file, &mut File::create(self.copy_path(inode))?)?;
+        let path = self.copy_path(inode);
+        // ext4 writes a file to the disk when it is closed after a truncation. A new one stays in memory.
+        let _ = fs::remove_file(&path);
+        copy(&mut file, &mut File::create(path)?)?;
         let synced = SyncedFile {
             file,
             mode: metadata.mode(),
