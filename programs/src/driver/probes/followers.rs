@@ -18,6 +18,13 @@ const OBSERVATION_TIME: Duration = Duration::from_secs(10);
 /// The real-time limit of that observation.
 const MAX_REAL_TIME: Duration = Duration::from_secs(2);
 
+/// The observation ends early once the timers of a single node, the leader, have made it write this often.
+const ENOUGH_HEARTBEATS: usize = 80;
+
+/// The number of failovers of which the median is taken. One with a split vote takes several times as long, and all runs
+/// would be longer by that factor.
+const FAILOVERS: usize = 3;
+
 /// The maximum time for a failover, in simulated time.
 const MAX_RECOVERY_TIME: Duration = Duration::from_secs(30);
 
@@ -67,7 +74,10 @@ fn measure_failover<W: Workload>(
     let watch = Stopwatch::start();
     for _ in 0..OBSERVATION_TIME.as_secs() {
         cluster.run_for(Duration::from_secs(1))?;
-        if watch.elapsed() > MAX_REAL_TIME {
+        let senders = cluster
+            .timer_activity()
+            .filter(|times| times.len() >= ENOUGH_HEARTBEATS);
+        if watch.elapsed() > MAX_REAL_TIME || senders.count() == 1 {
             break;
         }
     }
@@ -75,33 +85,59 @@ fn measure_failover<W: Workload>(
     let Some(period) = periods.min() else {
         return Ok(Some(Followers::default()));
     };
-    let no_failover = Followers {
+    let heartbeat = Duration::from_nanos(period.0);
+    let is_slow = watch.elapsed() > MAX_REAL_TIME;
+    let mut times = Vec::new();
+    let mut next = fail_over(client, cluster, heartbeat)?;
+    while let Some(time) = next {
+        times.push(time);
+        if times.len() == FAILOVERS || time < heartbeat || is_slow {
+            break;
+        }
+        cluster.isolate(None);
+        // A faulty program may die when its old leader returns, which the runs will show.
+        let healed = cluster.run_for(time * 2);
+        next = healed
+            .and_then(|()| fail_over(client, cluster, heartbeat))
+            .unwrap_or(None);
+    }
+    let at_once = times.first().is_some_and(|time| *time < heartbeat);
+    // After a real failover, an immediate write shows only that the wrong node was taken for the leader.
+    times.retain(|time| at_once || *time >= heartbeat);
+    times.sort_unstable();
+    let recovery = times
+        .get(times.len().saturating_sub(1) / 2)
+        .map(|time| Nanos(nanos(*time)).max(period.times(2)));
+    Ok(Some(Followers {
         period: Some(period),
-        ..Followers::default()
-    };
+        recovery: recovery.map(clamp_period).map(round_to_two_digits),
+        at_once,
+    }))
+}
+
+/// Partitions the leader, and returns the time until another node accepts a write, if one does.
+fn fail_over<W: Workload>(
+    client: &mut ProbeClient<'_, W>,
+    cluster: &mut Cluster,
+    heartbeat: Duration,
+) -> Result<Option<Duration>, ProbeError> {
     let nodes = cluster.names().len();
     let Some(leader) = cluster.leader().filter(|_| nodes > 1) else {
-        return Ok(Some(no_failover));
+        return Ok(None);
     };
     cluster.isolate(Some(leader));
     let began = cluster.time();
-    for attempt in 0.. {
-        let node = (leader + 1 + attempt % (nodes - 1)) % nodes;
-        let accepted = client.write_plain(cluster, node, RESPONSE_TIMEOUT)?;
-        let recovery = cluster.time().saturating_sub(began);
+    for offset in (1..nodes).cycle() {
+        let accepted = client.write_plain(cluster, (leader + offset) % nodes, RESPONSE_TIMEOUT)?;
+        let elapsed = cluster.time().saturating_sub(began);
         if accepted {
-            let clamped = clamp_period(Nanos(nanos(recovery)).max(period.times(2)));
-            return Ok(Some(Followers {
-                recovery: Some(round_to_two_digits(clamped)),
-                at_once: attempt == 0 && recovery < Duration::from_nanos(period.0),
-                ..no_failover
-            }));
+            return Ok(Some(elapsed));
         }
-        if recovery > MAX_RECOVERY_TIME || !cluster.has_budget() {
+        if elapsed > MAX_RECOVERY_TIME || !cluster.has_budget() {
             break;
         }
         // A refusal takes no time.
-        cluster.run_for(Duration::from_nanos(period.0))?;
+        cluster.run_for(heartbeat)?;
     }
-    Ok(Some(no_failover))
+    Ok(None)
 }
