@@ -26,7 +26,7 @@ impl<W: Workload> External<'_, W> {
     pub fn finish(&mut self) {
         // Servers take seconds to shut down, and nothing depends on it any more.
         self.network = None;
-        let graceful = self.failure.is_none() && !self.tolerated.ignores_eof();
+        let graceful = self.failure.is_none() && !self.quick && !self.tolerated.ignores_eof();
         let mut processes: Vec<Process> = self
             .members
             .iter_mut()

@@ -229,7 +229,7 @@ impl<'p, W: Workload> External<'p, W> {
         self.time.simulated().map(VirtualTime::leaks)
     }
 
-    /// Grants fewer gossip rounds to nodes that do not converge, for callers that try many plans.
+    /// Grants fewer gossip rounds to nodes that do not converge, and no time to exit, for callers that try many plans.
     pub fn hurry(&mut self) {
         self.quick = true;
     }
