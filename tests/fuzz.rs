@@ -123,7 +123,18 @@ fn a_corpus_survives_a_kill_and_a_damaged_plan() {
 }
 
 #[test]
-fn leader_schedules_reveal_the_late_heartbeat() {
-    let search = "fuzz --store faulty:late-heartbeat --seed 1 --runs 500 --first --shrink-for 0s";
-    run(&empty_folder("fuzz-heartbeat"), search).expect(1, &["Stale read"]);
+fn scenarios_reveal_deep_bugs_in_few_runs() {
+    let folder = empty_folder("fuzz-scenarios");
+    for (bug, runs, words) in [
+        ("late-heartbeat", 50, "Stale read"),
+        ("snapshot-without-answers", 100, "linearizability"),
+        ("rollback-after-commit", 50, "VIOLATED"),
+    ] {
+        for seed in [1, 1001, 2001] {
+            let search = format!(
+                "fuzz --store faulty:{bug} --seed {seed} --runs {runs} --first --no-feedback --shrink-for 0s"
+            );
+            run(&folder, &search).expect(1, &[words]);
+        }
+    }
 }

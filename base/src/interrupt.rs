@@ -68,7 +68,7 @@ impl Interrupt {
     /// Does a task that must end after this time: whatever waits for a program then gives up. Tasks are not
     /// nested.
     pub fn within<T>(&self, limit: Duration, task: impl FnOnce() -> T) -> T {
-        let deadline = (epoch().elapsed() + limit).as_nanos();
+        let deadline = epoch().elapsed().saturating_add(limit).as_nanos();
         let deadline = u64::try_from(deadline).unwrap_or(u64::MAX).max(1);
         self.0.deadline.store(deadline, Ordering::Relaxed);
         let done = task();

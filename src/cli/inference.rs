@@ -73,6 +73,11 @@ impl Storage {
                 FaultName::PowerLoss,
                 "a write survived a power loss of all nodes",
             ));
+        } else if shape.time == Time::Virtual && is_fuzz && has_leader {
+            faults.push((
+                FaultName::PowerLoss,
+                "nodes with a leader persist their state, which consensus needs synced",
+            ));
         }
         faults
     }
@@ -85,8 +90,8 @@ pub(super) struct Inferred {
     faults: Vec<(FaultName, &'static str)>,
     /// The claim, if it is stronger than the default one, with its reason.
     claim: Option<(Claim, &'static str)>,
-    /// Whether disks are replaced, at times when the other nodes have all data.
-    pub(super) replaces_disks: bool,
+    /// The faults that replace a disk. They are not part of the bounds, since only certain plans may have them.
+    disks: Vec<(FaultName, &'static str)>,
 }
 
 /// The reason for faults that make a request arrive twice.
@@ -95,17 +100,19 @@ const DEDUPLICATES: &str = "nodes deduplicate retried writes";
 /// The reason for faults that need no support from a program.
 const ANY_NETWORK: &str = "any deployment can suffer it";
 
-/// The faults that replace a disk, with their reason.
-const REPLACED_DISKS: [(FaultName, &str); 2] = [
-    (
-        FaultName::DiskLoss,
-        "nodes can join, so machines get replaced",
-    ),
-    (
-        FaultName::OldDisk,
-        "nodes can join, so machines get replaced",
-    ),
-];
+/// The faults that replace a disk in a persistent cluster that nodes can join, each with its reason.
+fn replaced_disks(subject: &ProgramUnderTest, shape: &Shape) -> Vec<(FaultName, &'static str)> {
+    if shape.workload() == WorkloadName::Siblings {
+        let why = "nodes can join, so machines get replaced";
+        return vec![(FaultName::DiskLoss, why), (FaultName::OldDisk, why)];
+    }
+    // No consensus protocol can notice a disk from a backup.
+    let is_repaired = shape.recovery.is_some()
+        && shape.nodes > 2
+        && experiments::repairs_lost_disks(subject, shape);
+    let why = "nodes can join, and a write survived the loss of each disk in turn";
+    Vec::from_iter(is_repaired.then_some((FaultName::DiskLoss, why)))
+}
 
 /// Runs the experiments, and widens the bounds by their results.
 pub(super) fn infer(
@@ -166,14 +173,16 @@ pub(super) fn infer(
             "a node accepted the request to join",
         );
         // Stronger claims, which are never inferred, may rely on a node's own disk.
-        inferred.replaces_disks = is_fuzz
+        if is_fuzz
             && has_members
-            && has_siblings
             && is_virtual
             && storage.is_persistent == Some(true)
             && arguments.claim.is_none()
             && !shape.replica_monotonic
-            && !std::mem::replace(&mut storage.was_replaced, true);
+            && !std::mem::replace(&mut storage.was_replaced, true)
+        {
+            inferred.disks = replaced_disks(subject, shape);
+        }
         // Maelstrom has neither, and programs for its workloads rely on that.
         if is_fuzz {
             add(
@@ -215,6 +224,11 @@ pub(super) fn infer(
 }
 
 impl Inferred {
+    /// Whether some plans replace a disk.
+    pub(super) const fn replaces_disks(&self) -> bool {
+        !self.disks.is_empty()
+    }
+
     /// The value of `--faults` that names the default faults and the inferred ones; that of the command line if none
     /// were inferred.
     pub(super) fn fault_names(&self, arguments: &Arguments, shape: &Shape) -> Vec<String> {
@@ -239,8 +253,7 @@ impl Inferred {
     }
 
     fn lines_about(&self, is_relevant: impl Fn(FaultName) -> bool) -> impl Iterator<Item = String> {
-        let disks = REPLACED_DISKS.iter().filter(|_| self.replaces_disks);
-        let faults = self.faults.iter().chain(disks);
+        let faults = self.faults.iter().chain(&self.disks);
         let faults = faults.filter(move |(fault, _)| is_relevant(*fault));
         let faults = faults.map(|(fault, why)| {
             format!(

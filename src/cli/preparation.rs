@@ -22,7 +22,7 @@ use super::{
     inference::{Depth, Inferred, Storage, infer},
     runs,
     servers::{check_namespaces, fit_to_servers},
-    tasks::{add_combined_tasks, add_quorum_options, with_tasks},
+    tasks::{add_combined_tasks, add_quorum_options, add_register_options, with_tasks},
 };
 
 /// A program, and the dialects in which it is to be checked.
@@ -97,6 +97,9 @@ pub(super) fn detect(
     } else {
         let found = bin::found_out(&mut probes, true, arguments.node_names.is_none(), interrupt)?;
         let mut found = with_tasks(&mut probes, found);
+        if depth == Depth::Fuzz {
+            add_register_options(&mut probes, &mut found);
+        }
         // A check with a fixed number of runs is meant to repeat.
         if depth == Depth::Fuzz || arguments.runs.is_empty() {
             add_combined_tasks(&mut probes, &mut found);
@@ -226,11 +229,11 @@ fn choose_cluster(
     }
     let dialect = &program.dialect;
     let nodes = shape_for(arguments, dialect, false)?.nodes;
-    let has_registers = matches!(dialect, Dialect::LinKv | Dialect::Store(_));
+    let has_registers = matches!(dialect.base(), Dialect::LinKv | Dialect::Store(_));
     let may_grow =
         has_registers && nodes == 1 && arguments.nodes.is_none() && arguments.claim.is_none();
     let may_rename = arguments.node_names.is_none()
-        && (dialect.is_maelstrom_workload() || *dialect == Dialect::LinKv);
+        && (dialect.is_maelstrom_workload() || *dialect.base() == Dialect::LinKv);
     if may_rename && dialect.is_maelstrom_workload() {
         program.names = NodeNames::from_zero();
     }

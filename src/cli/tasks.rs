@@ -5,6 +5,8 @@ use sibcheck_simulator::workloads::{
     Dialect, calls::TransactionOptions, registers::Task, siblings::DVV_FULL,
 };
 
+use super::output;
+
 const REGIONS: &str = "store-regions";
 
 /// Adds the dialects of the tasks that a program does, if it was found to speak `lin-kv`. Retries come first, since their
@@ -21,6 +23,33 @@ pub(super) fn with_tasks(trials: &mut Prober, mut found: Vec<Dialect>) -> Vec<Di
         }
     }
     found
+}
+
+/// Extends the first dialect of registers by the retries, deletes and membership changes that a program offers.
+pub(super) fn add_register_options(probes: &mut Prober, found: &mut Vec<Dialect>) {
+    let retries = Dialect::Store(Task::Retries);
+    let is_base = |dialect: &Dialect| *dialect == retries || *dialect == Dialect::LinKv;
+    let Some(at) = found.iter().position(is_base) else {
+        return;
+    };
+    if found[at] != retries && probes.validates_sequence_numbers() {
+        output::tell(
+            "inferred retries: nodes validate client_id and seq; --dialect lin-kv turns them off",
+        );
+        found.insert(at, retries);
+    }
+    let base = found[at].clone();
+    for request in ["delete", "join"] {
+        if let Some(extended) = found[at]
+            .extended(request)
+            .filter(|_| probes.accepts(request))
+        {
+            output::tell(&format!(
+                "inferred the request {request}: a node accepted it; --dialect {base} turns it off"
+            ));
+            found[at] = extended;
+        }
+    }
 }
 
 /// Adds the dialects that combine transactions with regions, if a program speaks their parts and collects garbage. They come

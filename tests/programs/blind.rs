@@ -102,6 +102,42 @@ fn a_replaced_disk_reveals_reused_dots() {
 }
 
 #[test]
+fn retries_deletes_and_membership_changes_of_registers_are_inferred() {
+    let options = "--runs 30 --ops 100 --claim linearizable";
+    fuzz("retries", &served("faulty:retry-carried-out"), options).expect(
+        1,
+        &[
+            "inferred retries",
+            "dialect store-retries+delete+join",
+            "inferred the fault leave",
+            "inferred the fault disk-loss",
+        ],
+    );
+}
+
+#[test]
+fn a_plain_raft_gets_power_losses_but_keeps_its_disks_and_its_dialect() {
+    if have("python3") {
+        let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py no-sync");
+        let said = fuzz("no-sync", &node, "--runs 1 --ops 10");
+        assert!(
+            said.stderr.contains("inferred the fault power-loss"),
+            "{said:?}"
+        );
+        for absent in ["retries", "+delete", "+join", "disk-loss"] {
+            assert!(!said.stderr.contains(absent), "{said:?}");
+        }
+    }
+}
+
+#[test]
+fn a_lost_disk_reveals_a_second_vote() {
+    let options = "--runs 200 --ops 100 --dialect lin-kv+join";
+    fuzz("double-vote", &served("faulty:double-vote"), options)
+        .expect(1, &["VIOLATED", "inferred the fault disk-loss"]);
+}
+
+#[test]
 fn leader_schedules_reveal_a_forgotten_vote() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py two-votes");
@@ -133,4 +169,11 @@ fn a_store_in_memory_is_not_accused_of_forgetting() {
         assert!(!said.stderr.contains("fault crash"), "{said:?}");
         said.expect(0, &["VALID"]);
     }
+}
+
+#[test]
+fn an_endless_run_is_abandoned_and_is_not_valid() {
+    let options =
+        "--for 1s --dialect lin-kv --faults none --leave-out all --ops 100000 --rate 1 --jobs 1";
+    fuzz("endless", &served("raft"), options).expect(3, &["runs 0 "]);
 }

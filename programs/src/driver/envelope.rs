@@ -22,7 +22,8 @@ pub(super) struct MessageIds {
 impl MessageIds {
     /// Ids are sent in the dialects of Maelstrom, and in others if they are `required`.
     pub(super) fn new(dialect: &Dialect, required: bool) -> Self {
-        let sends = required || dialect.is_maelstrom_workload() || *dialect == Dialect::LinKv;
+        let sends =
+            required || dialect.is_maelstrom_workload() || *dialect.base() == Dialect::LinKv;
         Self {
             next: sends.then_some(0),
         }

@@ -426,7 +426,7 @@ impl<W: Workload> External<'_, W> {
             ["type", "msg_id", "in_reply_to"].contains(&name.as_str())
                 || kind == read && self.codec.value_field() == Some(name.as_str())
         };
-        self.program.dialect == Dialect::LinKv
+        *self.program.dialect.base() == Dialect::LinKv
             && self.expectations.no_extra_fields
             && !["error", "init_ok"].contains(&kind)
             && !body.keys().all(known)

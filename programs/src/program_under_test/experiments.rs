@@ -1,6 +1,8 @@
 //! Small runs that show what a program is built for. They are not counted, and never give a finding.
 
-use sibcheck_campaign::{CheckedRun, Subject};
+use std::time::Duration;
+
+use sibcheck_campaign::{CheckedRun, Observed, Subject};
 use sibcheck_checkers_core::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, generate},
@@ -12,6 +14,9 @@ use super::{ProgramUnderTest, Purpose};
 
 /// The length of a fault that only has to happen.
 const BRIEF: Nanos = Nanos::from_millis(1);
+
+/// The real time that a run may take, besides that for starting a node.
+const TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// The number of runs that a claim must pass.
 const CLAIM_RUNS: u64 = 2;
@@ -35,11 +40,19 @@ fn quiet_plan(shape: &Shape, seed: u64) -> Plan {
     generate(&shape, &mut SeededChoices::new(seed), String::new())
 }
 
+/// Runs a plan. `None` if that takes too long, as with nodes that start ever more threads.
+fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Option<Observed> {
+    let program = &subject.program;
+    let run = || subject.attempt(plan, Purpose::Shrink, 0, &subject.known());
+    let attempt = program
+        .interrupt
+        .within(program.start_patience + TIME_LIMIT, run);
+    Some(attempt.ok()?.0)
+}
+
 /// Runs a plan. `None` if a node fails or the claim is violated.
 fn passed(subject: &ProgramUnderTest, plan: &Plan) -> Option<CheckedRun> {
-    let (observed, _) = subject
-        .attempt(plan, Purpose::Shrink, 0, &subject.known())
-        .ok()?;
+    let observed = observe(subject, plan)?;
     (observed.failure.is_none() && !observed.is_violation()).then_some(observed.judged)
 }
 
@@ -63,19 +76,36 @@ pub fn survives(
     shape: &Shape,
     fault: impl Fn(u32) -> FaultKind,
 ) -> bool {
+    survives_at_intervals(subject, shape, fault, 0)
+}
+
+/// Whether a write survives the loss of every disk, if the cluster settles after each: a node with an empty disk is repaired.
+pub fn repairs_lost_disks(subject: &ProgramUnderTest, shape: &Shape) -> bool {
+    survives_at_intervals(subject, shape, |node| FaultKind::DiskLoss { node }, 1)
+}
+
+/// Whether a write survives a fault of each node, with `interval` settling times from one node to the next.
+fn survives_at_intervals(
+    subject: &ProgramUnderTest,
+    shape: &Shape,
+    fault: impl Fn(u32) -> FaultKind,
+    interval: u64,
+) -> bool {
     let experiment = || {
         let mut plan = one_write(shape)?;
-        let begin_ns = passed(subject, &plan)?.run.healed + plan.settle_ns;
-        let end_ns = begin_ns + BRIEF;
-        let faults = (0..plan.nodes).map(|node| Fault {
-            what: fault(node),
-            begin_ns,
-            end_ns,
+        let written = passed(subject, &plan)?.run.healed;
+        let faults = (0..plan.nodes).map(|node| {
+            let begin_ns = written + plan.settle_ns.times(1 + interval * u64::from(node));
+            Fault {
+                what: fault(node),
+                begin_ns,
+                end_ns: begin_ns + BRIEF,
+            }
         });
         plan.faults = faults.collect();
         // Faults end with the last operation.
         let mut read = plan.clients[0][0].clone();
-        read.think_ns = end_ns + plan.settle_ns;
+        read.think_ns = plan.faults.last()?.end_ns + plan.settle_ns;
         read.act = match read.act {
             Act::Siblings(_) => siblings::Act::Read.into(),
             Act::Registers(_) => registers::Act::Read.into(),
@@ -111,8 +141,7 @@ pub fn syncs_files(subject: &ProgramUnderTest, shape: &Shape) -> bool {
             begin_ns,
             end_ns: begin_ns + BRIEF,
         }];
-        let attempt = subject.attempt(&plan, Purpose::Shrink, 0, &subject.known());
-        attempt.ok()?.0.judged.run.faults.first()?.unsynced
+        observe(subject, &plan)?.judged.run.faults.first()?.unsynced
     };
     let first_disk = |age_ns| FaultKind::OldDisk { node: 0, age_ns };
     let power_loss = |_| FaultKind::PowerLoss {

@@ -1,22 +1,20 @@
-//! An open-ended search with feedback: plans that reach new behaviour are kept, and changed from that moment on.
+//! An open-ended search with feedback: plans that reach new behaviour are kept, and run again with another timing.
 //!
-//! Runs are drawn in batches and evaluated in order, so the result does not depend on which thread was faster. Memory
-//! is flat: behaviours have a fixed range, and the pool of kept plans is bounded.
+//! Plans are drawn a fixed number of runs ahead, and evaluated in order. So the result depends neither on which thread was
+//! faster nor on where a batch ended, and a slow run does not hold up the other threads. Memory is flat: behaviours have a
+//! fixed range, and the pool of kept plans is bounded.
 
-use std::{
-    any::Any,
-    sync::{
-        OnceLock,
-        atomic::{AtomicUsize, Ordering},
-    },
-};
+use std::{any::Any, collections::VecDeque, sync::Mutex};
 
 use sibcheck_base::random::{mixed, stable_hash};
 use sibcheck_checkers_core::{Judged, history::Action};
 use sibcheck_simulator::{
-    plans::{Plan, Time, condense, hold_messages, mutate, replace_disk, schedule_leaders},
+    plans::{
+        Plan, Time, condense, delay_retries, hold_messages, mutate, replace_disk, schedule_leaders,
+        stall_commits,
+    },
     runner::Behaviours,
-    simulation::{Nanos, Purpose, Random},
+    simulation::{FaultName, Purpose, Random},
 };
 
 use super::{
@@ -29,40 +27,44 @@ const POOL_SIZE: usize = 512;
 /// The number of kept plans among which the one with the rarest behaviour is changed next.
 const CONTESTANTS: usize = 6;
 
-/// Only new plans are run until this many were. Changed plans find deep bugs sooner, but shallow ones later.
+/// Only new plans are run until this many were. Until then the counts do not show which behaviours are rare.
 const WARM_UP_RUNS: u64 = 256;
 
-/// The fewest runs of a batch.
-const BATCH_SIZE: usize = 8;
+/// The fewest plans that are drawn ahead of the evaluation.
+const MIN_WINDOW: usize = 16;
 
 /// A search on one subject.
-#[derive(Debug)]
 pub struct Search<'a, S: Subject> {
     /// The subject, the bounds of its plans, and the results so far.
     pub campaign: CampaignOn<'a, S>,
     /// Whether kept plans are changed. Otherwise every plan is new.
     pub has_feedback: bool,
-    /// Whether some plans replace a disk, at a time when the other nodes have all its data.
+    /// Whether some plans replace a disk, at a time when the other nodes have its acknowledged writes.
     pub replaces_disks: bool,
     runs: u64,
     /// The number of runs that showed each behaviour.
     counts: Vec<u32>,
     pool: Vec<Kept>,
+    /// The runs that have started and are not evaluated yet, in order; `None` while one executes.
+    started: VecDeque<Option<(Candidate<S>, Explored<S>)>>,
+    /// The runs after those.
+    queued: VecDeque<Candidate<S>>,
 }
 
-/// A plan that reached a new behaviour, and when it did.
+/// A plan that reached a new behaviour.
 #[derive(Debug)]
 struct Kept {
     plan: Plan,
     behaviour: usize,
-    at: Nanos,
 }
 
 /// A plan that is about to run.
-struct Candidate {
+struct Candidate<S: Subject> {
     plan: Plan,
     seed: u64,
     number: u64,
+    /// What was known of the subject when the plan was drawn.
+    known: S::Shown,
 }
 
 /// What a batch of runs has found.
@@ -85,6 +87,8 @@ impl<'a, S: Subject> Search<'a, S> {
             runs: 0,
             counts: vec![0; Behaviours::RANGE],
             pool: Vec::new(),
+            started: VecDeque::new(),
+            queued: VecDeque::new(),
         }
     }
 
@@ -98,58 +102,129 @@ impl<'a, S: Subject> Search<'a, S> {
         self.counts.iter().filter(|count| **count > 0).count()
     }
 
-    /// Executes a batch of at most `limit` runs: first those of `saved` plans, then new and changed ones. No run starts
-    /// once `should_stop` is true.
+    /// Executes runs in parallel: first those of `saved` plans, then new and changed ones. The batch ends at a failure,
+    /// when the search has `limit` runs, when `should_stop` is true, or when a thread has no plan to run.
     ///
     /// # Errors
     ///
     /// When an operating system call failed.
     pub fn run_batch(
         &mut self,
-        saved: &mut dyn Iterator<Item = Plan>,
+        saved: &mut (dyn Iterator<Item = Plan> + Send),
         limit: u64,
         should_stop: &(dyn Fn() -> bool + Sync),
     ) -> Result<Batch, RunError> {
-        let size = match self.runs {
-            // Later runs rely on what the first one learns about a program.
-            0 if !S::IS_DETERMINISTIC => 1,
-            _ if self.campaign.subject.has_long_runs() => 1,
-            _ if S::IS_DETERMINISTIC => S::IN_A_ROW,
-            _ => BATCH_SIZE.max(2 * self.campaign.jobs) as u64,
-        };
-        let runs = self.runs..self.runs + size.min(limit);
-        let candidates: Vec<_> = runs.map(|run| self.candidate(run, saved.next())).collect();
+        let (subject, time) = (self.campaign.subject, self.campaign.shape.time);
+        let window = self.window();
+        let threads = self.campaign.threads(window, &subject.known());
         let mut batch = Batch::default();
-        let results = self.execute(&candidates, should_stop);
-        for (candidate, result) in candidates.into_iter().zip(results) {
-            let (observed, learned, behaviours) = match result {
-                None | Some(Err(RunError::Interrupted)) => break,
-                Some(result) => result?,
+        let (mut error, mut is_over) = (None, false);
+        // Takes the result of a thread's run, and returns its next one.
+        let exchange = Mutex::new(|finished: Option<(u64, _)>| {
+            if let Some((run, result)) = finished {
+                self.started[usize::try_from(run - self.runs).ok()?] = Some(result);
+            }
+            if error.is_none() {
+                error = self.advance(saved, limit, &mut batch).err();
+            }
+            let needs_other_threads = (self.window(), self.campaign.shape.time) != (window, time);
+            is_over |= error.is_some() || !batch.failures.is_empty() || self.queued.is_empty();
+            let run = self.runs + self.started.len() as u64;
+            // However short the search is, there must be something to report.
+            if is_over || needs_other_threads || run > 0 && should_stop() {
+                return None;
+            }
+            self.started.push_back(None);
+            Some((run, self.queued.pop_front()?))
+        });
+        let next = |finished| exchange.lock().ok()?(finished);
+        let work = || {
+            let mut finished = None;
+            while let Some((run, candidate)) = next(finished) {
+                let result = subject.explore(&candidate.plan, candidate.number, &candidate.known);
+                finished = Some((run, (candidate, result)));
+            }
+        };
+        std::thread::scope(|scope| {
+            for _ in 1..threads {
+                scope.spawn(work);
+            }
+            work();
+        });
+        match error {
+            None | Some(RunError::Interrupted) => Ok(batch),
+            Some(error) => Err(error),
+        }
+    }
+
+    /// The number of plans that are drawn ahead of the evaluation.
+    fn window(&self) -> usize {
+        let CampaignOn {
+            subject,
+            shape,
+            jobs,
+            ..
+        } = &self.campaign;
+        match self.runs {
+            _ if S::IS_DETERMINISTIC => usize::try_from(S::IN_A_ROW).unwrap_or(MIN_WINDOW),
+            _ if subject.has_long_runs() => 1,
+            // Later runs rely on what the first one learns about a program, mostly about waiting for it in real time.
+            0 if shape.time == Time::Virtual => (*jobs).max(1),
+            0 => 1,
+            _ => MIN_WINDOW.max(4 * jobs),
+        }
+    }
+
+    /// Evaluates finished runs in order, and refills the window after each.
+    fn advance(
+        &mut self,
+        saved: &mut dyn Iterator<Item = Plan>,
+        limit: u64,
+        batch: &mut Batch,
+    ) -> Result<(), RunError> {
+        loop {
+            let drawn = self.runs + (self.started.len() + self.queued.len()) as u64;
+            for run in drawn..limit.min(self.runs + self.window() as u64) {
+                self.queued.push_back(self.candidate(run, saved.next()));
+            }
+            let Some((candidate, result)) = self.started.front_mut().and_then(Option::take) else {
+                return Ok(());
             };
+            let (observed, learned, behaviours) = result?;
             if S::was_in_real_time(&learned) {
+                if self.campaign.shape.time != Time::Real {
+                    // These plans were drawn for virtual time.
+                    self.queued.clear();
+                }
                 self.campaign.shape = in_real_time(self.campaign.shape.clone());
             }
             self.campaign.subject.learn(learned);
-            self.evaluate(candidate, observed, behaviours, &mut batch);
+            self.started.pop_front();
+            self.evaluate(candidate, observed, behaviours, batch);
         }
-        Ok(batch)
     }
 
     /// Draws the plan of a run, unless a saved one is given.
-    fn candidate(&self, run: u64, saved: Option<Plan>) -> Candidate {
+    fn candidate(&self, run: u64, saved: Option<Plan>) -> Candidate<S> {
         let seed = self.campaign.seed.wrapping_add(run);
         let random = &mut Random::new(mixed(seed, 0), Purpose::Faults);
         let number = self.campaign.subject.next_run();
         let plan = saved.unwrap_or_else(|| self.draw(run, seed, random));
-        Candidate { plan, seed, number }
+        let known = self.campaign.subject.known();
+        Candidate {
+            plan,
+            seed,
+            number,
+            known,
+        }
     }
 
     /// Draws a new plan, or changes a kept one.
     fn draw(&self, run: u64, seed: u64, random: &mut Random) -> Plan {
-        let is_changed = self.has_feedback && run >= WARM_UP_RUNS && random.below(2) == 0;
+        let is_changed = self.has_feedback && run >= WARM_UP_RUNS && random.below(4) == 0;
         if let Some(parent) = self.parent(random).filter(|_| is_changed) {
-            let (mut plan, donor) = (parent.plan.clone(), self.campaign.plan(self.level(), seed));
-            mutate(&mut plan, parent.at, &donor, random);
+            let mut plan = parent.plan.clone();
+            mutate(&mut plan, seed);
             return plan;
         }
         // Swarm testing: faults hide each other. The plans of built-in stores have mixes of their own.
@@ -158,13 +233,22 @@ impl<'a, S: Subject> Search<'a, S> {
         if shape.store.is_none() && (run == 0 || random.below(2) == 0) {
             shape.faults.retain(|_| run > 0 && random.below(2) == 0);
         }
+        // The kinds of plans take turns. Their number is coprime to those of the generator's strata and variants.
+        let kind = seed % 7;
+        let has_leader = shape.recovery.is_some();
+        if kind == 6 && run > 0 && self.replaces_disks && has_leader {
+            // Another disk has each acknowledged write only as long as all nodes are members.
+            shape.faults = vec![FaultName::Partition, FaultName::DiskLoss];
+        }
         let mut plan = self.campaign.subject.plan(seed, &shape);
-        match random.below(6) {
+        match kind {
             _ if run == 0 => condense(&mut plan, &bounds),
-            1 | 2 if plan.transactions().is_some() => condense(&mut plan, &bounds),
-            0 if self.replaces_disks => replace_disk(&mut plan, random),
+            3 | 5 if plan.transactions().is_some() => stall_commits(&mut plan, &bounds, random),
+            1 | 4 if plan.transactions().is_some() => condense(&mut plan, &bounds),
+            0 | 4 if self.replaces_disks && !has_leader => replace_disk(&mut plan, random),
             0 => hold_messages(&mut plan, &bounds, random),
-            1..=3 => schedule_leaders(&mut plan, &bounds, random),
+            1 | 3 | 5 => schedule_leaders(&mut plan, &bounds, random),
+            4 => delay_retries(&mut plan, &bounds, random),
             _ => {}
         }
         plan
@@ -182,38 +266,10 @@ impl<'a, S: Subject> Search<'a, S> {
         contestants.min_by_key(|kept| self.counts[kept.behaviour])
     }
 
-    /// Runs plans in parallel. Skipped runs have no result.
-    fn execute(
-        &self,
-        candidates: &[Candidate],
-        should_stop: &(dyn Fn() -> bool + Sync),
-    ) -> Vec<Option<Explored<S>>> {
-        let subject = self.campaign.subject;
-        let known = subject.known();
-        let results: Vec<_> = candidates.iter().map(|_| OnceLock::new()).collect();
-        let next = AtomicUsize::new(0);
-        let work = || {
-            while !should_stop() {
-                let position = next.fetch_add(1, Ordering::Relaxed);
-                let Some(Candidate { plan, number, .. }) = candidates.get(position) else {
-                    return;
-                };
-                results[position].get_or_init(|| subject.explore(plan, *number, &known));
-            }
-        };
-        std::thread::scope(|scope| {
-            for _ in 1..self.campaign.threads(candidates.len(), &known) {
-                scope.spawn(work);
-            }
-            work();
-        });
-        results.into_iter().map(OnceLock::into_inner).collect()
-    }
-
     /// Counts a run, and keeps its plan if it failed or showed something new.
     fn evaluate(
         &mut self,
-        candidate: Candidate,
+        candidate: Candidate<S>,
         observed: Observed,
         mut behaviours: Behaviours,
         batch: &mut Batch,
@@ -242,12 +298,12 @@ impl<'a, S: Subject> Search<'a, S> {
         self.campaign.rungs[level].count(&plan, &observed.judged);
         add_outcomes(&mut behaviours, &observed.judged);
         let mut new = None;
-        for (behaviour, at) in behaviours.iter() {
+        for behaviour in behaviours.iter() {
             let count = &mut self.counts[behaviour];
-            new = new.or((*count == 0).then_some((behaviour, at)));
+            new = new.or((*count == 0).then_some(behaviour));
             *count = count.saturating_add(1);
         }
-        let Some((behaviour, at)) = new else {
+        let Some(behaviour) = new else {
             return;
         };
         if self.pool.len() == POOL_SIZE {
@@ -256,11 +312,7 @@ impl<'a, S: Subject> Search<'a, S> {
             self.pool.swap_remove(commonest.unwrap_or(0));
         }
         batch.kept.push(plan.clone());
-        self.pool.push(Kept {
-            plan,
-            behaviour,
-            at,
-        });
+        self.pool.push(Kept { plan, behaviour });
     }
 }
 
@@ -287,17 +339,16 @@ fn add_outcomes(behaviours: &mut Behaviours, checked: &CheckedRun) {
                     magnitude(read.siblings.len() as u64),
                     magnitude(tombstones as u64),
                 ];
-                behaviours.add(shape, Nanos(operation.invoked));
+                behaviours.add(shape);
             }
         }
     }
-    let middle = Nanos(checked.run.healed.0 / 2);
     for (name, count) in checked
         .told
         .situations()
         .iter()
         .chain(&checked.run.situations)
     {
-        behaviours.add([1, stable_hash(name), magnitude(*count)], middle);
+        behaviours.add([1, stable_hash(name), magnitude(*count)]);
     }
 }

@@ -6,12 +6,12 @@
 //! fails, the plan is merely another one with pauses and partitions.
 
 use super::{
-    Plan, Shape, Step, Time, faults::shuffled, leaders::RECOVERIES_TO_START, mutation::hold,
+    Plan, Shape, Step, Time, faults::shuffled, leaders::RECOVERIES_TO_START, scenarios::hold,
 };
 use crate::{
     choices::{Choices, SeededChoices},
     simulation::{Fault, FaultKind, FaultName, Latency, Nanos, PartitionShape, Purpose, Random},
-    workloads::WorkloadName,
+    workloads::{WorkloadName, registers},
 };
 
 /// The node that leads.
@@ -42,15 +42,24 @@ enum Reach {
     All,
 }
 
-/// A phase of a plan: the leader, how it begins, who takes part, the possible numbers of requests, and the length in
-/// failovers.
-struct Phase(Leader, Election, Reach, &'static [usize], u64);
+/// The possible numbers of requests in a phase.
+#[derive(Clone, Copy)]
+enum Requests {
+    Any(&'static [usize]),
+    /// These show what the leader has committed, in most stores without adding to its log.
+    Reads(&'static [usize]),
+}
+
+/// A phase of a plan: the leader, how it begins, who takes part, the requests, and the length in failovers. With
+/// a length of 0 it ends after a few messages, while the leader is still replicating its log.
+struct Phase(Leader, Election, Reach, Requests, u64);
 
 /// A sequence of phases that a plan repeats.
 struct Pattern {
     phases: &'static [Phase],
-    /// The longest time for which a message is held, in failovers.
-    hold: u64,
+    /// If messages are held: for how many failovers at most, and which share of them in parts per million. Many late
+    /// heartbeats keep nodes from voting.
+    hold: Option<(u64, u32)>,
     /// In how many plans, in percent, all nodes are cut off before a forced election. Nodes that count ticks, or that ignore
     /// candidates while they have a leader, need that to notice that it is gone.
     isolation_percent: u64,
@@ -61,46 +70,49 @@ const PATTERNS: [Pattern; 4] = {
     use Election::{Forced, Free, SplitVote};
     use Leader::{Other, Recurring};
     use Reach::{All, Majority, Minority};
+    use Requests::{Any, Reads};
     [
         // A leader returns after its long uncommitted log was replaced by a short one.
         Pattern {
             phases: &[
-                Phase(Recurring, Forced, Minority, &[3, 10], 8),
-                Phase(Other, Forced, All, &[0, 1, 2], 1),
+                Phase(Recurring, Forced, Minority, Any(&[3, 10]), 8),
+                Phase(Other, Forced, All, Any(&[0, 1, 2]), 1),
             ],
-            hold: 20,
+            hold: Some((20, FAULTY_PPM)),
             isolation_percent: 25,
         },
         // Entries of an earlier term reach a majority, and are replaced all the same (figure 8 of the Raft paper).
         Pattern {
             phases: &[
-                Phase(Recurring, Forced, Minority, &[2, 8], 8),
-                Phase(Other, Forced, Minority, &[1], 1),
-                Phase(Recurring, Forced, Majority, &[0], 3),
-                Phase(Other, Forced, All, &[0, 1], 1),
+                Phase(Recurring, Forced, Minority, Any(&[4, 8]), 1),
+                Phase(Other, Forced, Minority, Any(&[2]), 1),
+                Phase(Recurring, Forced, Majority, Reads(&[3]), 0),
+                Phase(Other, Forced, All, Reads(&[3]), 1),
             ],
-            hold: 20,
+            hold: None,
             isolation_percent: 25,
         },
-        // A leader is re-elected, replaced while it is paused, and then gets requests.
+        // A leader is re-elected after a long term, replaced while it is paused, and then gets requests.
         Pattern {
             phases: &[
-                Phase(Recurring, Forced, All, &[2], 5),
-                Phase(Recurring, Forced, All, &[2], 1),
-                Phase(Other, Free, Majority, &[0], 2),
-                Phase(Other, Free, Majority, &[8], 1),
-                Phase(Recurring, Free, Minority, &[8], 1),
+                Phase(Recurring, Forced, All, Any(&[2, 8]), 6),
+                Phase(Recurring, Forced, All, Any(&[0, 1]), 2),
+                Phase(Other, Free, Majority, Any(&[0]), 2),
+                Phase(Other, Free, Majority, Any(&[12]), 1),
+                Phase(Recurring, Free, Minority, Reads(&[4]), 1),
+                // It has to catch up before it can be elected again.
+                Phase(Other, Free, All, Any(&[0]), 2),
             ],
-            hold: 10,
+            hold: Some((10, FAULTY_PPM / 5)),
             isolation_percent: 100,
         },
         // Two candidates compete for the same votes.
         Pattern {
             phases: &[
-                Phase(Recurring, Forced, All, &[3], 2),
-                Phase(Other, SplitVote, All, &[3, 6], 4),
+                Phase(Recurring, Forced, All, Any(&[3]), 2),
+                Phase(Other, SplitVote, All, Any(&[3, 6]), 4),
             ],
-            hold: 2,
+            hold: Some((2, FAULTY_PPM)),
             isolation_percent: 0,
         },
     ]
@@ -164,8 +176,13 @@ impl Script {
 
     /// Sends requests to a node once an election is over, at random times within `span`. Each has a client of its own,
     /// since a client that waits for a response would be late for its next request.
-    fn request(&mut self, count: usize, node: u32, span: Nanos) {
-        for step in self.steps.split_off(self.steps.len().saturating_sub(count)) {
+    fn request(&mut self, requests: Requests, node: u32, span: Nanos) {
+        let (Requests::Any(counts) | Requests::Reads(counts)) = requests;
+        let count = self.pick(counts).unwrap_or(0);
+        for mut step in self.steps.split_off(self.steps.len().saturating_sub(count)) {
+            if matches!(requests, Requests::Reads(_)) {
+                step.act = registers::Act::Read.into();
+            }
             let delay = Nanos(self.choices.below(Purpose::Operations, span.0.max(1)));
             self.clients.push(vec![Step {
                 think_ns: self.now + self.latency.times(4) + delay,
@@ -239,14 +256,14 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     let isolates = script
         .choices
         .percent(Purpose::Faults, pattern.isolation_percent);
-    // Each plan has one further kind of fault. Only split votes need the others.
+    // A plan has at most one further kind of fault. Only split votes need the others.
     let has_split_vote = pattern
         .phases
         .iter()
         .any(|phase| phase.1 == Election::SplitVote);
     let mut extras = vec![FaultName::Reorder, FaultName::Crash, FaultName::Duplicate];
     extras.retain(|fault| allows(*fault) && (has_split_vote || *fault == FaultName::Reorder));
-    let extra = script.pick(&extras);
+    let extra = script.pick(&extras).filter(|_| pattern.hold.is_some());
 
     plan.timeout_ns = recovery.times(10);
     plan.network.links.clear();
@@ -254,8 +271,8 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, random: &mut Random) {
         min_ns: Nanos::ZERO,
         max_ns: script.latency,
     };
-    if extra == Some(FaultName::Reorder) {
-        hold(plan, recovery.times(pattern.hold), FAULTY_PPM);
+    if let (Some(FaultName::Reorder), Some((failovers, ppm))) = (extra, pattern.hold) {
+        hold(plan, recovery.times(failovers), ppm);
     }
     let recurring = shuffled(plan.nodes, &mut script.choices)[0];
     let minority = (plan.nodes as usize - 1) / 2;
@@ -280,14 +297,21 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, random: &mut Random) {
                 }
                 Election::SplitVote => script.split_vote(&order, extra == Some(FaultName::Crash)),
             }
-            let length = recovery.times(length);
+            let length = match length {
+                0 => script
+                    .latency
+                    .times(script.choices.between(Purpose::Faults, 3, 10)),
+                _ => recovery.times(length),
+            };
             let leaders = &order[..=usize::from(election == Election::SplitVote)];
             for &node in leaders {
-                let count = script.pick(requests).unwrap_or(0);
-                script.request(count, node, Nanos(length.0 / 5));
+                script.request(requests, node, Nanos(length.0 / 5));
             }
             match extra {
-                Some(FaultName::Reorder) => script.add(FaultKind::Reorder, length),
+                // A bare majority would seldom complete an election.
+                Some(FaultName::Reorder) if election != Election::Free => {
+                    script.add(FaultKind::Reorder, length)
+                }
                 Some(FaultName::Duplicate) => {
                     let probability_ppm = FAULTY_PPM;
                     script.add(FaultKind::Duplication { probability_ppm }, length);

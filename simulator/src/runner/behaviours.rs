@@ -8,14 +8,14 @@ use sibcheck_base::random::mixed;
 use super::Trace;
 use crate::{
     nodes::Nodes,
-    simulation::{Address, Fate, Happening, Nanos, Traced},
+    simulation::{Address, Fate, Happening, Traced},
     workloads::Workload,
 };
 
-/// The distinct behaviours of a run, each with the time at which it first occurred.
+/// The distinct behaviours of a run, in the order in which they first occurred.
 #[derive(Clone, Debug)]
 pub struct Behaviours {
-    first: Vec<(u16, Nanos)>,
+    first: Vec<u16>,
     seen: Vec<u64>,
 }
 
@@ -33,19 +33,19 @@ impl Behaviours {
     pub const RANGE: usize = 1 << u16::BITS;
 
     /// Adds the behaviour that these numbers describe.
-    pub fn add(&mut self, parts: [u64; 3], at: Nanos) {
+    pub fn add(&mut self, parts: [u64; 3]) {
         let [low, high, ..] = parts.into_iter().fold(0, mixed).to_le_bytes();
         let id = u16::from_le_bytes([low, high]);
         let (word, bit) = (&mut self.seen[usize::from(id / 64)], 1 << (id % 64));
         if *word & bit == 0 {
             *word |= bit;
-            self.first.push((id, at));
+            self.first.push(id);
         }
     }
 
-    /// Each behaviour with the time of its first occurrence.
-    pub fn iter(&self) -> impl Iterator<Item = (usize, Nanos)> {
-        self.first.iter().map(|(id, at)| (usize::from(*id), *at))
+    /// Each behaviour, once.
+    pub fn iter(&self) -> impl Iterator<Item = usize> {
+        self.first.iter().copied().map(usize::from)
     }
 }
 
@@ -58,7 +58,7 @@ impl<M: Clone> Trace<M> {
     ) -> Behaviours {
         let mut behaviours = Behaviours::default();
         let mut recent = vec![0; cluster_size as usize];
-        for Traced { at, what } in &self.0 {
+        for Traced { what, .. } in &self.0 {
             let (node, event) = match what {
                 Happening::Message {
                     fate,
@@ -87,7 +87,7 @@ impl<M: Clone> Trace<M> {
             if let Some(last) = recent.get_mut(*node as usize)
                 && *last != event
             {
-                behaviours.add([2, *last, event], *at);
+                behaviours.add([2, *last, event]);
                 *last = event;
             }
         }

@@ -69,11 +69,19 @@ impl FromStr for Dialect {
             let size = |text: &str| text.parse().ok().filter(|size| *size > 0);
             Some(Self::with_quorums(size(reads)?, size(writes)?))
         };
+        let extended = || {
+            let (base, extensions) = name.split_once('+')?;
+            let base: Self = base.parse().ok()?;
+            extensions
+                .split('+')
+                .try_fold(base, |dialect, extension| dialect.extended(extension))
+        };
         Self::all()
             .iter()
             .find(|dialect| dialect.name() == name)
             .cloned()
             .or_else(with_quorums)
+            .or_else(extended)
             .ok_or_else(|| UnknownDialect(name.to_owned()))
     }
 }
@@ -162,6 +170,27 @@ impl Dialect {
         let name = format!("{}-r{reads}-w{writes}", siblings::schema::DVV_FULL);
         let schema = siblings::schema::dvv_full_with(&name, Some((reads, writes)));
         Self::Custom(Arc::new(AnySchema::Siblings(Box::new(schema))))
+    }
+
+    /// This dialect of registers with the extension `delete`, or `join` for membership changes.
+    #[doc(hidden)]
+    pub fn extended(&self, extension: &str) -> Option<Self> {
+        let AnySchema::Registers(schema) = self.words() else {
+            return None;
+        };
+        let schema = registers::schema::extend((**schema).clone(), extension)?;
+        Some(Self::Custom(Arc::new(AnySchema::Registers(Box::new(
+            schema,
+        )))))
+    }
+
+    /// The dialect without its extensions.
+    #[doc(hidden)]
+    pub fn base(&self) -> &Self {
+        let name = self.name().split_once('+');
+        let base =
+            name.and_then(|(base, _)| Self::all().iter().find(|dialect| dialect.name() == base));
+        base.unwrap_or(self)
     }
 
     /// Its options, if it is a dialect of transactions.
@@ -470,6 +499,20 @@ mod tests {
         let mut schema = siblings::schema::vc();
         "later".clone_into(&mut schema.name);
         AnySchema::Siblings(Box::new(schema))
+    }
+
+    #[test]
+    fn extensions_are_named_and_saved() {
+        for name in ["lin-kv+delete", "lin-kv+join", "store-retries+delete+join"] {
+            let dialect: Dialect = name.parse().unwrap();
+            assert_eq!(dialect.name(), name);
+            assert_eq!(Some(dialect.base().name()), name.split('+').next());
+            let saved = serde_json::to_string(&dialect).unwrap();
+            assert_eq!(serde_json::from_str::<Dialect>(&saved).unwrap(), dialect);
+        }
+        for name in ["lin-kv+", "lin-kv+join+join", "dvv+delete", "+join"] {
+            assert!(name.parse::<Dialect>().is_err(), "{name}");
+        }
     }
 
     #[test]

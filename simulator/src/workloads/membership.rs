@@ -19,6 +19,13 @@ pub struct MembershipSchema {
 }
 
 impl MembershipSchema {
+    /// The requests of the built-in dialects.
+    pub(crate) fn built_in() -> Self {
+        let [join, leave] =
+            ["join", "leave"].map(|kind| Template::new(serde_json::json!({"type": kind})));
+        Self { join, leave }
+    }
+
     /// Returns the request body for `change`, without its `msg_id`.
     pub fn body(&self, change: Change) -> Map<String, Json> {
         let template = match change {

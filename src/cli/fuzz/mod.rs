@@ -29,6 +29,13 @@ use target::Target;
 /// The longest time that the search in a target is assumed to need for probes and a first batch.
 const MAX_OPENING_TIME: Duration = Duration::from_secs(3);
 
+/// The bounds of the time for which one target has all cores. Some of them are idle during its last runs.
+const MIN_TURN: Duration = Duration::from_millis(100);
+const MAX_TURN: Duration = Duration::from_secs(5);
+
+/// The distance between the first seeds of two dialects.
+const SEEDS_PER_DIALECT: u64 = 1_000_000_000;
+
 /// Search for bugs until stopped, guided by the behaviour of the nodes
 #[derive(Debug, Args)]
 #[group(id = "fuzz")]
@@ -88,9 +95,25 @@ impl Session<'_> {
         self.listening.interrupt.is_raised() || self.ends_within(Duration::ZERO)
     }
 
+    /// What is left of `--for`, if it is given.
+    fn time_left(&self) -> Option<Duration> {
+        let limit = self.arguments.check.duration?;
+        Some(limit.saturating_sub(self.started.elapsed()))
+    }
+
     fn ends_within(&self, time: Duration) -> bool {
-        let limit = self.arguments.check.duration;
-        limit.is_some_and(|limit| self.started.elapsed() + time >= *limit)
+        self.time_left().is_some_and(|left| left <= time)
+    }
+
+    /// The number of runs after which a target is finished.
+    fn max_runs(&self) -> u64 {
+        let limit = self.arguments.check.runs.first();
+        limit.map_or(u64::MAX, |limit| (*limit).max(1))
+    }
+
+    /// The time for the next batch, which grows with the search.
+    fn turn(&self) -> Duration {
+        (self.started.elapsed() / 4).clamp(MIN_TURN, MAX_TURN)
     }
 
     /// Searches in up to `count` targets, which `open` creates when their turn comes. The time of each is inversely
@@ -106,8 +129,9 @@ impl Session<'_> {
         let mut targets: Vec<Target<'s, S>> = Vec::new();
         let mut status = Status::new(self.started);
         while targets.is_empty() || !self.is_over() {
-            // A target that is opened at the last moment would be inconclusive.
-            let may_open = targets.is_empty() || !self.ends_within(opening * 2);
+            // The last quarter of the time opens no target, and goes first to those that would be inconclusive.
+            let is_late = limit.is_some_and(|limit| self.ends_within(*limit / 4));
+            let may_open = targets.is_empty() || !is_late;
             let is_active = |at: &usize| {
                 let target = targets.get(*at);
                 target.map_or(may_open, |target| !target.is_finished(self))
@@ -115,10 +139,11 @@ impl Session<'_> {
             let next = (0..count).filter(is_active).min_by_key(|at| {
                 let target = targets.get(*at);
                 let elapsed = target.map_or(Duration::ZERO, Target::elapsed);
-                // The first run of a program has no faults, so its turn goes on.
-                let has_had_turn = target.is_none_or(|target| target.search.runs() > 1);
                 let weighted = (elapsed + opening).as_nanos() * rank(*at) as u128;
-                (has_had_turn, weighted)
+                // A search without a limit may end at any time.
+                let is_urgent = (is_late || limit.is_none())
+                    && target.is_some_and(|target| !target.has_minimum_runs());
+                (!is_urgent, weighted)
             });
             let Some(at) = next else { break };
             if at == targets.len() {
@@ -228,20 +253,26 @@ fn fuzz_program(
                 announced.push(line);
             }
         }
-        let campaign = CampaignOn::new(subject, shape.clone(), rungs.clone(), session.seed);
+        // With equal seeds, all dialects would get the same faults.
+        let seed = session.seed.wrapping_add(at as u64 * SEEDS_PER_DIALECT);
+        let campaign = CampaignOn::new(subject, shape.clone(), rungs.clone(), seed);
         // All other inferences are part of the bounds.
-        let disks = if inferred.replaces_disks {
+        let disks = if inferred.replaces_disks() {
             " disks"
         } else {
             ""
         };
         let identity = format!("{command_line}{disks}");
         let mut target = Target::new(session, campaign, dialect.name(), &identity)?;
-        target.search.replaces_disks = inferred.replaces_disks;
+        target.search.replaces_disks = inferred.replaces_disks();
         Ok(target)
     };
     // The first few dialects cover most of the others.
-    let rank = |at| if at < 5 { at + 2 } else { 4 * at };
+    let rank = |at| match at {
+        0 => 1,
+        1..5 => 2,
+        _ => 2 * at,
+    };
     let targets = session.search(dialects.len(), rank, open)?;
     for (target, prepared) in targets
         .into_iter()

@@ -5,6 +5,7 @@ use std::time::Duration;
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::{CampaignOn, FirstFailure, Observed, Search, Subject};
 use sibcheck_reports::{Checked, ProgramFigures, Proof};
+use sibcheck_simulator::plans::fewest_runs;
 
 use super::{Session, corpus::Corpus};
 use crate::cli::{
@@ -16,6 +17,9 @@ use crate::cli::{
 
 /// The cause of all failures of nodes.
 const NODE_FAILURE: &str = "node failure";
+
+/// How long after the end of `--for` an unfinished run is abandoned.
+const OVERTIME: Duration = Duration::from_secs(20);
 
 /// A search with what it has found.
 pub(super) struct Target<'s, S: Subject> {
@@ -94,28 +98,40 @@ impl<'s, S: Subject> Target<'s, S> {
         ]
     }
 
-    fn runs_left(&self, session: &Session<'_>) -> u64 {
-        let limit = session.arguments.check.runs.first();
-        limit.map_or(u64::MAX, |limit| limit.saturating_sub(self.search.runs()))
+    /// Whether it has had the runs that a verdict needs, or so many that more would hardly help.
+    pub(super) fn has_minimum_runs(&self) -> bool {
+        let (runs, campaign) = (self.search.runs(), self.campaign());
+        // The first run of a program has no faults.
+        let fewest = fewest_runs(campaign.shape.groups) + 1;
+        runs >= 4 * fewest || runs >= fewest && campaign.coverage().gaps().is_empty()
     }
 
     /// Whether all its runs are done, or a node has failed. Each further failure would leave the node's folder behind.
     pub(super) fn is_finished(&self, session: &Session<'_>) -> bool {
         let mut findings = self.findings.iter();
-        self.runs_left(session) == 0
+        self.search.runs() >= session.max_runs()
             || findings.any(|finding| finding.causes.contains(&NODE_FAILURE))
     }
 
     /// Executes a batch, and saves its new plans and findings.
     pub(super) fn run_batch(&mut self, session: &Session<'_>) -> Result<Progress, Failure> {
         let watch = Stopwatch::start();
-        // However short the search is, there must be something to report.
-        let (limit, is_first) = (self.runs_left(session).max(1), self.search.runs() == 0);
-        let should_stop =
-            || session.listening.interrupt.is_raised() || !is_first && session.is_over();
-        let batch =
+        let (limit, turn) = (session.max_runs(), session.turn());
+        let should_stop = || watch.elapsed() >= turn || session.is_over();
+        let time_left = session
+            .time_left()
+            .filter(|_| !self.campaign().subject.has_long_runs());
+        let mut run = || {
             self.search
-                .run_batch(&mut self.corpus.iter_mut().flatten(), limit, &should_stop);
+                .run_batch(&mut self.corpus.iter_mut().flatten(), limit, &should_stop)
+        };
+        let batch = match time_left {
+            Some(left) => session
+                .listening
+                .interrupt
+                .within(left.saturating_add(OVERTIME), run),
+            None => run(),
+        };
         let batch = batch.map_err(|error| Failure::machine(error.to_string()))?;
         if let Some(corpus) = &self.corpus {
             batch.kept.iter().try_for_each(|plan| corpus.add(plan))?;

@@ -14,6 +14,10 @@ impl Prober {
         let Some(join) = join else {
             return false;
         };
+        if *self.program.dialect.base() != self.program.dialect {
+            // Only a leader may accept it.
+            return self.accepts("join");
+        }
         let timeout = self.response_timeout();
         let response = self.with_cluster(|cluster| cluster.request(0, &join, timeout));
         self.end();

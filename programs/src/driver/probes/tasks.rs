@@ -3,10 +3,13 @@
 //! Each task adds a way to read or to write. One request shows whether the program supports it; exactly-once writes
 //! take several requests to verify.
 
-use serde_json::Map;
-use sibcheck_simulator::workloads::{AnySchema, Dialect, registers::Task};
+use serde_json::{Map, Value as Json, json};
+use sibcheck_simulator::{
+    protocol::object,
+    workloads::{AnySchema, Dialect, registers::Task},
+};
 
-use super::Prober;
+use super::{Prober, cluster::Cluster};
 
 /// The number of attempts before a request counts as unsupported. Nodes may still have to elect a leader.
 const ATTEMPTS: usize = 6;
@@ -71,6 +74,53 @@ impl Prober {
         self.end();
         self.remove_files();
         accepts.unwrap_or(false)
+    }
+
+    /// Whether a program that speaks `lin-kv` carries out requests of this type, as opposed to acknowledging any type.
+    pub fn accepts(&mut self, kind: &str) -> bool {
+        let bodies = [kind, "no_such_request"].map(|kind| json!({"type": kind, "key": 0}));
+        self.outcomes(&bodies)
+            .is_some_and(|[own, control]| own == Some(true) && control != Some(true))
+    }
+
+    /// Whether the program accepts a write with a `client_id` and a `seq`, and refuses one that has only either of them.
+    /// Then it offers retries, even if it fails to deduplicate them.
+    pub fn validates_sequence_numbers(&mut self) -> bool {
+        let bodies = [
+            json!({"type": "write", "key": 0, "value": 1, "client_id": "c1", "seq": 1}),
+            json!({"type": "write", "key": 0, "value": 1, "client_id": "c1"}),
+            json!({"type": "write", "key": 0, "value": 1, "seq": 2}),
+        ];
+        self.outcomes(&bodies) == Some([Some(true), Some(false), Some(false)])
+    }
+
+    /// Sends requests to a node that has just accepted a write of the key 0, if one does. Returns for each whether it
+    /// succeeded, or `None` if it got no response.
+    fn outcomes<const N: usize>(&mut self, bodies: &[Json; N]) -> Option<[Option<bool>; N]> {
+        let (timeout, interval) = (self.response_timeout(), self.retry_interval());
+        let write = json!({"type": "write", "key": 0, "value": 0});
+        let send = |cluster: &mut Cluster, node, body: &Json| {
+            let response = cluster
+                .request(node, &object(body.clone()), timeout)
+                .ok()??;
+            Some(response.get("type")?.as_str()?.strip_suffix("_ok") == body["type"].as_str())
+        };
+        let outcomes = self.with_cluster(|cluster| {
+            for _ in 0..ATTEMPTS {
+                if let Some(node) = (0..cluster.names().len())
+                    .find(|node| send(cluster, *node, &write) == Some(true))
+                {
+                    return Ok(Some(
+                        bodies.each_ref().map(|body| send(cluster, node, body)),
+                    ));
+                }
+                cluster.run_for(interval)?;
+            }
+            Ok(None)
+        });
+        self.end();
+        self.remove_files();
+        outcomes.ok()?
     }
 
     /// Whether a program that applies a duplicate write again still treats writes differently if they have a

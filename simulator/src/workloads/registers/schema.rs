@@ -398,6 +398,24 @@ impl Schema {
     }
 }
 
+/// Adds the requests of an extension to a schema, and its name to the schema's. `None` if it is unknown, or there already.
+pub(crate) fn extend(mut schema: Schema, extension: &str) -> Option<Schema> {
+    match extension {
+        "delete" if schema.delete.is_none() => {
+            let mut request = json!({"type": "delete", "key": "${key}"});
+            if schema.write.request.has(Placeholder::Sequence) {
+                request["client_id"] = "${client}".into();
+                request["seq"] = "${seq}".into();
+            }
+            schema.delete = Some(write(request));
+        }
+        "join" if schema.members.is_none() => schema.members = Some(MembershipSchema::built_in()),
+        _ => return None,
+    }
+    schema.name = format!("{}+{extension}", schema.name);
+    Some(schema)
+}
+
 /// Returns the schema of one task of a store on Raft: `lin-kv` with a different read or write.
 pub(crate) fn for_task(task: Task) -> Schema {
     let plain = lin_kv();

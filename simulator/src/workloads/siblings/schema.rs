@@ -423,10 +423,7 @@ pub(crate) fn dvv_full_with(name: &str, quorums: Option<(u32, u32)>) -> Schema {
             ..write("resolve")
         }),
         delete: Some(write("delete")),
-        members: Some(MembershipSchema {
-            join: Template::new(json!({"type": "join"})),
-            leave: Template::new(json!({"type": "leave"})),
-        }),
+        members: Some(MembershipSchema::built_in()),
         ..built_in(name, read, write("put"))
     }
 }
