@@ -103,7 +103,7 @@ fn a_replaced_disk_reveals_reused_dots() {
 
 #[test]
 fn retries_deletes_and_membership_changes_of_registers_are_inferred() {
-    let options = "--runs 30 --ops 100 --claim linearizable";
+    let options = "--runs 30 --ops 100";
     fuzz("retries", &served("faulty:retry-carried-out"), options).expect(
         1,
         &[

@@ -310,7 +310,7 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, random: &mut Random) {
             match extra {
                 // A bare majority would seldom complete an election.
                 Some(FaultName::Reorder) if election != Election::Free => {
-                    script.add(FaultKind::Reorder, length)
+                    script.add(FaultKind::Reorder, length);
                 }
                 Some(FaultName::Duplicate) => {
                     let probability_ppm = FAULTY_PPM;
