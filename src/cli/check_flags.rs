@@ -51,7 +51,7 @@ Examples:
 )]
 pub(super) struct Arguments {
     #[arg(long, value_name = "NAME", value_hint = ValueHint::Other, help = format!(
-        "A built-in store; may be repeated: {} [default: versioned, dotted, dynamo and raft; the last two only if the other options suit them]", lists::stores()
+        "A built-in store; may be repeated: {} [default: versioned, dotted, dynamo and raft; the last two only if the other options suit them]", lists::stores(|_| true)
     ))]
     pub(super) store: Vec<Store>,
 

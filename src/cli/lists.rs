@@ -29,8 +29,8 @@ pub(super) fn claims_and_levels(what: &str, usual: &str) -> String {
 }
 
 /// The values of `--store`, for its help text.
-pub(super) fn stores() -> String {
-    let correct = Store::all().filter(|store| store.bug().is_none());
+pub(super) fn stores(is_accepted: fn(&Store) -> bool) -> String {
+    let correct = Store::all().filter(|store| store.bug().is_none() && is_accepted(store));
     let correct: Vec<_> = correct.map(|store| store.to_string()).collect();
     format!(
         "{}, or another name that `sibcheck stores` lists",

@@ -24,7 +24,7 @@ Examples:
        '\"node_id\":\"n1\",\"node_ids\":[\"n1\"]}}' | sibcheck node --store dotted
   sibcheck check --bin 'sibcheck node --store dynamo' --nodes 5 --faults crash")]
 pub(super) struct Arguments {
-    #[arg(long, value_name = "NAME", value_hint = clap::ValueHint::Other, help = format!("The store: {}", lists::stores()))]
+    #[arg(long, value_name = "NAME", value_hint = clap::ValueHint::Other, help = format!("The store: {}", lists::stores(|store| store.isolation().is_none())))]
     store: Store,
 
     /// Time between two exchanges of state with a peer, in a cluster
