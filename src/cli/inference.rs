@@ -15,7 +15,7 @@ use sibcheck_simulator::{
     workloads::WorkloadName,
 };
 
-use super::check_flags::Arguments;
+use super::{check_flags::Arguments, output};
 
 /// How much is inferred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -214,6 +214,12 @@ pub(super) fn infer(
             "it held without faults and in a partition"
         };
         (shape.claim, inferred.claim) = (Claim::Quorum, Some((Claim::Quorum, why)));
+    }
+    if experiments::timed_out(subject) {
+        output::tell(
+            "warning: a probe timed out, so fewer faults or a weaker claim may be checked; \
+             give --faults and --claim, or raise --start-patience",
+        );
     }
     shape
         .faults

@@ -1,8 +1,8 @@
 //! Small runs that show what a program is built for. They are not counted, and never give a finding.
 
-use std::time::Duration;
+use std::{sync::atomic::Ordering, time::Duration};
 
-use sibcheck_campaign::{CheckedRun, Observed, Subject};
+use sibcheck_campaign::{CheckedRun, Observed, RunError, Subject};
 use sibcheck_checkers_core::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, generate},
@@ -47,7 +47,17 @@ fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Option<Observed> {
     let attempt = program
         .interrupt
         .within(program.start_patience + TIME_LIMIT, run);
+    if matches!(attempt, Err(RunError::Interrupted)) && program.interrupt.signal().is_none() {
+        subject
+            .abandoned_experiments
+            .fetch_add(1, Ordering::Relaxed);
+    }
     Some(attempt.ok()?.0)
+}
+
+/// Whether an experiment was abandoned at its time limit. It counts as failed, although the program may have passed it.
+pub fn timed_out(subject: &ProgramUnderTest) -> bool {
+    subject.abandoned_experiments.load(Ordering::Relaxed) > 0
 }
 
 /// Runs a plan. `None` if a node fails or the claim is violated.

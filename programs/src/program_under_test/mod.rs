@@ -50,6 +50,8 @@ pub struct ProgramUnderTest {
     dialect_name: String,
     /// The number of the next run.
     next_run: AtomicU64,
+    /// The number of experiments that were abandoned at their time limit.
+    abandoned_experiments: AtomicU64,
     stats: Mutex<Shown>,
     schedule: Schedule,
     logging: Option<Logging>,
@@ -117,6 +119,7 @@ impl ProgramUnderTest {
             command_line,
             dialect_name: dialect,
             next_run: AtomicU64::new(1),
+            abandoned_experiments: AtomicU64::new(0),
             stats: Mutex::new(Shown {
                 real_time_because,
                 ..Shown::default()

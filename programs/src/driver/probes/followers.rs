@@ -127,17 +127,20 @@ fn fail_over<W: Workload>(
     };
     cluster.isolate(Some(leader));
     let began = cluster.time();
+    // The clock advances only with events, but a write that had to be repeated was not accepted at once.
+    let mut waited = Duration::ZERO;
     for offset in (1..nodes).cycle() {
         let accepted = client.write_plain(cluster, (leader + offset) % nodes, RESPONSE_TIMEOUT)?;
         let elapsed = cluster.time().saturating_sub(began);
         if accepted {
-            return Ok(Some(elapsed));
+            return Ok(Some(elapsed.max(waited)));
         }
         if elapsed > MAX_RECOVERY_TIME || !cluster.has_budget() {
             break;
         }
         // A refusal takes no time.
         cluster.run_for(heartbeat)?;
+        waited = heartbeat;
     }
     Ok(None)
 }
