@@ -147,6 +147,35 @@ fn leader_schedules_reveal_a_forgotten_vote() {
 }
 
 #[test]
+fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
+    if have("python3") {
+        let cases = [("none", 0), ("old-terms", 1), ("stale-acks", 1)];
+        of_each(&cases, |(bug, code)| {
+            let node = format!("python3 {ROOT}/tests/nodes/raft_without_no_op.py {bug}");
+            let (runs, verdict) = if *code == 0 {
+                (15, "VALID")
+            } else {
+                (150, "VIOLATED")
+            };
+            let options = format!(
+                "--runs {runs} --ops 100 --dialect lin-kv --faults partition,pause,reorder"
+            );
+            fuzz(&format!("no-op-{bug}"), &node, &options).expect(*code, &[verdict]);
+        });
+    }
+}
+
+#[test]
+fn a_probe_that_times_out_is_reported() {
+    if have("python3") {
+        let node = format!("python3 {ROOT}/tests/nodes/slow_after_restart.py");
+        let options = "--runs 1 --ops 10 --dialect lin-kv --time virtual --period 100ms";
+        let said = fuzz("slow-probe", &node, options);
+        assert!(said.stderr.contains("a probe timed out"), "{said:?}");
+    }
+}
+
+#[test]
 fn a_raft_that_syncs_its_votes_but_not_its_log_is_crashed() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py lost-log");

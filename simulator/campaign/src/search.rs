@@ -247,7 +247,7 @@ impl<'a, S: Subject> Search<'a, S> {
             1 | 4 if plan.transactions().is_some() => condense(&mut plan, &bounds),
             0 | 4 if self.replaces_disks && !has_leader => replace_disk(&mut plan, random),
             0 => hold_messages(&mut plan, &bounds, random),
-            1 | 3 | 5 => schedule_leaders(&mut plan, &bounds, random),
+            1 | 3 | 5 => schedule_leaders(&mut plan, &bounds, seed / 7 * 3 + kind / 2, random),
             4 => delay_retries(&mut plan, &bounds, random),
             _ => {}
         }

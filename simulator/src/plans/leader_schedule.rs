@@ -9,7 +9,7 @@ use super::{
     Plan, Shape, Step, Time, faults::shuffled, leaders::RECOVERIES_TO_START, scenarios::hold,
 };
 use crate::{
-    choices::{Choices, SeededChoices},
+    choices::{Choices, SeededChoices, narrow},
     simulation::{Fault, FaultKind, FaultName, Latency, Nanos, PartitionShape, Purpose, Random},
     workloads::{WorkloadName, registers},
 };
@@ -66,7 +66,7 @@ struct Pattern {
 }
 
 /// The situations that the safety argument of a consensus protocol has to cover.
-const PATTERNS: [Pattern; 4] = {
+const PATTERNS: [Pattern; 5] = {
     use Election::{Forced, Free, SplitVote};
     use Leader::{Other, Recurring};
     use Reach::{All, Majority, Minority};
@@ -90,7 +90,7 @@ const PATTERNS: [Pattern; 4] = {
                 Phase(Other, Forced, All, Reads(&[3]), 1),
             ],
             hold: None,
-            isolation_percent: 25,
+            isolation_percent: 100,
         },
         // A leader is re-elected after a long term, replaced while it is paused, and then gets requests.
         Pattern {
@@ -114,6 +114,23 @@ const PATTERNS: [Pattern; 4] = {
             ],
             hold: Some((2, FAULTY_PPM)),
             isolation_percent: 0,
+        },
+        // Figure 8 for a leader that appends nothing when it is elected. It gets no requests while it reaches a majority,
+        // since even a read may become an entry. Acknowledgements of the old entries arrive after its first new one, and
+        // in its next term.
+        Pattern {
+            phases: &[
+                Phase(Recurring, Forced, Minority, Any(&[6, 10]), 1),
+                Phase(Other, Forced, Minority, Any(&[1]), 1),
+                Phase(Recurring, Forced, Majority, Any(&[0]), 4),
+                Phase(Recurring, Free, Minority, Any(&[0, 1, 1]), 3),
+                Phase(Other, Forced, All, Any(&[0, 1]), 1),
+                Phase(Recurring, Forced, Minority, Any(&[4, 10]), 6),
+                Phase(Other, Forced, All, Reads(&[3]), 1),
+                Phase(Recurring, Forced, All, Reads(&[3]), 1),
+            ],
+            hold: Some((20, FAULTY_PPM)),
+            isolation_percent: 25,
         },
     ]
 };
@@ -229,8 +246,9 @@ impl Script {
 }
 
 /// Replaces the faults of a plan and the timing of its requests by a repeated sequence of phases. Does nothing unless three
-/// or more nodes of a store of registers follow a leader, and may be paused and partitioned.
-pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, random: &mut Random) {
+/// or more nodes of a store of registers follow a leader, and may be paused and partitioned. Consecutive values of `turn` go
+/// through all sequences, so that a short search misses none.
+pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut Random) {
     let allows = |fault| shape.faults.contains(&fault);
     let is_possible = plan.nodes > 2
         && plan.time != Time::Real
@@ -251,8 +269,10 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, random: &mut Random) {
         clients: Vec::new(),
         choices: SeededChoices::new(random.below(u64::MAX)),
     };
-    let pattern = script.pick(&PATTERNS.each_ref()).unwrap_or(&PATTERNS[0]);
-    let grace = script.pick(&GRACE).unwrap_or(0);
+    // The two lengths are coprime.
+    let position = |length: usize| narrow(turn % length as u64) as usize;
+    let pattern = &PATTERNS[position(PATTERNS.len())];
+    let grace = GRACE[position(GRACE.len())];
     let isolates = script
         .choices
         .percent(Purpose::Faults, pattern.isolation_percent);
@@ -346,7 +366,8 @@ mod tests {
         };
         let drawn = generate(&shape, &mut SeededChoices::new(seed), String::new());
         let mut plan = drawn.clone();
-        schedule_leaders(&mut plan, &shape, &mut Random::new(seed, Purpose::Faults));
+        let random = &mut Random::new(seed, Purpose::Faults);
+        schedule_leaders(&mut plan, &shape, seed, random);
         (drawn, plan)
     }
 
