@@ -48,8 +48,11 @@ fn findings_are_grouped_shrunk_and_saved_for_replay() {
 fn correct_stores_pass_changed_plans() {
     let folder = empty_folder("fuzz-correct");
     let stores = "--store dotted --store dynamo:3-2-2-blocking --store raft --store raft:lease";
-    run(&folder, &format!("fuzz {stores} --seed 1 --runs 384"))
-        .expect(0, &["runs 1536 ", "raft: VALID"]);
+    run(
+        &folder,
+        &format!("fuzz {stores} --seed 1 --runs 384 --mutate"),
+    )
+    .expect(0, &["runs 1536 ", "raft: VALID"]);
 }
 
 #[test]
@@ -80,7 +83,7 @@ fn the_corpus_depends_on_seed_and_shard_but_not_on_threads() {
     let corpus = |name: &str, options: &str| {
         run(
             &folder,
-            &format!("fuzz --store dotted --seed 1 --runs 400 --corpus {name} {options}"),
+            &format!("fuzz --store dotted --seed 1 --runs 400 --mutate --corpus {name} {options}"),
         )
         .expect(0, &[]);
         plans(&folder.join(name))
@@ -137,4 +140,21 @@ fn scenarios_reveal_deep_bugs_in_few_runs() {
             run(&folder, &search).expect(1, &[words]);
         }
     }
+}
+
+#[test]
+fn kept_plans_are_mutated_only_on_request() {
+    let operations = |option: &str| {
+        let search = format!("fuzz --store dotted --seed 1 --runs 600 --format json {option}");
+        let said = run(
+            &empty_folder(&format!("fuzz-mutation{option}")),
+            search.trim(),
+        )
+        .expect(0, &[]);
+        let report: Json = serde_json::from_str(&said.stdout).unwrap();
+        report["stores"][0]["operations"].as_u64().unwrap()
+    };
+    let random = operations("--no-feedback");
+    assert_eq!(operations(""), random);
+    assert_ne!(operations("--mutate"), random);
 }

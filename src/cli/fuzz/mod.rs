@@ -36,7 +36,7 @@ const MAX_TURN: Duration = Duration::from_secs(5);
 /// The distance between the first seeds of two dialects.
 const SEEDS_PER_DIALECT: u64 = 1_000_000_000;
 
-/// Search for bugs until stopped, guided by the behaviour of the nodes
+/// Search for bugs until stopped, with inferred faults and targeted scenarios
 #[derive(Debug, Args)]
 #[group(id = "fuzz")]
 pub(super) struct Arguments {
@@ -50,6 +50,10 @@ pub(super) struct Arguments {
     /// The folder of plans that reached new behaviour [default: corpus in --results]
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
+
+    /// Rerun plans that reached rare behaviour with another timing
+    #[arg(long, conflicts_with = "no_feedback", hide_short_help = true)]
+    mutate: bool,
 
     /// Draw every plan anew, and neither read nor write the corpus
     #[arg(long, conflicts_with = "corpus", hide_short_help = true)]

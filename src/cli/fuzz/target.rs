@@ -72,7 +72,7 @@ impl<'s, S: Subject> Target<'s, S> {
         let open = || Corpus::open(&root, (name, identity), store, &campaign.shape);
         let corpus = (!arguments.no_feedback).then(open).transpose()?;
         let mut search = Search::new(campaign);
-        search.has_feedback = !arguments.no_feedback;
+        search.has_feedback = arguments.mutate;
         Ok(Self {
             search,
             corpus,
