@@ -2,6 +2,7 @@
 
 mod expected;
 mod faults;
+mod replicas;
 mod sibling_findings;
 mod siblings;
 mod timeline;
@@ -15,8 +16,8 @@ use serde_json::{Value as Json, json};
 
 use crate::{
     history::{
-        Action, Clock, History, OpId, Operation, Read, ReportedClock, Sibling, Status, TimeNs,
-        Version, Write,
+        Action, Clock, Data, History, OpId, Operation, Read, ReportedClock, Sibling, Status,
+        TimeNs, Version, Write,
     },
     object::{Numbers, Object},
     object_model::ObjectModel,
@@ -70,7 +71,7 @@ impl<A: Object> Verdict<A> {
 
 /// The given operations as reports list them, in the given order.
 pub fn told_operations<A: Object>(history: &History<A>, operations: &[OpId]) -> Vec<Step> {
-    let teller = Teller(history);
+    let teller = Teller(history, &[]);
     operations.iter().map(|op| teller.step(*op)).collect()
 }
 
@@ -101,7 +102,7 @@ impl<A: Object> Violation<A> {
     /// Long answers and long evidence are cut off, and the JSON says how much is missing.
     pub fn to_json(&self, history: &History<A>) -> Json {
         let evidence = self.evidence.iter().take(MOST_STEPS);
-        let evidence: Vec<Step> = evidence.map(|op| Teller(history).step(*op)).collect();
+        let evidence: Vec<Step> = evidence.map(|op| Teller(history, &[]).step(*op)).collect();
         let explanation = A::explain(history, self);
         let mut json = json!({
             "invariant": self.invariant,
@@ -220,8 +221,8 @@ impl Reason {
     }
 }
 
-/// Describes operations with the names of a history.
-struct Teller<'h, A: Object = Action>(&'h History<A>);
+/// Describes operations with the names of a history, and as part of the given evidence, if any.
+struct Teller<'h, A: Object = Action>(&'h History<A>, &'h [OpId]);
 
 impl<A: Object> Teller<'_, A> {
     fn step(&self, id: OpId) -> Step {
@@ -322,6 +323,7 @@ impl Teller<'_> {
                 format!("with a context of unknown origin{context}")
             }
             [] => "with no context".to_owned(),
+            [source] if write.sources.observation().is_some() => format!("directly after {source}"),
             [source] => format!("with the context of {source}{context}"),
             several => format!(
                 "with the joined contexts of {}{context}",
@@ -377,15 +379,36 @@ impl Teller<'_> {
         matches!(&self.op(id).action, Action::Write(write) if write.tombstone)
     }
 
-    /// `"a"`, or `c1's delete`
+    /// `"a"`, or `c1's delete`. Equal values in the evidence are told apart by their writers or times.
     fn value(&self, id: OpId) -> String {
         match &self.op(id).action {
             Action::Write(write) if write.tombstone => {
                 format!("{}'s delete", self.client(id))
             }
-            Action::Write(write) => shown::value(&write.value.data),
+            Action::Write(write) => {
+                let value = shown::value(&write.value.data);
+                let others = self
+                    .writes_of(id, &write.value.data)
+                    .filter(|other| *other != id);
+                match others
+                    .map(|other| self.op(other).client == self.op(id).client)
+                    .max()
+                {
+                    None => value,
+                    Some(false) => format!("{}'s {value}", self.client(id)),
+                    Some(true) => format!("{value} of {}", time(self.op(id).invoked)),
+                }
+            }
             Action::Read(_) => self.read(id),
         }
+    }
+
+    /// The writes of this value to the key of `op` in the evidence.
+    fn writes_of(&self, op: OpId, value: &Data) -> impl Iterator<Item = OpId> {
+        self.1.iter().copied().filter(move |id| {
+            self.op(*id).key == self.op(op).key &&
+            matches!(&self.op(*id).action, Action::Write(write) if !write.tombstone && write.value.data == *value)
+        })
     }
 
     /// `the write of "a" by c1 at n2` or `the delete by c1 at n2`
@@ -393,13 +416,20 @@ impl Teller<'_> {
         if self.is_delete(id) {
             return format!("the delete by {}", self.who(id));
         }
-        format!("the write of {} by {}", self.value(id), self.who(id))
+        let value = shown::value(&self.op(id).write().value.data);
+        format!("the write of {value} by {}", self.who(id))
     }
 
     fn sibling(&self, read: OpId, at: usize) -> String {
         match self.answered(read).and_then(|read| read.siblings.get(at)) {
             Some(sibling) if sibling.tombstone => "a tombstone".to_owned(),
-            Some(sibling) => shown::value(&sibling.value.data),
+            Some(sibling) => self
+                .writes_of(read, &sibling.value.data)
+                .find(|write| self.op(*write).write().value.tag == sibling.value.tag)
+                .map_or_else(
+                    || shown::value(&sibling.value.data),
+                    |write| self.value(write),
+                ),
             None => "nothing".to_owned(),
         }
     }

@@ -7,6 +7,7 @@
 mod clock;
 mod data;
 mod fault;
+mod observation;
 mod shared;
 
 use std::fmt::{self, Debug, Display, Formatter};
@@ -19,6 +20,7 @@ pub use self::{
     clock::{ClockPool, Entries, ReportedClock},
     data::Data,
     fault::{AffectedMessage, Fault, FaultKind, Party},
+    observation::Observation,
     shared::{Siblings, Sources},
 };
 pub use crate::outside::Name;

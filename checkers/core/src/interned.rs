@@ -8,7 +8,7 @@ use rustc_hash::FxHasher;
 use crate::{history::Name, index};
 
 /// The names that operations refer to, by number.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Interned {
     pub clients: NameTable,
     pub nodes: NameTable,
@@ -16,7 +16,7 @@ pub struct Interned {
 }
 
 /// Names, numbered in the order in which they first appear.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct NameTable {
     pub names: Vec<Name>,
     numbers: HashTable<u32>,

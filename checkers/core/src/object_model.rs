@@ -15,10 +15,15 @@
 //! - if the store reported clocks of both, `clock(s) < clock(w)`: a store that says that `w` did
 //!   not replace `s`, and returns `w` without `s`, has lost `s`.
 //!
-//! If a history of this model names sources and contexts nevertheless, they are ignored. A read
-//! certainly holds what it returned; it may also hold whatever that may supersede.
+//! A read certainly holds what it returned; it may also hold whatever that may supersede.
 //!
-//! What is promised under each model:
+//! A harness that controls the network knows more, and records it as an
+//! [`Observation`](crate::history::Observation) of each write. In a history with observations, a
+//! write must supersede what its sources saw, and all invariants apply. Sibling preservation and the
+//! observed upper bounds apply only if the store declares that it keeps siblings or, without a
+//! declaration, returns some. In a history without observations, sources are ignored.
+//!
+//! What is promised under each model, without observations:
 //!
 //! | invariant | context | replica |
 //! | --- | --- | --- |
@@ -54,7 +59,7 @@ pub enum ObjectModel {
 }
 
 impl ObjectModel {
-    /// Whether the invariant applies to stores of this model.
+    /// Whether the invariant applies to histories of this model that have no observations.
     pub const fn has(self, invariant: Invariant) -> bool {
         match self {
             Self::Context => true,

@@ -179,7 +179,9 @@ fn direct(history: &History, from: OpId, to: OpId) -> Option<Relation> {
     let (first, second) = (operation(history, from), operation(history, to));
     match (&first.action, &second.action) {
         (_, Action::Write(write)) if write.sources.contains(&from) => {
-            (history.header.model == ObjectModel::Context).then_some(Relation::Context)
+            let is_used =
+                history.header.model == ObjectModel::Context || second.observation().is_some();
+            is_used.then_some(Relation::Context)
         }
         (Action::Write(write), Action::Read(read)) if first.key == second.key => {
             let returned = |sibling: &Sibling| is_of(sibling, write);

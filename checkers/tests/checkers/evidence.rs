@@ -303,3 +303,20 @@ fn a_clock_that_grew_behind_the_back_of_its_write_is_named_before_the_loss() {
         "{invariants:?}"
     );
 }
+
+#[test]
+fn equal_values_are_told_apart() {
+    let history = crate::support::notation::history(
+        "c1@n1 tag=1 write a\nc2@n1 tag=2 write a\nc3@n1 final a~2",
+    );
+    let verdict = sibcheck_checkers::judge(&history, sibcheck_checkers::Claim::Eventual).unwrap();
+    let lost = verdict.violations[1].explanation(&history);
+    assert!(
+        lost.to_string().contains(r#"c1's "a" was acknowledged"#),
+        "{lost}"
+    );
+    assert!(
+        lost.details[0].contains(r#"returned [c2's "a"]"#),
+        "{lost:?}"
+    );
+}

@@ -213,8 +213,8 @@ fn faults_of_a_file_are_told_with_their_place() {
             "found one of version 3, which is of registers",
         ),
         (
-            text.replace("\"sibcheck_history\":1", "\"sibcheck_history\":6"),
-            "reads versions 1 to 5 of the history format, and the file has version 6",
+            text.replace("\"sibcheck_history\":1", "\"sibcheck_history\":7"),
+            "reads versions 1 to 6 of the history format, and the file has version 7",
         ),
         (
             text[..text.len() - 20].to_owned(),

@@ -14,11 +14,13 @@ mod clocks;
 mod invariants;
 mod naive;
 mod orders;
+mod replicas;
 mod set;
 
 use std::collections::BTreeSet;
 
 use naive::Naive;
+use replicas::Observed;
 use set::Set;
 use sibcheck_checkers_core::{
     claim::Promise, history::History, object_model::ObjectModel, verdict::Invariant,
@@ -54,6 +56,7 @@ pub enum TooLarge {
 #[derive(Clone, Debug)]
 pub struct Answers {
     model: ObjectModel,
+    observed: Option<Observed>,
     violated: BTreeSet<(u32, Invariant)>,
     /// The error for the first key with too many operations to search all orders.
     orders: Result<(), TooLarge>,
@@ -79,6 +82,7 @@ impl Answers {
         let before = claims::happens_before(history, &keys);
         let mut answers = Self {
             model: history.header.model,
+            observed: Observed::of(history),
             violated: BTreeSet::new(),
             orders: Ok(()),
         };
@@ -109,7 +113,13 @@ impl Answers {
         promise: impl Into<Promise>,
     ) -> Result<BTreeSet<(u32, Invariant)>, TooLarge> {
         let promise = promise.into();
-        let said = |invariant| promise.includes(invariant) && self.model.has(invariant);
+        let applies = |invariant| match self.observed {
+            Some(observed) => {
+                observed.keeps_siblings || invariant != Invariant::SiblingPreservation
+            }
+            None => self.model.has(invariant),
+        };
+        let said = |invariant| promise.includes(invariant) && applies(invariant);
         if said(Invariant::Linearizability) {
             self.orders?;
         }

@@ -39,10 +39,14 @@ impl Teller<'_> {
                         "{} returned {old} for key {key} together with {new}, which supersedes it",
                         reader(read)
                     ))
-                    .with(format!(
-                        "The context of {} covers {old}",
-                        self.described_write(by)
-                    ))
+                    .with(match self.0.header.model {
+                        ObjectModel::Context => {
+                            format!("The context of {} covers {old}", self.described_write(by))
+                        }
+                        ObjectModel::Replica => {
+                            format!("{} had seen {old} when it accepted {new}", self.node_of(by))
+                        }
+                    })
             }
             Finding::TooManySiblings { read, chains } => {
                 let returned = self.answered(read).map_or(0, |read| read.siblings.len());
@@ -70,7 +74,14 @@ impl Teller<'_> {
                         "{lost} and {kept} were written concurrently to key {key}, but {} {only}",
                         reader(read)
                     ))
-                    .with("Neither write had seen the other, so neither may replace the other")
+                    .with(match self.why_unseen(beside, write) {
+                        Some(why) => format!("Neither may replace the other: {why}"),
+                        None => {
+                            "Neither write had seen the other, so neither may replace the other"
+                                .to_owned()
+                        }
+                    })
+                    .with_all(self.why_siblings_are_required())
                     .with_all(self.took_effect(write, seen_by))
             }
             Finding::UpdateLost {
@@ -124,7 +135,10 @@ impl Teller<'_> {
                 kinds::FALSE_CONCURRENCY
                     .explain(format!("{new} supersedes {old} on key {key}, but its version does not dominate that of {old}"))
                     .with(format!("{new} has {}, and {old} has {}", self.version(upper), self.version(lower)))
-                    .with(format!("{new} was written with the context of {}, which covers {old}", self.source(through)))
+                    .with(match self.0.header.model {
+                        ObjectModel::Context => format!("{new} was written with the context of {}, which covers {old}", self.source(through)),
+                        ObjectModel::Replica => format!("{new} was written directly after {}, which returned {old}", self.source(through)),
+                    })
             }
             Finding::FalseDominance { lower, upper } => {
                 let (old, new) = (value(lower), value(upper));
@@ -133,7 +147,9 @@ impl Teller<'_> {
                         "Nothing that {} had seen by then covers {old}",
                         self.client(upper)
                     ),
-                    ObjectModel::Replica => self.completed_before(upper, lower),
+                    ObjectModel::Replica => self
+                        .why_unseen(upper, lower)
+                        .unwrap_or_else(|| self.completed_before(upper, lower)),
                 };
                 kinds::FALSE_DOMINANCE
                     .explain(format!("the version of {new} dominates that of {old} on key {key}, although its writer had not seen {old}"))
@@ -375,9 +391,7 @@ impl Teller<'_> {
         match origin {
             ThinAir::NeverWritten => kinds::GARBAGE_READ
                 .explain(format!("{returned}, which nobody wrote"))
-                .with_all(self.truncated_write(read, sibling).map(|write| {
-                    format!("It is only the beginning of what {} wrote", self.who(write))
-                })),
+                .with_all(self.mangled_write(read, sibling)),
             ThinAir::OtherKey { write } => kinds::GARBAGE_READ.explain(format!(
                 "{returned}, but {} wrote it to key {}",
                 self.client(write),
@@ -402,28 +416,32 @@ impl Teller<'_> {
         }
     }
 
-    /// The write of a text of which a returned value is only the beginning. O(operations).
-    fn truncated_write(&self, read: OpId, sibling: usize) -> Option<OpId> {
-        let found = self
+    /// Describes the write in the evidence of a garbage read, if there is one.
+    fn mangled_write(&self, read: OpId, sibling: usize) -> Option<String> {
+        let write = *self.1.iter().find(|op| self.op(**op).is_write())?;
+        let returned = self
             .answered(read)?
             .siblings
             .get(sibling)?
             .value
             .data
             .to_json();
-        let read = self.op(read);
-        let mut operations = self.0.numbered();
-        let whole = operations.find(|(_, operation)| {
-            let Action::Write(write) = &operation.action else {
-                return false;
-            };
-            operation.key == read.key
-                && read
-                    .completed
-                    .is_none_or(|ended| operation.invoked <= ended)
-                && shown::is_beginning(&found, &write.value.data.to_json())
-        });
-        whole.map(|(op, _)| op)
+        let written = self.op(write).write().value.data.to_json();
+        Some(if self.op(write).key != self.op(read).key {
+            format!(
+                "{} wrote it to key {} instead",
+                self.who(write),
+                self.key(write)
+            )
+        } else if shown::is_beginning(&returned, &written) {
+            format!("It is only the beginning of what {} wrote", self.who(write))
+        } else {
+            format!(
+                "It may be a mangled copy of {}, which {} wrote",
+                self.value(write),
+                self.who(write)
+            )
+        })
     }
 
     /// Two final reads that disagree.
@@ -516,6 +534,8 @@ impl Teller<'_> {
                     let completed = op.completed.filter(|_| op.status != Status::Info);
                     if completed.is_some_and(|at| at < self.op(write).invoked) {
                         format!("{} is older", self.value(sibling))
+                    } else if let Some(why) = self.why_unseen(sibling, write) {
+                        why
                     } else {
                         format!(
                             "{} of {} does not dominate {}",

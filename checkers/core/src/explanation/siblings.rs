@@ -36,13 +36,13 @@ impl Object for Action {
     }
 
     fn sentence(history: &History, violation: &Violation) -> String {
-        let released = Teller(history).released_sentence(&violation.finding);
+        let released = Teller(history, &violation.evidence).released_sentence(&violation.finding);
         released.unwrap_or_else(|| Self::explain(history, violation).to_string())
     }
 
     fn explain(history: &History, violation: &Violation) -> Explanation {
         let key = shown::key(history.key_name(violation.key).as_str());
-        Teller(history).explain(&violation.finding, &key)
+        Teller(history, &violation.evidence).explain(&violation.finding, &key)
     }
 
     fn harm(verdict: &Verdict) -> Option<usize> {
@@ -51,8 +51,8 @@ impl Object for Action {
 
     fn told(history: &History, op: OpId) -> String {
         match history.operations[op.at()].action {
-            Self::Write(_) => Teller(history).described_write(op),
-            Self::Read(_) => Teller(history).read(op),
+            Self::Write(_) => Teller(history, &[]).described_write(op),
+            Self::Read(_) => Teller(history, &[]).read(op),
         }
     }
 
@@ -61,11 +61,11 @@ impl Object for Action {
     }
 
     fn exchange(history: &History, op: OpId, numbers: Numbers<'_>) -> [String; 2] {
-        Teller(history).asked_and_answered(op, numbers)
+        Teller(history, &[]).asked_and_answered(op, numbers)
     }
 
     fn expected(history: &History, violation: &Violation) -> Vec<(OpId, String)> {
-        Teller(history).expected(&violation.finding)
+        Teller(history, &violation.evidence).expected(&violation.finding)
     }
 
     fn links(history: &History, violation: &Violation) -> Vec<Link> {

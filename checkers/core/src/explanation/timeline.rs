@@ -76,7 +76,7 @@ impl<A: Object> Violation<A> {
             moments.push(Moment {
                 label: A::label(self, *op)
                     .unwrap_or_else(|| number(&shown, *op).unwrap_or(0).to_string()),
-                text: Teller(history).line(*op, &|source| number(&shown, source))
+                text: Teller(history, &[]).line(*op, &|source| number(&shown, source))
                     + A::part(self, history, *op),
                 what: What::Operation(*op),
             });
@@ -165,7 +165,7 @@ fn add_faults<A: Object>(history: &History<A>, shown: &[OpId], moments: &mut Vec
         .filter(|(_, fault)| fault.may_have_affected())
         .filter_map(|(at, fault)| {
             let within = Within { fault, begin, end };
-            Some((within.shows_at()?, at, Teller(history).fault(&within)))
+            Some((within.shows_at()?, at, Teller(history, &[]).fault(&within)))
         })
         .collect();
     faults.order_by_key(|(time, at, _)| (*time, *at));

@@ -7,12 +7,12 @@ use serde::{
     de::{self, MapAccess, Visitor},
 };
 
-use super::{Names, VERSION, VERSION_WITHOUT_FAULTS};
+use super::{Names, VERSION, VERSION_WITH_OBSERVATIONS, VERSION_WITHOUT_FAULTS};
 use crate::{
     claim::Claim,
     history::{
-        Action, Data, Expectation, Header, Name, OpId, Operation, Read, ReportedClock, Sibling,
-        Status, TimeNs, Tombstones, Value, Version, Write,
+        Action, Data, Expectation, Header, Name, Observation, OpId, Operation, Read, ReportedClock,
+        Sibling, Sources, Status, TimeNs, Tombstones, Value, Version, Write,
     },
     interned::Interned,
     object_model::ObjectModel,
@@ -53,6 +53,11 @@ impl HeaderLine {
             operations,
             expect: header.expect.as_ref().map(ExpectLine::of),
         }
+    }
+
+    /// Selects the version in which writes may have observations.
+    pub(super) fn allow_observations(&mut self) {
+        self.sibcheck_history = VERSION_WITH_OBSERVATIONS;
     }
 
     /// True when the header announces faults in the version without faults.
@@ -128,6 +133,8 @@ struct WriteLine {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     sources: Vec<OpId>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    replica: Option<Observation>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     context: Option<ReportedClock>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     clock: Option<ReportedClock>,
@@ -144,6 +151,8 @@ struct DeleteLine {
     tag: Option<u64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     sources: Vec<OpId>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    replica: Option<Observation>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     context: Option<ReportedClock>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -231,11 +240,13 @@ impl OperationLine {
                     version,
                 } = &**write;
                 let (clock, dot, past) = fields(version.as_ref());
+                let replica = sources.observation().cloned();
                 let (tag, sources, context) = (value.tag, sources.to_vec(), context.clone());
                 if *tombstone {
                     line.delete = Some(DeleteLine {
                         tag,
                         sources,
+                        replica,
                         context,
                         clock,
                         dot,
@@ -247,6 +258,7 @@ impl OperationLine {
                         value,
                         tag,
                         sources,
+                        replica,
                         context,
                         clock,
                         dot,
@@ -289,6 +301,7 @@ impl OperationLine {
                     value: data,
                     tag,
                     sources,
+                    replica,
                     context,
                     clock,
                     dot,
@@ -298,6 +311,7 @@ impl OperationLine {
                 None,
             ) => {
                 let version = version(clock, dot, past)?;
+                let sources = Sources::from(sources).with_observation(replica);
                 Ok(write(Value { tag, data }, false, sources, context, version))
             }
             (
@@ -305,6 +319,7 @@ impl OperationLine {
                 Some(DeleteLine {
                     tag,
                     sources,
+                    replica,
                     context,
                     clock,
                     dot,
@@ -314,6 +329,7 @@ impl OperationLine {
             ) => {
                 let data = Data::NULL;
                 let version = version(clock, dot, past)?;
+                let sources = Sources::from(sources).with_observation(replica);
                 Ok(write(Value { tag, data }, true, sources, context, version))
             }
             (
@@ -395,14 +411,14 @@ fn fields(version: Option<&Version>) -> VersionFields {
 fn write(
     value: Value,
     tombstone: bool,
-    sources: Vec<OpId>,
+    sources: Sources,
     context: Option<ReportedClock>,
     version: Option<Version>,
 ) -> Action {
     Action::Write(Box::new(Write {
         value,
         tombstone,
-        sources: sources.into(),
+        sources,
         context,
         version,
     }))

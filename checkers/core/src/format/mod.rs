@@ -1,4 +1,4 @@
-//! Histories as files: JSON lines, versions 1 and 2, readable forever.
+//! Histories as files: JSON lines, readable forever.
 //!
 //! The first line is a header, every further line one operation, ordered by invocation:
 //!
@@ -25,6 +25,7 @@
 //! {"fault":1,"kind":"crash","node":"n2","began_ns":20,"ended_ns":60,"affected":1,"unsynced":3,"messages":[{"ns":30,"client":"c1","to":"n2"}]}
 //! ```
 //!
+//! - Version 6 adds `replica` to writes and deletes: an [`Observation`](crate::history::Observation).
 //! - Counters of zero mean the same as no entry. Unknown fields are errors.
 //!
 //! Histories of registers have version 3; see `registers.rs`. Those of echoes, ids, sets, counters and logs have
@@ -64,7 +65,7 @@ pub use registers::write_registers;
 pub(crate) use transactions::write_transactions;
 pub use writer::{HistoryWriter, Names, write_history};
 
-/// The newest version for histories of siblings.
+/// The version for histories of siblings with faults, and without observations of replicas.
 pub const VERSION: u64 = 2;
 
 /// The version before it, which has no faults. Histories without faults are written in it.
@@ -79,11 +80,14 @@ const VERSION_OF_CALLS: u64 = 4;
 /// The version of histories of transactions.
 const VERSION_OF_TRANSACTIONS: u64 = 5;
 
+/// The version of histories of siblings with observations of replicas.
+const VERSION_WITH_OBSERVATIONS: u64 = 6;
+
 /// The value of `object` in the header of a history of registers.
 const OBJECT_OF_REGISTERS: &str = "register";
 
 /// All versions of histories of siblings that can be read.
-const VERSIONS: [u64; 2] = [VERSION_WITHOUT_FAULTS, VERSION];
+const VERSIONS: [u64; 3] = [VERSION_WITHOUT_FAULTS, VERSION, VERSION_WITH_OBSERVATIONS];
 
 /// A fault of a history in the same form as in a file.
 pub(crate) fn fault_as_json<A: Actions>(history: &History<A>, fault: usize) -> Json {
@@ -121,7 +125,7 @@ pub enum FormatError {
     },
     /// The file has an unknown version of the format.
     #[error(
-        "line 1: this build reads versions {VERSION_WITHOUT_FAULTS} to {VERSION_OF_TRANSACTIONS} of the history format, and the file has version {}; use a build that reads it, or convert the file",
+        "line 1: this build reads versions {VERSION_WITHOUT_FAULTS} to {VERSION_WITH_OBSERVATIONS} of the history format, and the file has version {}; use a build that reads it, or convert the file",
         Outside(.found)
     )]
     UnknownVersion {

@@ -22,8 +22,12 @@ const BLOCK: usize = 1 << 16;
 pub fn write_history(history: &History, writer: impl IoWrite) -> io::Result<()> {
     let operations = history.operations.len() as u64;
     let names = Names::of(history);
-    let (header, faults) = (&history.header, history.faults.as_slice());
-    let mut writer = HistoryWriter::with_faults(writer, header, names, faults, operations)?;
+    let faults = history.faults.as_slice();
+    let mut header = HeaderLine::of(&history.header, operations, faults.len() as u64);
+    if history.observations().next().is_some() {
+        header.allow_observations();
+    }
+    let mut writer = HistoryWriter::begin(writer, &header, names, faults, operations)?;
     for operation in &history.operations {
         writer.write(names, operation)?;
     }
@@ -108,13 +112,24 @@ impl<W: IoWrite> HistoryWriter<W> {
         faults: &[Fault],
         operations: u64,
     ) -> io::Result<Self> {
+        let header = HeaderLine::of(header, operations, faults.len() as u64);
+        Self::begin(writer, &header, names, faults, operations)
+    }
+
+    fn begin(
+        writer: W,
+        header: &HeaderLine,
+        names: Names<'_>,
+        faults: &[Fault],
+        operations: u64,
+    ) -> io::Result<Self> {
         let mut begun = Self {
             writer,
             block: Vec::with_capacity(2 * BLOCK),
             announced: operations,
             written: OpId(0),
         };
-        begun.line(&HeaderLine::of(header, operations, faults.len() as u64))?;
+        begun.line(header)?;
         write_faults(&mut begun.block, names, faults)?;
         Ok(begun)
     }

@@ -4,15 +4,27 @@ use std::{ops::Deref, sync::Arc};
 
 use smallvec::SmallVec;
 
-use super::{OpId, Sibling};
+use super::{Observation, OpId, Sibling};
 
-/// The operations whose answers a context was made of: mostly none or one.
+/// The provenance of a write: the operations whose answers its context was made of, mostly none or one. In the replica
+/// model it may include an [`Observation`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Sources(SmallVec<[OpId; 2]>);
+pub struct Sources(SmallVec<[OpId; 2]>, Option<Box<Observation>>);
 
 impl Sources {
     /// The sources of a blind write.
-    pub const NONE: Self = Self(SmallVec::new_const());
+    pub const NONE: Self = Self(SmallVec::new_const(), None);
+
+    /// These sources, with what was observed of the replica that accepted the write.
+    #[must_use]
+    pub fn with_observation(self, observation: Option<Observation>) -> Self {
+        Self(self.0, observation.map(Box::new))
+    }
+
+    /// What was observed of the replica that accepted the write.
+    pub fn observation(&self) -> Option<&Observation> {
+        self.1.as_deref()
+    }
 }
 
 impl Deref for Sources {
@@ -25,7 +37,7 @@ impl Deref for Sources {
 
 impl From<&[OpId]> for Sources {
     fn from(sources: &[OpId]) -> Self {
-        Self(SmallVec::from_slice(sources))
+        Self(SmallVec::from_slice(sources), None)
     }
 }
 
@@ -37,7 +49,7 @@ impl From<Vec<OpId>> for Sources {
 
 impl FromIterator<OpId> for Sources {
     fn from_iter<I: IntoIterator<Item = OpId>>(sources: I) -> Self {
-        Self(sources.into_iter().collect())
+        Self(sources.into_iter().collect(), None)
     }
 }
 

@@ -270,7 +270,7 @@ impl History {
 }
 
 /// Numbers names and values while a history is built.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Interner {
     names: Interned,
     integers: HashMap<i64, ValueId, FxBuildHasher>,

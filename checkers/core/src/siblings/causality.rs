@@ -27,7 +27,7 @@
 //! `may` set, what only `d` would bring into the read stays there, and each read may be explained
 //! in its own way.
 //!
-//! In the replica model provenance says nothing, so causality rests on time alone
+//! In the replica model `may` rests on times and on what was observed of replicas
 //! (`causality/replica.rs`).
 //!
 //! All sets are computed in one sweep by time (`causality/settling.rs`).
@@ -45,6 +45,7 @@ use crate::{
     object_model::ObjectModel,
     siblings::{
         provenance::{Kind, OpRecord, Origin, Provenance},
+        semantics::Semantics,
         write_set::{NOTHING, WriteSet},
     },
 };
@@ -188,6 +189,9 @@ pub(crate) struct KeyView<'h> {
     /// Deletes whose tombstones reads may leave out.
     hidden: Vec<usize>,
     late: LateWrites,
+    /// In the replica model, the writes that can have reached the replica of each write. Empty until all
+    /// `must` sets are settled.
+    reachable: Vec<WriteSet>,
     returned_by: OnceLock<ReturnedBy>,
 }
 
@@ -227,6 +231,7 @@ impl<'h> KeyView<'h> {
             edges: Vec::with_capacity(operations.len()),
             hidden: Vec::new(),
             late: LateWrites::default(),
+            reachable: Vec::new(),
             returned_by: OnceLock::new(),
         };
         let mut events = Vec::with_capacity(operations.len());
@@ -257,14 +262,20 @@ impl<'h> KeyView<'h> {
         for (id, record) in untraced {
             view.push_write(id, record);
         }
-        if view.model() == ObjectModel::Replica {
-            view.settle_as_replica();
+        if view.semantics() == Semantics::Unobserved {
+            view.settle_unobserved();
             return view;
         }
         events.sort_unstable();
         let mut left = Vec::new();
         for instant in events.chunk_by(|a, b| a.time == b.time) {
             view.settle_instant(instant, &mut left);
+        }
+        if view.model() == ObjectModel::Replica {
+            // An upper bound may hold later writes, whose `must` sets are known only now.
+            view.reachable = view.reachable_writes();
+            while view.widen(&events) {}
+            return view;
         }
         let late = LateWrites::of(&view);
         view.late = late;
@@ -281,6 +292,11 @@ impl<'h> KeyView<'h> {
     /// What a write supersedes.
     pub(crate) fn model(&self) -> ObjectModel {
         self.history().header.model
+    }
+
+    /// The definitions that apply.
+    pub(crate) fn semantics(&self) -> Semantics {
+        self.provenance.semantics
     }
 
     pub(crate) fn operation(&self, id: OpId) -> &'h Operation {
@@ -363,6 +379,11 @@ impl<'h> KeyView<'h> {
     /// True when reads of this key may leave out deletes.
     pub(crate) fn hides_deletes(&self) -> bool {
         !self.hidden.is_empty()
+    }
+
+    /// The deletes that reads may leave out.
+    pub(crate) fn hidden_deletes(&self) -> impl Iterator<Item = usize> {
+        self.hidden.iter().copied()
     }
 
     /// True for a delete that reads may leave out.

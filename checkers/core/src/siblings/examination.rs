@@ -7,7 +7,6 @@ use crate::{
     claim::{Claim, Promise},
     history::History,
     index::number,
-    object_model::ObjectModel,
     parallel::{both, map_each},
     siblings::{
         causality::{KeyView, ReadView},
@@ -17,6 +16,7 @@ use crate::{
         invariants::{self, Alone, Subject},
         provenance::{HistoryFault, Kind, Provenance},
         report_order,
+        semantics::Semantics,
         situations::{Situation, Situations},
     },
     sorting::Order,
@@ -27,7 +27,7 @@ use crate::{
 pub(crate) struct Examination {
     keys: Vec<ExaminedKey>,
     situations: Situations,
-    model: ObjectModel,
+    semantics: Semantics,
     /// True when causality was promised, but there are too many clients to test it.
     too_many_clients: bool,
 }
@@ -75,7 +75,7 @@ impl Examination {
         Ok(Self {
             keys,
             situations,
-            model: history.header.model,
+            semantics: provenance.semantics,
             too_many_clients: causes.is_some_and(Causes::are_too_many),
         })
     }
@@ -136,7 +136,7 @@ impl Examination {
         let idle: Vec<_> = promise
             .adds()
             .filter(|invariant| *invariant != Invariant::Linearizability)
-            .filter(|invariant| unbroken && !nothing && self.model.has(*invariant))
+            .filter(|invariant| unbroken && !nothing && self.semantics.has(*invariant))
             .filter(|invariant| exercised.count(*invariant) == 0)
             .filter(|invariant| !too_many || *invariant != Invariant::Causality)
             .map(|invariant| Reason::NotExercised { invariant })

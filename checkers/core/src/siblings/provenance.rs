@@ -10,6 +10,7 @@ mod values;
 use crate::{
     history::{Action, History, OpId, Operation, Status, TimeNs},
     index::{Index, number, typed_index, typed_number},
+    siblings::semantics::Semantics,
     verdict::ThinAir,
 };
 
@@ -57,6 +58,7 @@ pub(crate) enum Origin {
 /// A consistent history, with its operations sorted by key and the origin of every returned value.
 pub(crate) struct Provenance<'h> {
     pub(crate) history: &'h History,
+    pub(crate) semantics: Semantics,
     by_key: Vec<OpId>,
     key_starts: Vec<usize>,
     origins: Vec<Origin>,
@@ -230,6 +232,7 @@ impl<'h> Provenance<'h> {
         };
         Self {
             history,
+            semantics: Semantics::of(history),
             by_key: vec![OpId(0); many],
             key_starts: vec![0; history.keys.len() + 1],
             origins: Vec::with_capacity(many),

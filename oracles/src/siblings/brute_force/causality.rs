@@ -1,7 +1,6 @@
 //! Computes which operations must and may follow which others, as fixed points.
 
-use super::{Relation, Set, clocks::below, naive::Naive};
-use sibcheck_checkers_core::history::Status;
+use super::{Relation, Set, naive::Naive};
 
 impl Naive<'_> {
     pub(super) fn relate(&mut self) {
@@ -11,49 +10,8 @@ impl Naive<'_> {
         self.in_order = self.may(false);
     }
 
-    /// The same relations for the replica model, where writes supersede what their replica holds.
-    /// An operation may follow whatever was invoked before it completed, unless reported clocks
-    /// contradict.
-    pub(super) fn relate_replicas(&mut self) {
-        let in_time = |naive: &Self, write: usize| {
-            let invoked = |other: usize| !naive.over_before(write, other);
-            naive.applied.that(invoked)
-        };
-        for by in self.applied {
-            self.may[by] = in_time(self, by).that(|write| {
-                let clocks = self.versions[write].zip(self.versions[by]);
-                clocks.is_none_or(|(write, by)| below(write, by) != Some(false))
-            });
-        }
-        for read in self.answered {
-            for write in self.returned[read] {
-                self.must[read].insert(write);
-                let (earlier, superseded) = (in_time(self, write), self.may[write]);
-                self.in_time[read] |= earlier;
-                self.in_time[read].insert(write);
-                self.may[read] |= superseded;
-                self.may[read].insert(write);
-            }
-            for delete in self.hidden_from(read) {
-                let earlier = in_time(self, delete);
-                self.in_time[read] |= earlier;
-                if !self.replaced_by_clock(delete, read) {
-                    self.may[read] |= earlier;
-                }
-            }
-        }
-        self.in_order.clone_from(&self.may);
-    }
-
-    /// Whether a write had certainly taken effect when another operation was invoked.
-    fn over_before(&self, write: usize, other: usize) -> bool {
-        let write = self.op(write);
-        let completed = write.completed.filter(|_| write.status != Status::Info);
-        completed.is_some_and(|completed| completed < self.op(other).invoked)
-    }
-
     /// The relation that follows from sources and answers alone.
-    fn must(&self) -> Relation {
+    pub(super) fn must(&self) -> Relation {
         let mut relation = self.must.clone();
         loop {
             let mut next = relation.clone();
@@ -132,7 +90,7 @@ impl Naive<'_> {
 
     /// Removes from each read the writes that its replica cannot have held, given its answer.
     /// Contexts that were joined from the answer may still cover them.
-    fn without_the_impossible(&self, mut relation: Relation) -> Relation {
+    pub(super) fn without_the_impossible(&self, mut relation: Relation) -> Relation {
         for read in self.ids.that(|id| self.write(id).is_none()) {
             let impossible =
                 |write| !self.must[read].contains(write) && self.would_supersede(write, read);
@@ -184,14 +142,6 @@ impl Naive<'_> {
                 && Some(self.op(delete).invoked) <= self.op(read).completed
                 && !self.had(read, delete)
                 && !self.would_supersede(delete, read)
-        })
-    }
-
-    /// Whether the store says itself that a write replaced something that the read returned.
-    fn replaced_by_clock(&self, write: usize, read: usize) -> bool {
-        self.returned[read].into_iter().any(|sibling| {
-            let versions = self.versions[sibling].zip(self.versions[write]);
-            versions.is_some_and(|(lower, upper)| below(lower, upper) == Some(true))
         })
     }
 

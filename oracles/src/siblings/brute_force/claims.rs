@@ -52,8 +52,11 @@ fn never_backwards(naive: &Naive<'_>, session: impl Fn(usize) -> u32) -> bool {
     })
 }
 
-/// The writes that the answering replica certainly held.
+/// The writes that a session has seen through a read.
 fn visible(naive: &Naive<'_>, read: usize) -> Set {
+    if naive.is_replica() {
+        return naive.returned[read];
+    }
     naive.applied.common(naive.must[read])
 }
 

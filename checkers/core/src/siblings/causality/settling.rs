@@ -14,6 +14,7 @@ use super::{Edge, KeyView, Node, Returned, Siblings};
 use crate::{
     history::{OpId, TimeNs},
     index::number,
+    object_model::ObjectModel,
     siblings::{provenance::Slot, write_set::WriteSet},
 };
 
@@ -163,10 +164,11 @@ impl KeyView<'_> {
         }
         let range = number(start)..number(edges.len());
         self.edges = edges;
-        let early = (!self.may_is_must(slot, &must)).then(|| self.early(slot));
+        let is_wider = self.model() == ObjectModel::Replica || !self.may_is_must(slot, &must);
+        self.writes[slot].covers_must = must;
+        let early = is_wider.then(|| self.early(slot));
         let view = &mut self.writes[slot];
         view.edges = range;
-        view.covers_must = must;
         view.set_may(early.unwrap_or_default());
         view.settled = true;
     }
@@ -203,6 +205,9 @@ impl KeyView<'_> {
 
     /// The writes that a write may supersede, unless it takes effect late.
     fn early(&self, slot: usize) -> WriteSet {
+        if self.model() == ObjectModel::Replica {
+            return self.replica_may_hold(slot);
+        }
         let mut may = WriteSet::EMPTY;
         for (_, source) in self.sources(slot) {
             match source {
@@ -321,7 +326,7 @@ impl KeyView<'_> {
 
     /// Recomputes the `may` sets of these operations from the present sets of the others. True when
     /// anything changed.
-    fn widen(&mut self, events: &[Event]) -> bool {
+    pub(super) fn widen(&mut self, events: &[Event]) -> bool {
         let mut changed = false;
         for event in events {
             if event.is_read {

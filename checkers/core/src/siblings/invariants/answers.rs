@@ -25,7 +25,7 @@
 use super::{Findings, Subject};
 use crate::{
     history::Sibling,
-    siblings::{provenance::Origin, write_set::WriteSet},
+    siblings::{mangled::mangled_write, provenance::Origin, write_set::WriteSet},
     verdict::{Finding, ThinAir},
 };
 
@@ -45,7 +45,10 @@ pub(super) fn no_thin_air(subject: &Subject<'_, '_>, found: &mut Findings) {
             };
             found.violated(|| {
                 let mut evidence = vec![read.id];
-                evidence.extend(origin.write());
+                let view = subject.view;
+                let (of_key, _) = view.provenance().records(view.key);
+                let mangled = || mangled_write(view.history(), of_key, read.id, sibling);
+                evidence.extend(origin.write().or_else(mangled));
                 (
                     evidence,
                     Finding::ThinAir {

@@ -50,6 +50,7 @@ use crate::{
         causality::Node,
         clock_table::{Candidates, ClockTable},
         same_clock::{includes, includes_dot, same_version},
+        semantics::Semantics,
         write_set::{BITS, WriteSet, ones},
     },
     sorting::Order,
@@ -148,7 +149,11 @@ pub(super) fn precision(subject: &Subject<'_, '_>, found: &mut Findings) {
             upper: view.writes[upper].id,
         };
         let shown_by = view.shown_by(upper, lower);
-        (with_reports(subject, [lower, upper], shown_by), finding)
+        let mut evidence = with_reports(subject, [lower, upper], shown_by);
+        if view.semantics() == Semantics::MultiValue {
+            evidence.extend(view.writes[upper].sources);
+        }
+        (evidence, finding)
     });
     found.violated_more(pairs - 1);
 }

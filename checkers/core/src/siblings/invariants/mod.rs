@@ -103,6 +103,7 @@ const REGISTRY: [(Invariant, Check); Invariant::OF_SIBLINGS.len()] = [
 /// The check of an invariant that is defined differently in the replica model.
 fn in_replica_model(invariant: Invariant) -> Option<Check> {
     match invariant {
+        Invariant::SiblingPreservation => Some(replica::sibling_preservation),
         Invariant::NoLostUpdate => Some(replica::no_lost_update),
         Invariant::Linearizability => Some(atomic_register::linearizability),
         _ => None,
@@ -115,7 +116,7 @@ pub(crate) fn check(promises: &[Promise], subject: &Subject<'_, '_>) -> Vec<(Inv
     let model = view.model();
     let is_promised = |invariant| promises.iter().any(|promise| promise.includes(invariant));
     let mut checks = REGISTRY.to_vec();
-    checks.retain(|(invariant, _)| is_promised(*invariant) && model.has(*invariant));
+    checks.retain(|(invariant, _)| is_promised(*invariant) && view.semantics().has(*invariant));
     let operations = view.writes.len() + view.reads.len();
     map_each(operations, checks, |(invariant, check)| {
         let check = match model {

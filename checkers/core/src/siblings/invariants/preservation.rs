@@ -55,12 +55,33 @@ use crate::{
 };
 
 /// A write that is due in a final read but missing from it.
-struct Missing {
-    write: usize,
+pub(super) struct Missing {
+    pub(super) write: usize,
     /// The read that returned it, if it was not acknowledged in time.
-    seen_by: Option<OpId>,
+    pub(super) seen_by: Option<OpId>,
     /// A returned sibling that is concurrent with it.
-    beside: Option<usize>,
+    pub(super) beside: Option<usize>,
+}
+
+impl Missing {
+    /// The finding that `read` lacks the write. `ignored` is a returned sibling that the write must supersede.
+    pub(super) fn finding(&self, view: &KeyView<'_>, read: OpId, ignored: Option<OpId>) -> Finding {
+        let (write, seen_by) = (view.writes[self.write].id, self.seen_by);
+        match self.beside {
+            Some(beside) => Finding::SiblingDropped {
+                read,
+                write,
+                seen_by,
+                beside: view.writes[beside].id,
+            },
+            None => Finding::UpdateLost {
+                read,
+                write,
+                seen_by,
+                ignored,
+            },
+        }
+    }
 }
 
 /// The writes that final reads lack, of the kind that one of the two invariants counts.
@@ -236,26 +257,9 @@ fn report(view: &KeyView<'_>, read: &ReadView<'_>, missing: &[Missing], found: &
     let ordered = missing.get(first).into_iter();
     let others = missing.iter().enumerate().filter(|(at, _)| *at != first);
     for missing in ordered.chain(others.map(|(_, missing)| missing)) {
-        let write = view.writes[missing.write].id;
         found.violated(|| {
             let missing_write = MissingWrite::of(view, read, missing.write).with(missing.seen_by);
-            let (read, seen_by) = (read.id, missing.seen_by);
-            let finding = if let Some(beside) = missing.beside {
-                let beside = view.writes[beside].id;
-                Finding::SiblingDropped {
-                    read,
-                    write,
-                    seen_by,
-                    beside,
-                }
-            } else {
-                Finding::UpdateLost {
-                    read,
-                    write,
-                    seen_by,
-                    ignored: missing_write.ignored,
-                }
-            };
+            let finding = missing.finding(view, read.id, missing_write.ignored);
             missing_write.proves(finding)
         });
     }

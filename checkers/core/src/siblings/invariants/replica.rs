@@ -1,8 +1,8 @@
-//! No lost update in the replica model, where provenance says nothing.
+//! No lost update and sibling preservation in the replica model.
 //!
 //! **No lost update.** Every acknowledged write, and every write that an earlier read returned, is
 //! in every final read: returned, or possibly superseded by something that is. `w` may supersede
-//! `s` unless `s` was invoked after `w` completed, or both clocks were reported and `clock(s)` is
+//! `s` unless `s` is outside its upper bound (`causality/replica.rs`), or both clocks were reported and `clock(s)` is
 //! not below `clock(w)`. A read that may leave tombstones out may have left out any delete that was
 //! invoked before it completed, unless the delete's client already had the read's answer, or the read returned
 //! a sibling whose clock is below the delete's: the store says itself that the delete replaced it. Whatever a
@@ -13,6 +13,12 @@
 //! c2 at n2                  write "b" ─ ok
 //! c3 at n1                                  final read ─ ok ["a"]     "a" was complete before "b"
 //! ```
+//!
+//! In an observed register, any write may win over a concurrent one, whatever their times. It may not win over a write
+//! that must supersede it, or that its node accepted later.
+//!
+//! **Sibling preservation.** No write is missing in this way beside a returned one such that neither may supersede the
+//! other.
 //!
 //! Sound for every store of this model that settles before final reads, and complete as stated:
 //! where time and clocks leave open what a replica held, the store gets the benefit of the doubt.
@@ -25,30 +31,33 @@ use super::{
     Findings, Subject,
     clocks::reports,
     final_reads::{self, MissingWrites},
-    preservation::{due, follows_a_write},
+    preservation::{Missing, due, follows_a_write},
 };
 use crate::{
     history::OpId,
     siblings::{
         causality::{KeyView, ReadView},
+        semantics::Semantics,
         write_set::{NOTHING, WriteSet},
     },
-    verdict::Finding,
 };
 
 /// The writes that final reads lack.
-struct Lost<'s, 'v, 'h>(&'s Subject<'v, 'h>);
+struct Lost<'s, 'v, 'h> {
+    subject: &'s Subject<'v, 'h>,
+    /// Whether only those count that are concurrent with a returned write.
+    only_siblings: bool,
+}
 
 impl<'h> MissingWrites<'h> for Lost<'_, '_, 'h> {
-    /// The write, and the read that returned it, if it was not acknowledged in time.
-    type Missing = (usize, Option<OpId>);
+    type Missing = Missing;
 
     fn candidates<'a>(
         &'a self,
         read: &'a ReadView<'h>,
         due: &'a [u64],
     ) -> impl Iterator<Item = (usize, u64)> + 'a {
-        let may_hide = hidden_with_their_past(self.0, read);
+        let may_hide = hidden_with_their_past(self.subject, read);
         let all = NOTHING.missing_words_of(due);
         all.filter_map(move |(at, word)| {
             let word = word & !may_hide.word_at(at);
@@ -56,22 +65,35 @@ impl<'h> MissingWrites<'h> for Lost<'_, '_, 'h> {
         })
     }
 
-    fn missing(&self, read: &ReadView<'h>, write: usize) -> Option<Self::Missing> {
-        let is_missing = !holds(self.0, read, write);
-        let seen_by = is_missing.then(|| due(self.0.view, read, write));
-        Some((write, seen_by??))
+    fn missing(&self, read: &ReadView<'h>, write: usize) -> Option<Missing> {
+        let subject = self.subject;
+        if holds(subject, read, write) {
+            return None;
+        }
+        let seen_by = due(subject.view, read, write)?;
+        let beside = if self.only_siblings {
+            Some(concurrent_sibling(subject, read, write)?)
+        } else {
+            None
+        };
+        Some(Missing {
+            write,
+            seen_by,
+            beside,
+        })
     }
 
-    fn report(&self, read: &ReadView<'h>, missing: &[Self::Missing], found: &mut Findings) {
-        for &(write, seen_by) in missing {
+    fn report(&self, read: &ReadView<'h>, missing: &[Missing], found: &mut Findings) {
+        let view = self.subject.view;
+        for missing in missing {
             found.violated(|| {
-                let finding = Finding::UpdateLost {
-                    read: read.id,
-                    write: self.0.view.writes[write].id,
-                    seen_by,
-                    ignored: None,
-                };
-                (evidence(self.0, read, write, seen_by), finding)
+                let mut evidence = evidence(self.subject, read, missing.write, missing.seen_by);
+                let ignored = superseded_sibling(view, read, missing.write);
+                if let Some(ignored) = ignored {
+                    evidence.extend(view.proof(ignored, missing.write));
+                }
+                let ignored = ignored.map(|sibling| view.writes[sibling].id);
+                (evidence, missing.finding(view, read.id, ignored))
             });
         }
     }
@@ -79,11 +101,57 @@ impl<'h> MissingWrites<'h> for Lost<'_, '_, 'h> {
 
 pub(super) fn no_lost_update(subject: &Subject<'_, '_>, found: &mut Findings) {
     let view = subject.view;
-    final_reads::judge(view, &Lost(subject), found, |read, _, found| {
+    let lost = Lost {
+        subject,
+        only_siblings: false,
+    };
+    final_reads::judge(view, &lost, found, |read, _, found| {
         if follows_a_write(view, read) {
             found.tested();
         }
     });
+}
+
+pub(super) fn sibling_preservation(subject: &Subject<'_, '_>, found: &mut Findings) {
+    let lost = Lost {
+        subject,
+        only_siblings: true,
+    };
+    final_reads::judge(subject.view, &lost, found, |read, lacks, found| {
+        // Siblings are no test unless they are known to be concurrent.
+        let is_required = |write| concurrent_sibling(subject, read, write).is_some();
+        if lacks || read.returned.iter().any(is_required) {
+            found.tested();
+        }
+    });
+}
+
+/// Whether the upper bound and the clocks allow `by` to supersede `write`.
+fn may_supersede(subject: &Subject<'_, '_>, by: usize, write: usize) -> bool {
+    let upper = &subject.view.writes[by];
+    upper.covers_must.contains(write)
+        || upper.covers_may().contains(write) && subject.clocks.below(write, by) != Some(false)
+}
+
+/// A returned write that is certainly concurrent with `write`.
+fn concurrent_sibling(
+    subject: &Subject<'_, '_>,
+    read: &ReadView<'_>,
+    write: usize,
+) -> Option<usize> {
+    read.returned.iter().find(|&sibling| {
+        sibling != write
+            && !may_supersede(subject, sibling, write)
+            && !may_supersede(subject, write, sibling)
+    })
+}
+
+/// A returned write that `write` must supersede, which proves that the replica did not hold `write`.
+fn superseded_sibling(view: &KeyView<'_>, read: &ReadView<'_>, write: usize) -> Option<usize> {
+    let covers = &view.writes[write].covers_must;
+    read.returned
+        .iter()
+        .find(|sibling| covers.contains(*sibling))
 }
 
 /// The returned siblings that a delete replaced, by its clock.
@@ -96,28 +164,61 @@ fn replaced<'r>(
     read.returned.iter().filter(below)
 }
 
+/// The deletes that a read may leave out.
+fn hidden<'r>(
+    subject: &'r Subject<'_, '_>,
+    read: &'r ReadView<'_>,
+) -> impl Iterator<Item = usize> + 'r {
+    let view = subject.view;
+    view.hidden_deletes().filter(move |&delete| {
+        view.may_hide(read, delete)
+            && replaced(subject, read, delete).next().is_none()
+            && superseded_sibling(view, read, delete).is_none()
+    })
+}
+
 /// The deletes that a read may leave out, and what they may supersede.
 fn hidden_with_their_past(subject: &Subject<'_, '_>, read: &ReadView<'_>) -> WriteSet {
-    let view: &KeyView<'_> = subject.view;
     let mut held = WriteSet::EMPTY;
-    if view.hides_deletes() {
-        for (number, write) in view.writes.iter().enumerate() {
-            let may_hide = view.hides(number) && view.may_hide(read, number);
-            if may_hide && replaced(subject, read, number).next().is_none() {
-                held.union_with(write.covers_may());
-            }
-        }
+    for delete in hidden(subject, read) {
+        held.union_with(subject.view.writes[delete].covers_may());
     }
+    held.subtract(read.refuted());
     held
 }
 
-/// Whether the answering replica may have held a write, if no delete was left out.
+/// Whether the answering replica may have held a write that no omitted delete supersedes.
 fn holds(subject: &Subject<'_, '_>, read: &ReadView<'_>, write: usize) -> bool {
-    let may_supersede = |by: usize| {
-        subject.view.writes[by].covers_may().contains(write)
-            && subject.clocks.below(write, by) != Some(false)
+    read.visible_must.contains(write)
+        || superseded_sibling(subject.view, read, write).is_none()
+            && (read
+                .returned
+                .iter()
+                .any(|by| may_supersede(subject, by, write))
+                || may_lose_conflict(subject, read, write))
+}
+
+/// Whether a register may have resolved a conflict against `write`.
+fn may_lose_conflict(subject: &Subject<'_, '_>, read: &ReadView<'_>, write: usize) -> bool {
+    let (view, clocks) = (subject.view, subject.clocks);
+    let Semantics::Register { is_declared } = view.semantics() else {
+        return false;
     };
-    read.returned.contains(write) || read.returned.iter().any(may_supersede)
+    let loser = &view.writes[write];
+    let may_win = |by: usize| {
+        let winner = &view.writes[by];
+        let is_older = loser.covers_must.contains(by)
+            || winner.node == loser.node && view.precedes(winner.id, loser.id);
+        // A store that reports concurrent versions has to keep both, unless it declares otherwise.
+        let clocks_allow = clocks
+            .below(by, write)
+            .is_none_or(|is_below| is_declared && !is_below);
+        !is_older && clocks_allow
+    };
+    match read.returned.len() {
+        0 => hidden(subject, read).any(may_win),
+        _ => read.returned.iter().any(may_win),
+    }
 }
 
 /// The operations that prove that a write was lost: the read, what it returned, and the answers
@@ -132,6 +233,10 @@ fn evidence(
     let mut evidence: Vec<_> = view.ids(&read.returned).collect();
     evidence.extend([view.writes[write].id, read.id]);
     evidence.extend(seen_by);
+    if view.semantics() == Semantics::MultiValue {
+        let writes = read.returned.iter().chain([write]);
+        evidence.extend(writes.flat_map(|write| view.writes[write].sources));
+    }
     let mut by_clock: Vec<_> = read
         .returned
         .iter()

@@ -43,6 +43,7 @@ use crate::{
     siblings::{
         causality::{KeyView, Node, ReadView, WriteView},
         provenance::OpRecord,
+        semantics::Semantics,
         write_set::WriteSet,
     },
     verdict::Finding,
@@ -141,8 +142,8 @@ pub(super) fn monotonic_writes(subject: &Subject<'_, '_>, found: &mut Findings) 
     for read in view.sound_reads() {
         for saw in read.returned.iter().filter(|saw| any_before[*saw]) {
             found.tested();
-            // `V_may` holds the client's earlier writes, unless a returned sibling refutes that.
-            if read.refuted().is_empty() {
+            // `V_may` holds the client's earlier writes, unless a returned sibling or an observation refutes that.
+            if read.refuted().is_empty() && view.semantics() != Semantics::MultiValue {
                 continue;
             }
             let before = &before.get_or_insert_with(|| written_before(view))[saw];
