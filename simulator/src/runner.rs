@@ -11,22 +11,23 @@
 pub use crate::compat::runner::*;
 
 mod behaviours;
+mod final_reads;
+mod inspection;
 mod trace;
 
 pub use behaviours::Behaviours;
 pub use trace::Trace;
 
-use std::collections::BTreeMap;
-
 use compact_str::format_compact;
 use sibcheck_checkers_core::{
-    Claim, Object,
+    Object,
     history::{self, Action, Header, History, OpId, Operation, Party, Status},
 };
 use sibcheck_stores::{Change, Load, Store};
 
+use self::final_reads::FinalReadResults;
 use crate::{
-    nodes::{Grace, InProcess, Next, Nodes, Output, Progress, Serves},
+    nodes::{InProcess, Next, Nodes, Output, Progress, Serves},
     plans::{LONG_TIMEOUT, Plan, Time},
     simulation::{
         self, Address, Death, Event, Fault, FaultKind, FaultName, FaultRecord, Nanos, Purpose,
@@ -43,8 +44,8 @@ const MAX_RETRIES: u32 = 8;
 /// The backoff of clients stops growing after this many consecutive timeouts.
 const MAX_BACKOFF_FACTOR: u32 = 16;
 
-/// The minimum time that programs get to converge after the end of all faults, as in Maelstrom.
-const MIN_CONVERGENCE_TIME: Nanos = Nanos::from_millis(10_000);
+/// The number of operations after which a run in real time is first checked.
+const FIRST_EARLY_CHECK: u32 = 32;
 
 /// The situation of a write that a client retried after a timeout. It is listed only if it arose.
 pub const RETRIED_WRITES: &str = "writes sent again after a timeout";
@@ -180,25 +181,6 @@ enum Stage {
     Done,
 }
 
-/// The results of the final reads by key and node, `None` for a read that failed.
-#[derive(Default, PartialEq)]
-struct FinalReadResults(BTreeMap<(u32, u32), Option<String>>);
-
-impl FinalReadResults {
-    /// Whether every read succeeded.
-    fn are_complete(&self) -> bool {
-        self.0.values().all(Option::is_some)
-    }
-
-    /// Whether every read succeeded, and all nodes returned the same value for each key.
-    fn agree(&self) -> bool {
-        let mut by_key = BTreeMap::new();
-        self.0.iter().all(|((key, _), value)| {
-            value.is_some() && *by_key.entry(key).or_insert(value) == value
-        })
-    }
-}
-
 /// One sequential client.
 struct Client<W: Workload> {
     /// Its current identity: an index into the history's client names.
@@ -227,6 +209,12 @@ enum Work {
     Plan { client: usize, next: usize },
     /// The final reads at a node, and the next key to read.
     FinalReads { node: u32, next: u32 },
+    /// The reads around other clients' writes at a node, with the time and the step of the latest such write.
+    Inspections {
+        node: u32,
+        latest: Nanos,
+        step: (usize, usize),
+    },
 }
 
 /// The runner's own alarms, each packed into a number.
@@ -299,9 +287,13 @@ struct Runner<'a, W: Workload, N: Nodes<W>> {
     sent_before_settling: u64,
     /// Whether no message was sent during that period.
     was_quiescent: bool,
+    /// See [`Nodes::quiet_period`].
+    quiet_period: Option<Nanos>,
     /// The time of the latest output of any node.
     last_output: Nanos,
     retried_writes: u64,
+    /// Whether a run in real time is known to be violated, so that clients begin no further step.
+    has_violation: bool,
     /// The operation whose timeout is to be extended, because a node produced output just before it expired.
     extended_timeout: Option<OpId>,
 }
@@ -343,6 +335,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         let names = (0..plan.nodes).map(|node| nodes.name(node)).collect();
         Self {
             plan,
+            quiet_period: nodes.quiet_period(),
             nodes,
             simulation: Simulation::new(plan.nodes, &plan.network, &plan.faults),
             stage: Stage::Working,
@@ -374,6 +367,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             was_quiescent: false,
             last_output: Nanos::ZERO,
             retried_writes: 0,
+            has_violation: false,
             extended_timeout: None,
         }
     }
@@ -509,6 +503,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.history.faults = with_records
             .filter_map(|(fault, record)| history_fault(self.plan.nodes, fault, record))
             .collect();
+        let channels = self.channels();
+        self.client_state
+            .attach_observations(&mut self.history, channels);
         self.history.tables = self.client_state.tables();
         let mut situations = [self.client_state.situations(), self.nodes.situations()].concat();
         situations
@@ -577,11 +574,13 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 next,
             } => self.plan.clients[*steps]
                 .get(*next)
+                .filter(|_| !self.has_violation)
                 .map(|step| now + step.think_ns + backoff)
                 .filter(|at| self.nodes.time_limit().is_none_or(|limit| *at <= limit)),
             Work::FinalReads { next, .. } => {
                 ((*next as usize) < self.plan.keys.len()).then_some(now)
             }
+            Work::Inspections { .. } => return,
         };
         if let Some(at) = at {
             self.simulation
@@ -624,85 +623,11 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 self.planned = self.history.operations.len();
                 self.simulation.heal();
                 self.healed = self.simulation.now();
-                let mut span = self.plan.settle_ns;
-                if self.reads_once() {
-                    span = span + self.time_to_converge();
-                }
-                self.settle(span);
+                self.begin_settling();
             }
             Stage::FinalReads => self.end_final_reads(),
             Stage::Settling | Stage::Done => {}
         }
-    }
-
-    /// Ends the run if all nodes returned the same values, or if more time would not help. Otherwise repeats the final
-    /// reads.
-    fn end_final_reads(&mut self) {
-        if !self.nodes.live_in_real_time() {
-            self.stage = Stage::Done;
-            return;
-        }
-        let results = self.final_read_results();
-        if self.reads_once() && self.was_quiescent && results.are_complete() {
-            self.stage = Stage::Done;
-            return;
-        }
-        let simulated = self.nodes.wall_time().is_none();
-        let may_lag = simulated && self.plan.claim != Claim::Linearizable;
-        if results.agree()
-            && !(may_lag
-                && self.previous_results.is_none()
-                && self.client_state.misses_writes(&self.history))
-        {
-            self.stage = Stage::Done;
-            return;
-        }
-        // After a long run, waiting for convergence takes even longer.
-        if may_lag
-            && self.nodes.time_limit().is_some()
-            && self.client_state.has_safety_violation(&self.history)
-        {
-            self.demote_final_reads();
-            self.first_final_read = self.history.operations.len();
-            self.stage = Stage::Done;
-            return;
-        }
-        let grace = match &self.previous_results {
-            // The reads may have started a read repair, and updates may still be in flight, so read once more.
-            None => Some(Grace {
-                outputs: Vec::new(),
-                settle: if may_lag {
-                    self.time_to_converge()
-                } else {
-                    Nanos::ZERO
-                },
-            }),
-            // Timers have had time to fire. More reads would only let a stale service catch up.
-            Some(_) if may_lag && self.was_quiescent && self.plan.time == Time::Virtual => None,
-            Some(before) => self.nodes.await_timers(*before != results),
-        };
-        self.previous_results = Some(results);
-        match grace {
-            Some(grace) => self.settle_again(grace),
-            None => self.stage = Stage::Done,
-        }
-    }
-
-    /// Whether there is only one round of final reads, because the nodes share state through services alone. Every
-    /// request lets a stale service catch up, so a second round would hide what the first one observed. Such nodes get
-    /// all their convergence time before the first.
-    fn reads_once(&self) -> bool {
-        self.plan.time == Time::Virtual
-            && self.plan.claim != Claim::Linearizable
-            && self.simulation.traffic().between == 0
-            && self.nodes.used_services()
-    }
-
-    /// The time that nodes get to converge beyond the plan's settling time. A node that retries with exponential
-    /// backoff may be silent for as long as the faults lasted.
-    fn time_to_converge(&self) -> Nanos {
-        let deadline = self.healed + MIN_CONVERGENCE_TIME.max(self.healed.times(2));
-        deadline.since(self.simulation.now() + self.plan.settle_ns)
     }
 
     /// How long a client waits for a response. The final reads of a program are never cut short.
@@ -716,53 +641,11 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         self.plan.timeout_ns
     }
 
-    fn settle(&mut self, span: Nanos) {
-        self.stage = Stage::Settling;
-        self.sent_before_settling = self.simulation.traffic().sent;
-        let settled = self.simulation.now() + span;
-        self.simulation.set_alarm(settled, Alarm::Settled.pack());
-    }
-
-    /// Sends what the nodes' timers produced, lets the cluster settle, and repeats the final reads.
-    fn settle_again(&mut self, grace: Grace<N::Message>) {
-        self.demote_final_reads();
-        self.send_all(grace.outputs);
-        self.settle(self.plan.settle_ns + grace.settle);
-    }
-
-    /// Turns the last round of final reads into ordinary reads.
-    fn demote_final_reads(&mut self) {
-        let first = self.first_final_read.min(self.history.operations.len());
-        if self.stage == Stage::FinalReads || self.previous_results.is_some() {
-            self.client_state
-                .take_back(&mut self.history.operations[first..]);
-        }
-    }
-
-    /// The results of the last final reads. O(final reads).
-    fn final_read_results(&self) -> FinalReadResults {
-        let final_reads = self.history.operations[self.first_final_read..].iter();
-        let results = final_reads.map(|read| {
-            let value = (read.status == Status::Ok).then(|| self.client_state.shown(&read.action));
-            ((read.key, read.node), value)
-        });
-        let mut all = FinalReadResults::default();
-        all.0.extend(results);
-        all
-    }
-
     /// The client that is still waiting for the response to this operation.
     fn waiting_client(&self, op: OpId) -> Option<usize> {
         let client = self.operation_owners[op.at()] as usize;
         let waits = self.clients.get(client)?.pending == Some(op);
         waits.then_some(client)
-    }
-
-    fn send_all(&mut self, outputs: Vec<(u32, Output<N::Message>)>) {
-        for (node, output) in outputs {
-            self.out.push(output);
-            self.flush(node);
-        }
     }
 
     fn change_members(&mut self, node: u32, change: Change) {
@@ -845,23 +728,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                     self.resend(client, op);
                 }
             }
-            Alarm::Settled => {
-                self.stage = Stage::FinalReads;
-                self.was_quiescent = if self.reads_once() {
-                    // Flushing buffered updates to a service just after the last request does not indicate a polling
-                    // timer.
-                    let active_span = self.last_output.since(self.healed);
-                    active_span < self.simulation.now().since(self.last_output)
-                } else {
-                    self.simulation.traffic().sent == self.sent_before_settling
-                };
-                self.first_final_read = self.history.operations.len();
-                self.clients.clear();
-                for node in 0..self.plan.nodes {
-                    self.add_client(Work::FinalReads { node, next: 0 });
-                }
-                self.begin_stage();
-            }
+            Alarm::Settled => self.begin_final_reads(),
         }
     }
 
@@ -901,6 +768,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         if self.simulation.clock_is_wrong(node) && self.nodes.clock_was_used(node) {
             self.simulation.note_clock_used(node);
         }
+        self.note_responses(node);
         for output in self.out.drain(..) {
             match output {
                 Output::Send(to, message) => {
@@ -913,6 +781,9 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     /// Begins a client's next operation.
     fn begin_operation(&mut self, client: usize) {
+        if self.begin_inspected(client) {
+            return;
+        }
         match &mut self.clients[client].work {
             Work::Plan {
                 client: steps,
@@ -935,6 +806,7 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
                 let invocation = self.client_state.final_read(call);
                 self.invoke(call, node, invocation);
             }
+            Work::Inspections { .. } => {}
         }
     }
 
@@ -945,6 +817,12 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
     }
 
     fn invoke(&mut self, call: Call, node: u32, invocation: Invocation<W>) {
+        let request = self.record_invocation(call, node, invocation);
+        self.send_request(call.op, request);
+    }
+
+    /// Adds an operation to the history, and returns its request.
+    fn record_invocation(&mut self, call: Call, node: u32, invocation: Invocation<W>) -> W::Ask {
         let Call { client, key, op } = call;
         let identity = self.clients[client].identity;
         let now = self.simulation.now();
@@ -957,8 +835,10 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             status: Status::Info,
             action: invocation.action,
         });
-        if let Work::Plan { client, next } = self.clients[client].work {
-            self.steps.push((client, next.saturating_sub(1)));
+        match self.clients[client].work {
+            Work::Plan { client, next } => self.steps.push((client, next.saturating_sub(1))),
+            Work::Inspections { step, .. } => self.steps.push(step),
+            Work::FinalReads { .. } => {}
         }
         self.operation_owners.push(index(client));
         self.clients[client].pending = Some(op);
@@ -968,22 +848,33 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
             deadline: now + self.timeout(),
             may_be_in_flight: false,
         });
-        self.send_request(op, identity, invocation.ask);
+        invocation.ask
     }
 
     /// Sends the request of an operation to its node.
-    fn send_request(&mut self, op: OpId, identity: u32, request: W::Ask) {
-        let Operation { node, key, .. } = self.history.operations[op.at()];
-        let message = self.nodes.request(Request {
+    fn send_request(&mut self, op: OpId, request: W::Ask) {
+        let Operation { client, node, .. } = self.history.operations[op.at()];
+        let message = self.encode_request(op, request);
+        self.simulation
+            .send(Address::Client(client), Address::Node(node), message);
+        self.set_timeout(op);
+    }
+
+    fn encode_request(&mut self, op: OpId, request: W::Ask) -> N::Message {
+        let Operation {
+            client, node, key, ..
+        } = self.history.operations[op.at()];
+        self.nodes.request(Request {
             id: op.0,
-            client: self.history.clients[identity as usize].clone(),
-            identity,
+            client: self.history.clients[client as usize].clone(),
+            identity: client,
             node,
             key: self.plan.keys[key as usize].clone(),
             ask: request,
-        });
-        self.simulation
-            .send(Address::Client(identity), Address::Node(node), message);
+        })
+    }
+
+    fn set_timeout(&mut self, op: OpId) {
         let deadline = self.simulation.now() + self.timeout();
         self.simulation
             .set_alarm(deadline, Alarm::Timeout(op).pack());
@@ -1056,11 +947,10 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
 
     fn resend(&mut self, client: usize, op: OpId) {
         let deadline = self.simulation.now() + self.timeout();
-        let identity = self.clients[client].identity;
         if let Some(retry) = &mut self.clients[client].retry {
             retry.deadline = deadline;
             let request = retry.request.clone();
-            self.send_request(op, identity, request);
+            self.send_request(op, request);
         }
     }
 
@@ -1151,6 +1041,13 @@ impl<'a, W: Workload, N: Nodes<W>> Runner<'a, W, N> {
         operation.completed = (status != Status::Info).then_some(now.0);
         let node = operation.node;
         self.clients[call.client].pending = None;
+        // At doubling lengths, so that all checks together cost as much as two of the whole history.
+        if self.stage == Stage::Working
+            && call.op.0 >= FIRST_EARLY_CHECK
+            && call.op.0.is_power_of_two()
+        {
+            self.has_violation |= self.can_end_early();
+        }
         match self
             .client_state
             .go_on(call, status, &self.history.operations)

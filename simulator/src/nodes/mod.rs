@@ -297,6 +297,12 @@ pub trait Nodes<W: Workload = Siblings> {
         None
     }
 
+    /// If the first final reads are to decide: the minimum time for which the healed nodes get no requests before them.
+    #[doc(hidden)]
+    fn quiet_period(&self) -> Option<Nanos> {
+        None
+    }
+
     /// Whether a node has sent a request to a service, such as `seq-kv`.
     fn used_services(&self) -> bool {
         false

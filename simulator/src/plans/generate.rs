@@ -18,7 +18,7 @@ use crate::{
 use super::{
     Plan, Shape, Step, Stratum, Time,
     clients::{Group, clients},
-    equal_values, faults, last_writes, leaders, rotation,
+    equal_values, faults, last_writes, leaders, many_siblings, rotation,
     variants::Variant,
     version_of, vocabulary,
 };
@@ -50,7 +50,8 @@ const WRITES_PER_KEY: [u32; 3] = [8, 16, 32];
 
 /// Draws a plan.
 pub fn generate(shape: &Shape, choices: &mut impl Choices, origin: String) -> Plan {
-    generate_mix(shape, false, choices, origin)
+    let plan = generate_mix(shape, false, choices, origin);
+    many_siblings::add(shape, choices.seed(), plan)
 }
 
 /// Draws a plan. If it is `balanced`, or the shape gives a rate, half of its requests are reads.

@@ -18,6 +18,7 @@ mod generate;
 mod last_writes;
 mod leader_schedule;
 mod leaders;
+mod many_siblings;
 mod mutation;
 mod rotation;
 mod scenarios;

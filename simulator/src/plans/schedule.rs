@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::{
     NetworkKind, Plan, Shape, Time, faults,
     generate::{self, LOCAL},
-    rotation, servers,
+    many_siblings, rotation, servers,
 };
 use crate::{
     choices::Choices,
@@ -48,15 +48,17 @@ impl Schedule {
     /// Draws a plan. A steady one has no faults but partitions and reordering.
     pub fn generate(&self, shape: &Shape, choices: &mut impl Choices, origin: String) -> Plan {
         if self.network == NetworkKind::Namespaces {
-            return servers::draw(
+            let plan = servers::draw(
                 shape,
                 (self.balanced, Self::WRITES_PER_KEY),
                 choices,
                 origin,
             );
+            return many_siblings::add(shape, choices.seed(), plan);
         }
         let Some(duration) = self.steady_for else {
-            return generate::generate_mix(shape, self.balanced, choices, origin);
+            let plan = generate::generate_mix(shape, self.balanced, choices, origin);
+            return many_siblings::add(shape, choices.seed(), plan);
         };
         let calm = Shape {
             faults: Vec::new(),

@@ -490,7 +490,7 @@ impl Deck {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{SeededChoices, Shape, generate};
+    use super::super::{SeededChoices, Shape, generate::generate_mix};
     use super::*;
     use crate::workloads::Dialect;
     use sibcheck_stores::StoreName;
@@ -528,7 +528,8 @@ mod tests {
     }
 
     fn plans(shape: &Shape, runs: u64) -> impl Iterator<Item = Plan> + '_ {
-        (0..runs).map(|seed| generate(shape, &mut SeededChoices::new(seed), String::new()))
+        (0..runs)
+            .map(|seed| generate_mix(shape, false, &mut SeededChoices::new(seed), String::new()))
     }
 
     /// The keys and values of a plan, with true for keys.

@@ -8,12 +8,16 @@ use sibcheck_base::outside::Outside;
 
 use super::{message_type, object};
 
-/// A parsed JSON pointer (RFC 6901).
+/// A response field: its parsed JSON pointer (RFC 6901), and what the dialect says about it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Pointer {
     text: String,
     tokens: Vec<String>,
+    /// Whether responses may omit the field.
+    is_optional: bool,
+    /// For the list of values of a read: whether it holds all concurrent writes, if the dialect says so.
+    pub(crate) has_siblings: Option<bool>,
 }
 
 impl TryFrom<String> for Pointer {
@@ -57,7 +61,22 @@ impl Pointer {
         Self {
             text: text.to_owned(),
             tokens: text.split('/').skip(1).map(unescaped).collect(),
+            is_optional: false,
+            has_siblings: None,
         }
+    }
+
+    /// A pointer to a field that responses may omit.
+    pub(crate) fn optional(text: &str) -> Self {
+        Self {
+            is_optional: true,
+            ..Self::new(text)
+        }
+    }
+
+    /// Whether responses may omit the field.
+    pub(crate) const fn is_optional(&self) -> bool {
+        self.is_optional
     }
 
     /// Returns the names along the pointer, separated by dots.

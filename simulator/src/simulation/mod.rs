@@ -358,6 +358,20 @@ impl<M: Clone> Simulation<M> {
         }
     }
 
+    /// Records a message between a client and a node that the runner delivers itself, without delay.
+    pub(crate) fn bypass(&mut self, from: Address, to: Address, message: &M) {
+        let tag = self.network.bypass(self.nemesis.epoch(), from, to);
+        for fate in [Fate::Sent, Fate::Delivered] {
+            self.note_message((fate, Some(tag)), from, to, message);
+        }
+    }
+
+    /// Whether a node is neither down nor paused.
+    pub(crate) fn is_running(&self, node: u32) -> bool {
+        let state = &self.nodes[node as usize];
+        state.crashed == 0 && state.paused == 0
+    }
+
     /// Takes a snapshot of the sender's knowledge for a message to carry. Only messages between nodes carry one.
     fn take_snapshot(&mut self, from: Address, to: Address) -> Snapshot {
         match (from, to) {

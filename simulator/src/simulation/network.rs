@@ -358,14 +358,26 @@ impl Network {
         let first = at(self.draw_arrival_time(now, link, latency));
         let duplicated = self.duplication.chance_ppm(duplication_ppm);
         let second = duplicated.then(|| at(self.draw_arrival_time(now, link, latency)));
+        let tag = self.next_tag(link, epoch, duplicated);
+        SendOutcome::InFlight { first, second, tag }
+    }
+
+    /// Counts a message that arrives at once, past all faults.
+    pub(super) fn bypass(&mut self, epoch: Epoch, from: Address, to: Address) -> MessageTag {
+        self.traffic.sent += 1;
+        self.traffic.delivered += 1;
+        let link = self.link(from, to);
+        self.next_tag(link, epoch, false)
+    }
+
+    fn next_tag(&mut self, link: usize, epoch: Epoch, duplicated: bool) -> MessageTag {
         let number = &mut self.links[link].sent;
         *number += 1;
-        let tag = MessageTag {
+        MessageTag {
             number: *number,
             epoch,
             duplicated,
-        };
-        SendOutcome::InFlight { first, second, tag }
+        }
     }
 
     fn draw_arrival_time(&mut self, now: Nanos, link: usize, latency: Latency) -> Nanos {

@@ -68,5 +68,10 @@ pub(super) fn response_field(
     meaning: &str,
 ) -> Option<Field> {
     let name = pointer?.path();
-    Some((name, form, meaning.to_owned()))
+    let note = if pointer?.is_optional() {
+        "; may be missing"
+    } else {
+        ""
+    };
+    Some((name, form, format!("{meaning}{note}")))
 }

@@ -17,6 +17,7 @@ mod codec;
 mod dialect;
 mod drawing;
 mod glossary;
+mod inspection;
 mod membership;
 pub mod registers;
 mod retry;
@@ -31,6 +32,8 @@ pub use codec::{Codec, Request};
 pub use dialect::{Dialect, DialectError, UnknownDialect};
 pub use drawing::{ClientProfile, Drawing};
 pub use glossary::Field;
+#[doc(hidden)]
+pub use inspection::{Channels, Inspection};
 pub use membership::MembershipSchema;
 pub use registers::Registers;
 pub use retry::RetryTarget;
@@ -310,6 +313,24 @@ pub trait Clients<W: Workload> {
 
     /// Records that the request of an operation has reached its node.
     fn arrived(&mut self, _op: OpId, _log: &[Operation<W::Object>], _knowledge: &impl Heard) {}
+
+    /// Records that a node sends a message to the client that waits for this operation.
+    #[doc(hidden)]
+    fn on_response_sent(&mut self, _op: OpId, _node: u32, _knowledge: &impl Heard) {}
+
+    /// Returns the read with which the node is to be inspected around this act, if any.
+    #[doc(hidden)]
+    fn inspecting_read(&self, _act: W::Act) -> Option<W::Act> {
+        None
+    }
+
+    /// Records the inspection of a write.
+    #[doc(hidden)]
+    fn on_inspection(&mut self, _write: OpId, _inspection: Inspection) {}
+
+    /// Adds what was observed of replicas to the history. Called when the run is over.
+    #[doc(hidden)]
+    fn attach_observations(&mut self, _history: &mut History<W::Object>, _channels: Channels) {}
 
     /// Records the reply to a client's operation and returns its status; `None` if the outcome is indeterminate.
     fn answered(&mut self, call: Call, reply: W::Reply, action: &mut W::Object) -> Option<Status>;

@@ -36,6 +36,8 @@ pub(super) enum OperationEdit {
     WriteInstead { line: usize },
     /// Replace all deletes by writes of one value.
     WriteEverywhere,
+    /// Give a write of siblings a value of its own, if an earlier one has the same.
+    DistinctValue { line: usize },
     /// Replace the key at this position, or all keys, by plain ones.
     PlainKeys(Option<u32>),
     /// Replace the value at this position, or all values, by plain ones.
@@ -105,7 +107,7 @@ pub(super) fn plainer_acts(script: &Script) -> Vec<OperationEdit> {
     edits
 }
 
-/// Replaces keys and values by plain ones: all at once, then one by one.
+/// Makes equal values distinct. Replaces keys and values by plain ones: all at once, then one by one.
 pub(super) fn plainer_names(script: &Script) -> Vec<OperationEdit> {
     let Plan { keys, values, .. } = &script.plan;
     let each = |length: usize| {
@@ -115,7 +117,11 @@ pub(super) fn plainer_names(script: &Script) -> Vec<OperationEdit> {
     };
     let keys = each(keys.len()).map(OperationEdit::PlainKeys);
     let values = each(values.len()).map(OperationEdit::PlainValues);
-    keys.chain(values).collect()
+    let lines = each(script.lines.len()).flatten();
+    let distinct = lines.map(|line| OperationEdit::DistinctValue {
+        line: line as usize,
+    });
+    distinct.chain(keys).chain(values).collect()
 }
 
 /// Reduces the number of nodes, keys and clients.
@@ -198,6 +204,18 @@ impl OperationEdit {
                 for act in lines.iter_mut().map(|line| &mut line.step.act) {
                     *act = act.written_instead(value).unwrap_or(*act);
                 }
+            }
+            Self::DistinctValue { line } => {
+                let act = lines.get(line)?.step.act;
+                let is_equal = |earlier: &Line| earlier.step.act.values() == act.values();
+                if !matches!(act, Act::Siblings(_))
+                    || act.values().is_empty()
+                    || !lines[..line].iter().any(is_equal)
+                {
+                    return None;
+                }
+                let value = plan.add_plain_value();
+                lines[line].step.act = act.with_values(&|_| value);
             }
             Self::PlainKeys(which) => {
                 let order = by_first_use(lines.iter().flat_map(|line| line.step.keys()));

@@ -240,6 +240,12 @@ impl TransactionOptions {
         ]
     }
 
+    /// Whether writes append to lists.
+    #[doc(hidden)]
+    pub fn appends_to_lists(self) -> bool {
+        self.messages == Messages::ListAppend
+    }
+
     /// Whether the last read of a response returned what this dialect's write leaves.
     pub(super) fn is_spoken(self, response: &Json) -> bool {
         let read = response["txn"].as_array().and_then(|steps| steps.last());

@@ -6,7 +6,11 @@ use serde_json::Value as Json;
 use sibcheck_checkers_core::{
     history::{self, Header, OpId, Status},
     numbers::make_numbers_exact,
-    registers::history::{Action, Clock, Interner, Tables, Time, ValueId},
+    registers::{
+        Budget,
+        history::{Action, Clock, History, Interner, Tables, Time, ValueId},
+        judge_claim,
+    },
 };
 
 use super::{Act, Ask, Behaviour, Expectation, Registers, codec::max_staleness_ms};
@@ -112,6 +116,24 @@ impl workloads::Clients<Registers> for Clients {
 
     fn take_back(&mut self, _final_reads: &mut [Operation]) {
         self.final_reads.clear();
+    }
+
+    fn has_safety_violation(&mut self, history: &History) -> bool {
+        /// The run goes on meanwhile, so the search has to be short.
+        const MAX_STEPS: u64 = 200_000;
+        let mut history = history.clone();
+        history.tables.values = self.interner.clone().into_values();
+        history.tables.initial = self.initial;
+        history.tables.most_stale.clone_from(&self.staleness_bounds);
+        let budget = Budget {
+            steps: MAX_STEPS,
+            ..Budget::default()
+        };
+        let verdict = history
+            .header
+            .claim
+            .and_then(|claim| judge_claim(&history, claim, budget).ok());
+        verdict.is_some_and(|verdict| !verdict.violations.is_empty())
     }
 
     fn shown(&self, action: &Action) -> String {

@@ -37,7 +37,8 @@ pub enum Act {
 pub enum ContextChoice {
     /// No context.
     Blind,
-    /// The context of its last read of the key.
+    /// The context of its last read of the key. In a dialect without contexts, the key is read at the node directly
+    /// before and after the write.
     LastRead,
     /// The context of its last acknowledged write of the key.
     LastWrite,

@@ -9,18 +9,22 @@ use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
 use sibcheck_base::sorting::Order;
-use sibcheck_checkers_core::history::{
-    self, Action, Data, Header, OpId, Read, Status, Value, Write,
+use sibcheck_checkers_core::{
+    Claim,
+    history::{self, Action, Data, Header, History, OpId, Read, Status, Value, Write},
+    judge,
 };
 use sibcheck_clocks::VectorClock;
 
 use super::{
-    Act, Ask, ClientBehaviour, Context, ContextChoice, RecordedValues, Reply, Reports, Siblings,
-    TaggedValue, equal_values::Writers,
+    Act, Ask, ClientBehaviour, Context, ContextChoice, Contexts, RecordedValues, Reply, Reports,
+    Siblings, TaggedValue, equal_values::Writers, observations::Observations,
 };
 use crate::{
     simulation::Nanos,
-    workloads::{self, Call, Heard, Invocation, RunSetup},
+    workloads::{
+        self, AnySchema, Call, Channels, Dialect, Heard, Inspection, Invocation, RunSetup,
+    },
 };
 
 /// Writes that reached their coordinator with a context that depends on a write at another node, which the coordinator
@@ -44,7 +48,9 @@ struct Session {
 #[derive(Debug)]
 pub struct Clients {
     behaviour: ClientBehaviour,
-    multi_node: bool,
+    nodes: u32,
+    /// Only for dialects without contexts.
+    observations: Option<Observations>,
     values: RecordedValues,
     numbered_values: bool,
     /// The session state of each client, by key.
@@ -69,7 +75,8 @@ impl workloads::Clients<Siblings> for Clients {
     fn new(setup: RunSetup<'_>, behaviour: ClientBehaviour) -> Self {
         Self {
             behaviour,
-            multi_node: setup.nodes > 1,
+            nodes: setup.nodes,
+            observations: None,
             values: RecordedValues::of(setup.values),
             numbered_values: setup.numbered_values,
             sessions: Vec::new(),
@@ -81,6 +88,14 @@ impl workloads::Clients<Siblings> for Clients {
             contexts_ahead: 0,
             single_sibling_writes: [0; 2],
             foreign_context_writes: 0,
+        }
+    }
+
+    fn speak(&mut self, dialect: &Dialect) {
+        if let AnySchema::Siblings(schema) = dialect.words()
+            && schema.contexts() == Contexts::Absent
+        {
+            self.observations = Some(Observations::new(self.nodes, schema.keeps_siblings()));
         }
     }
 
@@ -131,12 +146,44 @@ impl workloads::Clients<Siblings> for Clients {
     fn arrived(&mut self, op: OpId, log: &[Operation], knowledge: &impl Heard) {
         self.arrival_times[op.at()] = Some(knowledge.now());
         let operation = &log[op.at()];
-        if let (true, Action::Write(write)) = (self.multi_node, &operation.action) {
+        if let (true, Action::Write(write)) = (self.nodes > 1, &operation.action) {
             let sources = write.sources.iter();
             let ahead = sources
                 .into_iter()
                 .any(|source| self.is_ahead(operation.node, *source, log, knowledge));
             self.contexts_ahead += u64::from(ahead);
+        }
+    }
+
+    fn has_safety_violation(&mut self, history: &History) -> bool {
+        let mut history = history.clone();
+        self.take_back(&mut history.operations);
+        let claim = history.header.claim.unwrap_or(Claim::Eventual);
+        judge(&history, claim).is_ok_and(|verdict| !verdict.violations.is_empty())
+    }
+
+    fn on_response_sent(&mut self, op: OpId, node: u32, knowledge: &impl Heard) {
+        if let Some(observations) = &mut self.observations {
+            observations.add_response(op, node, knowledge);
+        }
+    }
+
+    fn inspecting_read(&self, act: Act) -> Option<Act> {
+        let (Act::Write { context, .. } | Act::Delete { context }) = act else {
+            return None;
+        };
+        (self.observations.is_some() && context == ContextChoice::LastRead).then_some(Act::Read)
+    }
+
+    fn on_inspection(&mut self, write: OpId, inspection: Inspection) {
+        if let Some(observations) = &mut self.observations {
+            observations.add_inspection(write, inspection);
+        }
+    }
+
+    fn attach_observations(&mut self, history: &mut History, channels: Channels) {
+        if let Some(observations) = self.observations.take() {
+            observations.attach(history, channels, |key, sibling| self.writer(key, sibling));
         }
     }
 
@@ -430,8 +477,8 @@ impl Clients {
             tag: call.op.0.into(),
             position: value,
         };
-        let joined = if self.behaviour.clients_make_clocks {
-            // The client sends a clock of its own instead.
+        let joined = if self.behaviour.clients_make_clocks || self.observations.is_some() {
+            // The client sends a clock of its own instead, or nothing.
             None
         } else {
             context.joined()

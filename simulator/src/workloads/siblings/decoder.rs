@@ -140,7 +140,9 @@ impl Decoder<'_> {
             return Ok(Reply::Refused);
         }
         let (mut version, mut context) = (None, None);
-        if let Some(pointer) = &write.clock {
+        if let Some(pointer) = &write.clock
+            && !is_omitted(pointer, pointer.of(body))
+        {
             let json = pointer.require(body)?;
             let clock = self.decode_context(pointer, json)?;
             version = version_of(&clock);
@@ -226,7 +228,9 @@ impl Decoder<'_> {
             .and_then(|pointer| pointer.within(item))
             .is_some_and(|mark| *mark != Json::Bool(false) && !mark.is_null());
         let mut version = None;
-        if let Some(pointer) = &read_schema.clock {
+        if let Some(pointer) = &read_schema.clock
+            && !is_omitted(pointer, pointer.within(item))
+        {
             let clock = self.decode_context(pointer, pointer.require_within(item)?)?;
             version = version_of(&clock);
             clocks.push(clock);
@@ -284,6 +288,11 @@ impl Decoder<'_> {
         let clocks = clocks.into_iter().filter_map(|clock| clock.joined());
         Ok(Some(Context::Clocks(clocks.collect())))
     }
+}
+
+/// Whether a field is optional, and missing or null.
+fn is_omitted(pointer: &Pointer, field: Option<&Json>) -> bool {
+    pointer.is_optional() && field.is_none_or(Json::is_null)
 }
 
 fn version_of(clock: &Context) -> Option<Version> {

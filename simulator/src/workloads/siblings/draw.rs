@@ -100,7 +100,12 @@ impl Drawing<Siblings> for Mix {
         let [_, _, _, _, two_reads] = &mut self.contexts;
         match schema.contexts() {
             Contexts::Absent => {
-                self.contexts = [1, 0, 0, 0, 0];
+                // A blind write may supersede nearly anything, which hides earlier losses. But a read may repair.
+                self.contexts = match self.contexts[0] {
+                    1 | 2 => [0, 1, 0, 0, 0],
+                    3 => [1, 1, 0, 0, 0],
+                    _ => [1, 0, 0, 0, 0],
+                };
                 self.resolve = 0;
             }
             Contexts::Carried if schema.has_clocks_apart() => {

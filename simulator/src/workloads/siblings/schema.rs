@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json, json};
 use sibcheck_checkers_core::{Claim, Invariant, history::Tombstones};
 use sibcheck_clocks::ClockForm;
 
-use super::{Act, glossary, validation};
+use super::{Act, file::SchemaFile, glossary, validation};
 use crate::{
     protocol::{Bindings, ErrorCode, Numbers, Placeholder, Pointer, StatusSchema, Template},
     workloads::{self, DialectError, Field, MembershipSchema, glossary::response_type},
@@ -18,26 +18,22 @@ pub const DVV_FULL: &str = "dvv-full";
 
 /// A dialect of sibling stores: its request templates and the locations of its response fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "SchemaFile", into = "SchemaFile")]
 pub struct Schema {
     /// The name of the dialect in reports.
     pub name: String,
     /// The form in which contexts are sent, or that they are opaque. If left out, contexts are sent in the
     /// form that the node uses.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clocks: Option<ContextForm>,
     /// Reading all siblings of a key.
     pub read: ReadSchema,
     /// Writing a value.
     pub write: WriteSchema,
     /// Writing one value in place of the siblings just read, if the dialect has a separate request for it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resolve: Option<WriteSchema>,
     /// Deleting a key, if the dialect supports it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delete: Option<WriteSchema>,
     /// The join and leave requests, if the dialect has them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<MembershipSchema>,
 }
 
@@ -152,6 +148,11 @@ impl Schema {
         }
     }
 
+    /// Whether the store promises to keep concurrent writes, if its dialect file says so.
+    pub fn keeps_siblings(&self) -> Option<bool> {
+        self.read.values.has_siblings
+    }
+
     /// Whether contexts are declared opaque. In other dialects, too, responses may show that they are.
     pub fn is_opaque(&self) -> bool {
         self.clocks == Some(ContextForm::Opaque)
@@ -185,6 +186,22 @@ impl Schema {
     /// Whether a tombstone identifies the delete that wrote it.
     pub(super) fn tombstone_identifies(&self, delete: &WriteSchema) -> bool {
         self.read.tombstone.is_some() && delete.request.has(Placeholder::Value)
+    }
+
+    /// Whether a response has a sibling whose required clock is null. Nulls within values are the client's own.
+    #[doc(hidden)]
+    pub fn has_null_clock(&self, body: &Map<String, Json>) -> bool {
+        let clock = self
+            .read
+            .clock
+            .as_ref()
+            .filter(|clock| !clock.is_optional());
+        let siblings = self.read.values.of(body).and_then(Json::as_array);
+        clock.zip(siblings).is_some_and(|(clock, siblings)| {
+            siblings
+                .iter()
+                .any(|sibling| clock.within(sibling) == Some(&Json::Null))
+        })
     }
 
     /// Returns the body of a read, without its `msg_id`.
@@ -283,7 +300,7 @@ impl workloads::Schema<Act> for Schema {
         match self.contexts() {
             Contexts::Absent => {
                 untested.push(
-                    "contexts, and the invariants that need them: writes of the dialect carry none, so a write supersedes what its node holds"
+                    "contexts: writes of the dialect carry none, so a write supersedes what its node holds"
                         .to_owned(),
                 );
                 if nodes == 1 {
@@ -457,11 +474,11 @@ pub(crate) fn kv() -> Schema {
 /// `mv`; see [`Dialect`](crate::workloads::Dialect).
 pub(crate) fn mv() -> Schema {
     let read = ReadSchema {
-        clock: Some(Pointer::new("/vclock")),
+        clock: Some(Pointer::optional("/vclock")),
         ..read(json!({"type": "mv_read", "key": "${key}"}), "/value")
     };
     let write = WriteSchema {
-        clock: Some(Pointer::new("/vclock")),
+        clock: Some(Pointer::optional("/vclock")),
         ..write(json!({"type": "mv_write", "key": "${key}", "value": "${value}"}))
     };
     built_in("mv", read, write)

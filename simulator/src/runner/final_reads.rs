@@ -1,0 +1,197 @@
+//! Ends a run: lets the healed cluster settle, and repeats the final reads for as long as more time may help.
+
+use std::collections::BTreeMap;
+
+use sibcheck_checkers_core::{Claim, history::Status};
+
+use super::{Alarm, Runner, Stage, Work};
+use crate::{
+    nodes::{Grace, Nodes, Output},
+    plans::Time,
+    simulation::Nanos,
+    workloads::{Clients, Workload},
+};
+
+/// The minimum time that programs get to converge after the end of all faults, as in Maelstrom.
+const MIN_CONVERGENCE_TIME: Nanos = Nanos::from_millis(10_000);
+
+/// The results of the final reads by key and node, `None` for a read that failed.
+#[derive(Default, PartialEq)]
+pub(super) struct FinalReadResults(BTreeMap<(u32, u32), Option<String>>);
+
+impl FinalReadResults {
+    /// Whether every read succeeded.
+    fn are_complete(&self) -> bool {
+        self.0.values().all(Option::is_some)
+    }
+
+    /// Whether every read succeeded, and all nodes returned the same value for each key.
+    fn agree(&self) -> bool {
+        let mut by_key = BTreeMap::new();
+        self.0.iter().all(|((key, _), value)| {
+            value.is_some() && *by_key.entry(key).or_insert(value) == value
+        })
+    }
+}
+
+impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
+    /// Continues after the last planned operation.
+    pub(super) fn begin_settling(&mut self) {
+        if self.can_end_early() {
+            return self.end_without_final_reads();
+        }
+        let mut span = self.plan.settle_ns;
+        if self.reads_once() || self.quiet_period.is_some() {
+            span = span + self.time_to_converge();
+        }
+        self.settle(span.max(self.quiet_period.unwrap_or_default()));
+    }
+
+    /// Whether a run in real time is violated whatever follows. A regression test may expect further violations.
+    pub(super) fn can_end_early(&mut self) -> bool {
+        self.plan.time == Time::Real
+            && self.plan.expect.is_none()
+            && self.client_state.has_safety_violation(&self.history)
+    }
+
+    fn end_without_final_reads(&mut self) {
+        self.demote_final_reads();
+        self.first_final_read = self.history.operations.len();
+        self.stage = Stage::Done;
+    }
+
+    pub(super) fn begin_final_reads(&mut self) {
+        // In lockstep, simulated time does not fire timers. If the nodes have any, the period was no test of them.
+        if self.quiet_period.is_some()
+            && self.plan.time == Time::Lockstep
+            && let Some(grace) = self.nodes.await_timers(false)
+        {
+            self.quiet_period = None;
+            return self.settle_again(grace);
+        }
+        self.stage = Stage::FinalReads;
+        self.was_quiescent = if self.reads_once() {
+            // Flushing buffered updates to a service just after the last request does not indicate a polling
+            // timer.
+            let active_span = self.last_output.since(self.healed);
+            active_span < self.simulation.now().since(self.last_output)
+        } else {
+            self.simulation.traffic().sent == self.sent_before_settling
+        };
+        self.first_final_read = self.history.operations.len();
+        self.clients.clear();
+        for node in 0..self.plan.nodes {
+            self.add_client(Work::FinalReads { node, next: 0 });
+        }
+        self.begin_stage();
+    }
+
+    /// Ends the run if all nodes returned the same values, or if more time would not help. Otherwise repeats the final
+    /// reads.
+    pub(super) fn end_final_reads(&mut self) {
+        if !self.nodes.live_in_real_time() {
+            self.stage = Stage::Done;
+            return;
+        }
+        let results = self.final_read_results();
+        let is_decisive = self.quiet_period.is_some() || self.reads_once() && self.was_quiescent;
+        if is_decisive && results.are_complete() {
+            self.stage = Stage::Done;
+            return;
+        }
+        let simulated = self.nodes.wall_time().is_none();
+        let may_lag = simulated && self.plan.claim != Claim::Linearizable;
+        if results.agree()
+            && !(may_lag
+                && self.previous_results.is_none()
+                && self.client_state.misses_writes(&self.history))
+        {
+            self.stage = Stage::Done;
+            return;
+        }
+        // After a long run, waiting for convergence takes even longer.
+        let is_long = may_lag && self.nodes.time_limit().is_some();
+        if self.can_end_early() || is_long && self.client_state.has_safety_violation(&self.history)
+        {
+            return self.end_without_final_reads();
+        }
+        let grace = match &self.previous_results {
+            // The reads may have started a read repair, and updates may still be in flight, so read once more.
+            None => Some(Grace {
+                outputs: Vec::new(),
+                settle: if may_lag {
+                    self.time_to_converge()
+                } else {
+                    Nanos::ZERO
+                },
+            }),
+            // Timers have had time to fire. More reads would only let a stale service catch up.
+            Some(_) if may_lag && self.was_quiescent && self.plan.time == Time::Virtual => None,
+            Some(before) => self.nodes.await_timers(*before != results),
+        };
+        self.previous_results = Some(results);
+        match grace {
+            Some(grace) => self.settle_again(grace),
+            None => self.stage = Stage::Done,
+        }
+    }
+
+    /// Whether there is only one round of final reads, because the nodes share state through services alone. Every
+    /// request lets a stale service catch up, so a second round would hide what the first one observed. Such nodes get
+    /// all their convergence time before the first.
+    fn reads_once(&self) -> bool {
+        self.plan.time == Time::Virtual
+            && self.plan.claim != Claim::Linearizable
+            && self.simulation.traffic().between == 0
+            && self.nodes.used_services()
+    }
+
+    /// The time that nodes get to converge beyond the plan's settling time. A node that retries with exponential
+    /// backoff may be silent for as long as the faults lasted.
+    fn time_to_converge(&self) -> Nanos {
+        let deadline = self.healed + MIN_CONVERGENCE_TIME.max(self.healed.times(2));
+        deadline.since(self.simulation.now() + self.plan.settle_ns)
+    }
+
+    fn settle(&mut self, span: Nanos) {
+        self.stage = Stage::Settling;
+        self.sent_before_settling = self.simulation.traffic().sent;
+        let settled = self.simulation.now() + span;
+        self.simulation.set_alarm(settled, Alarm::Settled.pack());
+    }
+
+    /// Sends what the nodes' timers produced, lets the cluster settle, and repeats the final reads.
+    fn settle_again(&mut self, grace: Grace<N::Message>) {
+        self.demote_final_reads();
+        self.send_all(grace.outputs);
+        self.settle(self.plan.settle_ns + grace.settle);
+    }
+
+    /// Turns the last round of final reads into ordinary reads.
+    pub(super) fn demote_final_reads(&mut self) {
+        let first = self.first_final_read.min(self.history.operations.len());
+        if self.stage == Stage::FinalReads || self.previous_results.is_some() {
+            self.client_state
+                .take_back(&mut self.history.operations[first..]);
+        }
+    }
+
+    /// The results of the last final reads. O(final reads).
+    fn final_read_results(&self) -> FinalReadResults {
+        let final_reads = self.history.operations[self.first_final_read..].iter();
+        let results = final_reads.map(|read| {
+            let value = (read.status == Status::Ok).then(|| self.client_state.shown(&read.action));
+            ((read.key, read.node), value)
+        });
+        let mut all = FinalReadResults::default();
+        all.0.extend(results);
+        all
+    }
+
+    fn send_all(&mut self, outputs: Vec<(u32, Output<N::Message>)>) {
+        for (node, output) in outputs {
+            self.out.push(output);
+            self.flush(node);
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! Observes what replicas hold when they accept writes.
+//!
+//! Each node gets a client of its own, the inspector, which reads the key directly before and after a write. These
+//! three requests bypass the network, so that no other message or timer comes between them. If the node does not
+//! respond to the first read at once, that read and the write continue as ordinary operations.
+
+use sibcheck_checkers_core::history::{OpId, Status};
+
+use super::{Alarm, Runner, SimulatedKnowledge, Work, index};
+use crate::{
+    nodes::{Nodes, Output},
+    plans::{NetworkKind, Step, Time},
+    simulation::{Address, Nanos},
+    workloads::{Channels, Clients, Inspection, Workload},
+};
+
+/// The minimum time between inspections of one node, which might otherwise give two writes the same timestamp.
+const MIN_INTERVAL: Nanos = Nanos::from_micros(10);
+
+impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
+    /// Handles the next step of a client, if that is to be inspected. Returns false if the step has yet to begin.
+    pub(super) fn begin_inspected(&mut self, client: usize) -> bool {
+        let Work::Plan {
+            client: steps,
+            next,
+        } = self.clients[client].work
+        else {
+            return false;
+        };
+        let step = &self.plan.clients[steps][next];
+        let Ok(act) = step.act.try_into() else {
+            return false;
+        };
+        let Some(read) = self.client_state.inspecting_read(act) else {
+            return false;
+        };
+        // In real time and in batches, nodes do not handle one message at a time.
+        if self.plan.time == Time::Real || self.plan.network.together_ns > Nanos::ZERO {
+            return false;
+        }
+        let inspector = match self.reserve_inspector(step.node, (steps, next)) {
+            Ok(inspector) => inspector,
+            Err(later) => {
+                self.simulation
+                    .set_alarm(later, Alarm::Invoke(index(client)).pack());
+                return true;
+            }
+        };
+        let before = self.read_directly(inspector, step, read);
+        let Some(before) = before.filter(|_| self.simulation.is_running(step.node)) else {
+            return false;
+        };
+        self.clients[client].work = Work::Plan {
+            client: steps,
+            next: next + 1,
+        };
+        let (write, response) = self.invoke_directly(client, step, act);
+        self.flush(step.node);
+        self.sync_with_nodes();
+        let inspection = Inspection {
+            before,
+            after: self.read_directly(inspector, step, read),
+            responded_at_once: response.is_some(),
+        };
+        self.client_state.on_inspection(write, inspection);
+        true
+    }
+
+    /// Assigns a step to the inspector of a node, and returns that client, or else the time at which to try again.
+    fn reserve_inspector(&mut self, node: u32, step: (usize, usize)) -> Result<usize, Nanos> {
+        let now = self.simulation.now();
+        let work = Work::Inspections {
+            node,
+            latest: now,
+            step,
+        };
+        for (inspector, client) in self.clients.iter_mut().enumerate().rev() {
+            if let Work::Inspections {
+                node: own, latest, ..
+            } = client.work
+                && own == node
+            {
+                if now < latest + MIN_INTERVAL {
+                    return Err(latest + MIN_INTERVAL);
+                }
+                client.work = work;
+                return Ok(inspector);
+            }
+        }
+        self.add_client(work);
+        Ok(self.clients.len() - 1)
+    }
+
+    /// Reads the key of a step at its node. Returns the read if it succeeded at once.
+    fn read_directly(&mut self, inspector: usize, step: &Step, read: W::Act) -> Option<OpId> {
+        if self.clients[inspector].pending.is_some()
+            || !self.simulation.is_running(step.node)
+            || self.nodes.failed()
+        {
+            return None;
+        }
+        let (op, response) = self.invoke_directly(inspector, step, read);
+        self.note_responses(step.node);
+        let response = response.map(|position| self.out.remove(position));
+        self.flush(step.node);
+        self.sync_with_nodes();
+        if let Some(Output::Send(to, message)) = response {
+            self.simulation
+                .bypass(Address::Node(step.node), to, &message);
+            self.handle_response(self.clients[inspector].identity, message);
+        }
+        (self.history.operations[op.at()].status == Status::Ok).then_some(op)
+    }
+
+    /// Invokes an operation and delivers its request. Also returns the position of the response in the node's output,
+    /// which the caller has to flush.
+    fn invoke_directly(
+        &mut self,
+        client: usize,
+        step: &Step,
+        act: W::Act,
+    ) -> (OpId, Option<usize>) {
+        let call = self.next_call(client, step.key);
+        let invocation = self.client_state.begin(call, act, &self.history.operations);
+        let request = self.record_invocation(call, step.node, invocation);
+        let message = self.encode_request(call.op, request);
+        self.set_timeout(call.op);
+        let from = Address::Client(self.clients[client].identity);
+        self.simulation
+            .bypass(from, Address::Node(step.node), &message);
+        self.note_request_arrival(call.op, step.node);
+        self.nodes.deliver(step.node, from, message, &mut self.out);
+        let is_response = |output: &_| matches!(output, Output::Send(to, _) if *to == from);
+        (call.op, self.out.iter().position(is_response))
+    }
+
+    /// Reports the messages to waiting clients in the output of a node.
+    pub(super) fn note_responses(&mut self, node: u32) {
+        let knowledge = SimulatedKnowledge(&self.simulation);
+        for output in &self.out {
+            if let Output::Send(Address::Client(identity), _) = output
+                && let Some(owner) = self.identity_owners.get(*identity as usize)
+                && let Some(client) = self.clients.get(*owner as usize)
+                && let Some(op) = client.pending.filter(|_| client.identity == *identity)
+            {
+                self.client_state.on_response_sent(op, node, &knowledge);
+            }
+        }
+    }
+
+    /// How the nodes have shared their state.
+    pub(super) fn channels(&self) -> Channels {
+        if self.plan.network_kind() == NetworkKind::Namespaces {
+            Channels::Unknown
+        } else if self.nodes.used_services() {
+            Channels::Services
+        } else if self.plan.nodes == 1 || self.simulation.traffic().between > 0 {
+            Channels::Messages
+        } else {
+            Channels::Unknown
+        }
+    }
+}
