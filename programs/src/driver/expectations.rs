@@ -1,5 +1,6 @@
 //! What can be expected of responses, given the plan of a run.
 
+use sibcheck_checkers_core::Invariant;
 use sibcheck_simulator::plans::Plan;
 
 /// The number of unanswered requests after which a program that has never responded counts as unresponsive. If nodes
@@ -12,6 +13,22 @@ const fn max_unanswered(needs_consensus: bool) -> u32 {
 /// leader, which contacts the others.
 const HOPS_PER_RESPONSE: u64 = 4;
 
+/// Whether the final reads of nodes that still lag can seem to violate an invariant.
+const fn needs_convergence(invariant: Invariant) -> bool {
+    use Invariant::{
+        ContextCovers, Convergence, ExactSum, NoLostUpdate, NoResurrection, SiblingPreservation,
+    };
+    matches!(
+        invariant,
+        ContextCovers
+            | Convergence
+            | ExactSum
+            | NoLostUpdate
+            | NoResurrection
+            | SiblingPreservation
+    )
+}
+
 /// The expectations of one run.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Expectations {
@@ -23,6 +40,8 @@ pub(super) struct Expectations {
     pub(super) timely_responses: bool,
     /// Whether responses should have only the fields of Maelstrom's schema, in which keys are numbers.
     pub(super) no_extra_fields: bool,
+    /// Whether the plan is known for a violation that shows without waiting for the nodes to converge.
+    pub(super) fails_before_convergence: bool,
 }
 
 impl Expectations {
@@ -36,6 +55,7 @@ impl Expectations {
                 .then(|| max_unanswered(needs_consensus)),
             timely_responses: plan.faults.is_empty()
                 && plan.network.node_latency.longest().times(HOPS_PER_RESPONSE) < plan.timeout_ns,
+            fails_before_convergence: plan.violated.is_some_and(|name| !needs_convergence(name.0)),
             no_extra_fields: plan.keys.iter().all(|key| is_number(key.as_str())),
         }
     }

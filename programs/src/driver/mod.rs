@@ -128,6 +128,8 @@ pub struct External<'p, W: Workload> {
     quick: bool,
     /// The time after which clients make no more requests.
     pub(crate) time_limit: Option<Nanos>,
+    /// See [`Nodes::quiet_period`].
+    pub(crate) quiet_period: Option<Nanos>,
     /// When the run began in real time, and whether the time limit expired in real time first.
     began: Instant,
     timed_out: bool,
@@ -200,6 +202,7 @@ impl<'p, W: Workload> External<'p, W> {
             ids: MessageIds::new(&program.dialect, false),
             quick: false,
             time_limit: None,
+            quiet_period: None,
             began: now(),
             timed_out: false,
             time: TimeMode::of(plan),
@@ -558,6 +561,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         situations.push((SLOW_RUNS, self.timed_out.into()));
         situations.retain(|(_, count)| *count > 0);
         situations
+    }
+
+    fn quiet_period(&self) -> Option<Nanos> {
+        self.quiet_period
     }
 
     fn used_services(&self) -> bool {

@@ -91,6 +91,11 @@ impl<W: Workload> External<'_, W> {
                 .max_unanswered
                 .is_some_and(|max| unanswered >= max)
         {
+            // Competing proposers may starve each other. The final reads come one at a time, and show whether the nodes
+            // can respond.
+            if W::AGREES_FIRST && !self.sent.is_empty() {
+                return self.storm.stop_clients();
+            }
             let what = format!("none of its first {unanswered} requests was answered");
             self.fail_unresponsive(FailureKind::Mute, node, &what, EXPECTATION);
         }

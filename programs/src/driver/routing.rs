@@ -9,7 +9,7 @@ use sibcheck_process::Line;
 use sibcheck_simulator::{
     protocol::ErrorCode,
     simulation::Address,
-    workloads::{Codec as _, Dialect, Schema as _, Workload},
+    workloads::{AnySchema, Codec as _, Dialect, Schema as _, Workload},
 };
 
 use super::failures;
@@ -384,12 +384,7 @@ impl<W: Workload> External<'_, W> {
             body.iter()
                 .any(|(name, value)| value.is_null() && !may_be_null.contains(&name.as_str()))
         };
-        let values = body.get("values").and_then(Json::as_array);
-        let null_inside = values.is_some_and(|values| {
-            values
-                .iter()
-                .any(|value| value.as_object().is_some_and(is_null_list))
-        });
+        let null_inside = matches!(self.program.dialect.words(), AnySchema::Siblings(schema) if schema.has_null_clock(body));
         let loose_id = match body.get("in_reply_to") {
             Some(Json::Number(number)) => !number.is_u64(),
             Some(Json::String(_)) => true,

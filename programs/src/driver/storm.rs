@@ -61,6 +61,11 @@ impl StormDetector {
         self.now = now;
     }
 
+    /// Lets clients begin no further request.
+    pub(super) fn stop_clients(&mut self) {
+        self.clients_stopped.get_or_insert(self.now);
+    }
+
     /// Records that a node receives a client's request.
     pub(super) fn on_request(&mut self, node: u32) {
         self.requests += 1;

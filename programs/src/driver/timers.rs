@@ -269,7 +269,7 @@ fn observe_timers(
         serve_requests(process, environment, node, &mut lines)?;
         handle_responses(&lines);
         lines.clear();
-        if now() - began > MAX_REAL_TIME {
+        if now() - began > MAX_REAL_TIME + process.extension(MAX_REAL_TIME) {
             break;
         }
     }

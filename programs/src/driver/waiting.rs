@@ -63,6 +63,9 @@ impl<W: Workload> External<'_, W> {
                 settle: Nanos::ZERO,
             });
         }
+        if self.quick && self.time.is_real() && self.expectations.fails_before_convergence {
+            return None;
+        }
         if let Some(network) = &mut self.network {
             return network.next_round(self.members.iter().any(|member| member.starting.is_some()));
         }

@@ -3,6 +3,7 @@
 
 pub mod experiments;
 mod logging;
+mod quiet_reads;
 mod run_size;
 mod time;
 
@@ -34,6 +35,7 @@ use sibcheck_process::{self as process, CpuPin, Leaks};
 use sibcheck_simulator::{
     plans::{NetworkKind, Plan, Schedule, SeededChoices, Shape, Time},
     runner::{self, Behaviours},
+    simulation::Nanos,
     with_words,
     workloads::{Dialect, Schema as _, Workload},
 };
@@ -272,14 +274,24 @@ impl ProgramUnderTest {
     ) -> Result<Observed, RunError> {
         let folder = self.program.folder.join(format!("run-{number}"));
         let schema = self.program.dialect.words();
-        with_words!(schema, W, schema => self.run_as::<W>(schema, plan, purpose, (folder, stats)))
+        let run = |quiet_period, stats: &mut Shown| with_words!(schema, W, schema => self.run_as::<W>(schema, plan, (purpose, quiet_period), (folder.clone(), stats)));
+        let observed = run(None, stats)?;
+        let Some(period) = quiet_reads::period_for_rerun(plan, &observed) else {
+            return Ok(observed);
+        };
+        let rerun = run(Some(period), &mut stats.carry_over())?;
+        Ok(if rerun.is_violation() {
+            rerun
+        } else {
+            observed
+        })
     }
 
     fn run_as<W: Workload>(
         &self,
         schema: &W::Words,
         plan: &Plan,
-        purpose: Purpose,
+        (purpose, quiet_period): (Purpose, Option<Nanos>),
         (folder, stats): (PathBuf, &mut Shown),
     ) -> Result<Observed, RunError> {
         // The folder may be left over from a killed process, or from a run whose nodes died at startup. Nodes must not
@@ -298,6 +310,7 @@ impl ProgramUnderTest {
             let namespaces = namespaces.map_err(|error| RunError::Machine(error.to_string()))?;
             nodes.use_namespaces(namespaces, plan);
         }
+        nodes.quiet_period = quiet_period;
         match purpose {
             Purpose::Search => nodes.time_limit = self.schedule.time_limit(plan),
             Purpose::Shrink => nodes.hurry(),

@@ -5,8 +5,8 @@
 //! its clients and keys are in groups ([`Shape::groups`]) of the usual size, and what happens in a group does
 //! not depend on the number of groups.
 //!
-//! If requests go unanswered without faults, clients contend with each other: then runs stay small, and clients send
-//! requests at a lower rate.
+//! If requests go unanswered without faults, clients contend with each other: then runs keep the usual number of
+//! clients, which send requests at a lower rate if even that is too many.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use sibcheck_simulator::{
     workloads::{Schema, Workload},
 };
 
-use super::{ProgramUnderTest, Purpose};
+use super::{ProgramUnderTest, Purpose, may_follow_leader};
 
 /// The possible numbers of groups in a run, each with the usual number of operations, clients and keys.
 const GROUPS: [u32; 4] = [1, 3, 10, 30];
@@ -62,12 +62,12 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
         let Some((took, ..)) = measure_run(subject, shape, 1) else {
             return;
         };
+        if took > MAX_START_TIME {
+            return;
+        }
         start = Some(start.map_or(took, |start| start.min(took)));
     }
     let start = start.unwrap_or_default();
-    if start > MAX_START_TIME {
-        return;
-    }
     let usual_run = || measure_run(subject, shape, Shape::OPERATIONS);
     let measured = if shape.time == Time::Lockstep {
         usual_run()
@@ -80,8 +80,10 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
     let Some((usual, succeeded, unanswered)) = measured else {
         return;
     };
-    if unanswered > MAX_UNANSWERED && shape.time == Time::Lockstep && shape.period.is_none() {
+    let may_contend = shape.time == Time::Lockstep && shape.period.is_none();
+    if unanswered > MAX_UNANSWERED && may_contend {
         shape.period = Some(CONTENDED_INTERVAL);
+        shape.operations = MAX_UNGROUPED_SCALE * Shape::OPERATIONS;
         return;
     }
     // Refused requests are faster than successful ones, so the measurement is not representative.
@@ -106,10 +108,30 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
         shape.clients = scale * Shape::CLIENTS;
         return;
     }
-    shape.groups = groups;
-    shape.operations = groups * Shape::OPERATIONS;
-    shape.clients = groups * Shape::CLIENTS;
-    shape.keys = groups * Shape::KEYS;
+    let larger = Shape {
+        groups,
+        operations: groups * Shape::OPERATIONS,
+        clients: groups * Shape::CLIENTS,
+        keys: groups * Shape::KEYS,
+        ..shape.clone()
+    };
+    if groups > 1
+        && shape.nodes > 1
+        && shape.recovery.is_none()
+        && may_follow_leader(subject.dialect())
+        && starves(subject, &larger)
+    {
+        shape.operations = MAX_UNGROUPED_SCALE * Shape::OPERATIONS;
+    } else {
+        *shape = larger;
+    }
+}
+
+/// Whether most requests fail without any fault if there are this many clients.
+fn starves(subject: &ProgramUnderTest, shape: &Shape) -> bool {
+    let operations = 2 * shape.clients;
+    measure_run(subject, shape, operations)
+        .is_none_or(|(_, succeeded, _)| 2 * succeeded < operations as usize)
 }
 
 /// Measures a run with this many operations and no faults. Returns how long it took, how many of the planned

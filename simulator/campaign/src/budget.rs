@@ -47,9 +47,10 @@ impl TimeBudget {
         time / self.campaigns
     }
 
-    /// The maximum time for this campaign's runs from now on.
-    pub(super) fn for_runs(self) -> Duration {
-        RUNS_DEADLINE.saturating_sub(self.started.elapsed()) / self.remaining
+    /// The maximum time for the runs of this campaign, which began `elapsed` ago, on an idle machine.
+    pub(super) fn for_runs(self, elapsed: Duration, slowdown: f64) -> Duration {
+        let before = self.started.elapsed().saturating_sub(elapsed);
+        RUNS_DEADLINE.saturating_sub(before.div_f64(slowdown)) / self.remaining
     }
 
     /// The time limit for shrinking, if less than the default limit is left.

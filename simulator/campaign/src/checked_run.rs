@@ -123,11 +123,15 @@ impl CheckedRun {
             .iter()
             .find(|violation| invariant.is_none_or(|wanted| violation.invariant == wanted))?;
         let mut times: BTreeMap<Position, (Nanos, Nanos)> = BTreeMap::new();
+        let mut with_write = BTreeSet::new();
         for (&step, operation) in self.run.steps.iter().zip(self.operations()) {
             let invoked = Nanos(operation.invoked);
             let completed = operation.completed.map_or(invoked + plan.timeout_ns, Nanos);
-            // One step may be recorded as several operations.
-            times.entry(step).or_insert((invoked, completed)).1 = completed;
+            // One step may be recorded as several operations. Its client does not wait for a read after its write.
+            if operation.is_write || !with_write.contains(&step) {
+                times.entry(step).or_insert((invoked, completed)).1 = completed;
+            }
+            with_write.extend(operation.is_write.then_some(step));
         }
         let mut evidence: BTreeSet<OpId> = violation.evidence.iter().copied().collect();
         let steps = |evidence: &BTreeSet<OpId>| -> BTreeSet<Position> {
@@ -155,9 +159,17 @@ impl CheckedRun {
             let sources = self.told.operation(op).sources.iter();
             stack.extend(sources.filter(|source| evidence.insert(**source)));
         }
+        let mut suspects = vec![evidence_steps, steps(&evidence), client_steps, key_steps];
+        // Programs get few attempts. If the cause is on other keys, it is still before the end of the evidence.
+        let prefix = last.and_then(|last| self.run.steps.get(..=last.at()));
+        suspects.extend(
+            prefix
+                .filter(|_| plan.program.is_some())
+                .map(|steps| steps.iter().copied().collect()),
+        );
         Some(ShrinkHints {
             times,
-            suspects: vec![evidence_steps, steps(&evidence), client_steps, key_steps],
+            suspects,
             idle: (0..)
                 .zip(&self.run.faults)
                 .filter(|(_, fault)| fault.affected() == 0)

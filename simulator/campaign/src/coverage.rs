@@ -88,6 +88,13 @@ impl Coverage<'_> {
         gaps
     }
 
+    /// Whether a finished level has a gap that further runs might close.
+    pub(super) fn may_gain_from_runs(&self, level: &FaultLevel) -> bool {
+        self.level_gap(level).is_some()
+            && !self.has_nothing_to_affect(level)
+            && self.tally.writes.ok > 0
+    }
+
     fn level_gap(&self, level: &FaultLevel) -> Option<Gap> {
         let is_finished = !level.failed && level.planned > 0 && level.done() == level.planned;
         if !is_finished || self.is_covered_by_highest_level(level) {

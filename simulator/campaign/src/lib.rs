@@ -13,6 +13,7 @@ mod coverage;
 mod efficiency;
 mod failure;
 mod levels;
+mod load_meter;
 #[cfg(feature = "stores")]
 mod of_store;
 mod reproduce;

@@ -3,7 +3,7 @@
 //! A program may have timers, threads or randomness of its own, so a finding may never occur again. Replaying and
 //! shrinking only add to the first failure. If no smaller run reproduces the finding, the first failure is reported.
 
-use std::{cell::Cell, collections::BTreeSet, time::Duration};
+use std::{borrow::Cow, cell::Cell, collections::BTreeSet, time::Duration};
 
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_checkers_core::{Invariant, history::FaultKind as Recorded};
@@ -383,7 +383,12 @@ pub(super) fn shrink<S: Subject>(
         plan,
         first,
         |smaller| {
-            let observed = subject.run(smaller, Purpose::Shrink).ok()?;
+            // A run in real time need not wait for what this invariant does not depend on.
+            let mut attempt = Cow::Borrowed(smaller);
+            if let (Time::Real, Finding::Violation(invariant)) = (smaller.time, finding) {
+                attempt.to_mut().violated = invariant.map(plans::InvariantName);
+            }
+            let observed = subject.run(&attempt, Purpose::Shrink).ok()?;
             let hints = finding.shrink_hints(smaller, &observed)?;
             min_operations.set(min_operations.get().min(smaller.operations()));
             let known = smallest.as_ref();

@@ -17,7 +17,10 @@ use std::{
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_simulator::plans::{Plan, Shape, Time, fewest_runs};
 
-use super::{Coverage, FaultLevel, FirstFailure, Purpose, RunError, Subject, Tally, TimeBudget};
+use super::{
+    Coverage, FaultLevel, FirstFailure, Purpose, RunError, Subject, Tally, TimeBudget,
+    load_meter::LoadMeter,
+};
 
 /// The time for all runs, unless their number is given.
 const DEFAULT_BUDGET: Duration = Duration::from_secs(10);
@@ -34,6 +37,12 @@ const MAX_TIME_OF_LONG_RUNS: Duration = Duration::from_mins(2);
 /// The maximum number of runs at a level, even if they are fast.
 const MAX_RUNS: u64 = 500;
 
+/// The number of runs after which a level that is still not exercised makes the check inconclusive.
+const MAX_RUNS_FOR_COVERAGE: u64 = 16;
+
+/// The same if each run is long.
+const MAX_LONG_RUNS_FOR_COVERAGE: u64 = 3;
+
 /// The number of runs at levels without leader faults, if nodes follow a leader: bugs in such protocols need those
 /// faults. It also applies to levels that affect messages between nodes, as long as there are none.
 const REDUCED_RUNS: u64 = 1;
@@ -46,7 +55,8 @@ const BATCH_SIZE: usize = 8;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Effort {
     /// As many as fit in ten seconds, or 20 to 40 if nodes follow a leader: at each level at most 500, and at least 8,
-    /// or 4 if runs have several groups, unless that takes more than half a minute.
+    /// or 4 if runs have several groups, unless that takes more than half a minute. A busy machine gets up to three
+    /// times as long, and a level that was not exercised by then gets up to 16 runs.
     #[default]
     Usual,
     /// As many as fit in this time.
@@ -153,21 +163,31 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
         let watch = Stopwatch::start();
         let min_rounds = fewest_runs(self.shape.groups);
         let budget = time_budget.share_of(self.default_budget());
-        let (available, max_time) = if self.subject.has_long_runs() {
-            (MAX_TIME_OF_LONG_RUNS, MAX_TIME_OF_LONG_RUNS)
-        } else {
-            (time_budget.for_runs(), MAX_CAMPAIGN_TIME.max(budget))
-        };
+        let load = LoadMeter::start();
         // The number of rounds, unless each level has a planned number of runs.
         let mut rounds = min_rounds;
         // The number of runs scheduled so far at each level.
         let mut scheduled = vec![0; self.rungs.len()];
         let (mut round, mut done) = (0, 0);
+        let mut is_closing_gaps = false;
         while !interrupt.is_raised() {
             let elapsed = watch.elapsed();
             let mut batch_rounds = self.max_rounds_per_batch(round);
             match self.effort {
                 Effort::Usual if round > 0 => {
+                    let slowdown = match self.shape.time {
+                        Time::Real => 1.0,
+                        Time::Lockstep | Time::Virtual => load.slowdown(self.jobs),
+                    };
+                    let (available, max_time) = if self.subject.has_long_runs() {
+                        (MAX_TIME_OF_LONG_RUNS, MAX_TIME_OF_LONG_RUNS)
+                    } else {
+                        (
+                            time_budget.for_runs(elapsed, slowdown),
+                            MAX_CAMPAIGN_TIME.max(budget),
+                        )
+                    };
+                    let elapsed = elapsed.div_f64(slowdown);
                     if round == min_rounds {
                         rounds += extra_rounds(budget.saturating_sub(elapsed), elapsed, round);
                     }
@@ -186,11 +206,19 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                 }
                 _ => {}
             }
-            if self.effort != Effort::Planned {
-                self.plan_rounds(rounds);
-            }
             let next = round + batch_rounds;
-            let tasks = self.next_tasks(&mut scheduled, next);
+            let mut tasks = Vec::new();
+            if !is_closing_gaps {
+                if self.effort != Effort::Planned {
+                    self.plan_rounds(rounds);
+                }
+                tasks = self.next_tasks(&mut scheduled, next);
+            }
+            if tasks.is_empty() && self.effort == Effort::Usual {
+                is_closing_gaps = true;
+                self.plan_runs_for_gaps();
+                tasks = self.next_tasks(&mut scheduled, u64::MAX);
+            }
             if tasks.is_empty() {
                 break;
             }
@@ -246,6 +274,21 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
             } else {
                 rounds
             };
+        }
+    }
+
+    /// Plans one more run for each level that was not exercised, however long the runs have taken.
+    fn plan_runs_for_gaps(&mut self) {
+        let limit = if self.subject.has_long_runs() {
+            MAX_LONG_RUNS_FOR_COVERAGE
+        } else {
+            MAX_RUNS_FOR_COVERAGE
+        };
+        for position in 0..self.rungs.len() {
+            let level = &self.rungs[position];
+            if level.planned < limit && self.coverage().may_gain_from_runs(level) {
+                self.rungs[position].planned += 1;
+            }
         }
     }
 
@@ -467,7 +510,67 @@ fn extra_rounds(left: Duration, elapsed: Duration, rounds: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use sibcheck_simulator::simulation::FaultName;
+    use sibcheck_stores::StoreName;
+
     use super::*;
+    use crate::{Observed, run_and_judge, single_level};
+
+    /// A store whose plans have faults only from this seed on.
+    struct FaultsFrom(u64);
+
+    impl Subject for FaultsFrom {
+        type Shown = ();
+        const IS_DETERMINISTIC: bool = true;
+        const IN_A_ROW: u64 = 1;
+
+        fn name(&self) -> String {
+            String::new()
+        }
+
+        fn command_of_run(&self, seed: u64, _: &Shape) -> String {
+            seed.to_string()
+        }
+
+        fn known(&self) {}
+
+        fn learn(&self, (): ()) {}
+
+        fn attempt(
+            &self,
+            plan: &Plan,
+            purpose: Purpose,
+            _: u64,
+            (): &(),
+        ) -> Result<(Observed, ()), RunError> {
+            let mut plan = plan.clone();
+            if plan.origin.parse::<u64>().unwrap() < self.0 {
+                plan.faults.clear();
+            }
+            let run = || Ok(run_and_judge(StoreName::Dotted, &plan).unwrap());
+            Ok((Observed::in_process(purpose, run, || unreachable!())?, ()))
+        }
+    }
+
+    #[test]
+    fn a_level_is_exercised_even_if_the_time_is_up() {
+        let campaign = |first| {
+            let (subject, levels) = (
+                FaultsFrom(first),
+                single_level(vec![FaultName::Partition], false),
+            );
+            let mut campaign = CampaignOn::new(&subject, Shape::new(StoreName::Dotted), levels, 0);
+            let no_time = TimeBudget::of_check(Stopwatch::start(), usize::MAX, usize::MAX);
+            campaign
+                .run_within(no_time, &Interrupt::default(), |_, _| true)
+                .unwrap();
+            (campaign.rungs[0].clone(), campaign.coverage().gaps().len())
+        };
+        let (level, gaps) = campaign(9);
+        assert_eq!((level.held, gaps), (1, 0));
+        let (level, gaps) = campaign(u64::MAX);
+        assert_eq!((level.done(), gaps), (MAX_RUNS_FOR_COVERAGE, 1));
+    }
 
     #[test]
     fn the_number_of_rounds_fills_ten_seconds() {

@@ -79,6 +79,8 @@ pub(in crate::driver) struct Cluster {
     now: Duration,
     /// The CPU time that the timers of nodes have used.
     timer_cpu: Duration,
+    /// How often timers of nodes have fired.
+    pub(in crate::driver) wakeups: u32,
     network: Network,
     ids: MessageIds,
     /// The number of requests of the client.
@@ -145,6 +147,7 @@ impl Cluster {
             began: now(),
             now: Duration::ZERO,
             timer_cpu: Duration::ZERO,
+            wakeups: 0,
             network: Network::default(),
             ids,
             last_msg_id: 0,
@@ -380,6 +383,7 @@ impl Cluster {
         process.fire()?;
         let mut lines = Vec::new();
         let idle = process.settle(&mut lines);
+        self.wakeups += 1;
         self.timer_cpu += process.computed().saturating_sub(computed);
         if self.timer_cpu > MIN_TIMER_BUDGET.max(self.now) {
             return Err(self.busy_error(node));

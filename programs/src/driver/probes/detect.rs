@@ -4,7 +4,7 @@
 //! responses have the right fields. A dialect that is not confirmed counts only if no other one explains the program:
 //! then the runs show what is wrong with its responses.
 
-use std::fmt::{self, Write};
+use std::fmt;
 
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::calls::Model;
@@ -20,7 +20,7 @@ use sibcheck_simulator::{
 
 use crate::driver::{FailureKind, NodeFailure, NodeNames, deviations};
 
-use super::{Prober, error::ProbeError, guess, vocabulary::ProbeClient};
+use super::{Prober, error::ProbeError, guess, refusals::Refusals, vocabulary::ProbeClient};
 
 /// Why no dialect was detected.
 #[derive(Debug)]
@@ -62,13 +62,15 @@ struct ProbeResults {
     confirmed: Vec<Dialect>,
     /// The dialects that passed their probe, and were not confirmed.
     plausible: Vec<Dialect>,
+    /// A dialect of transactions whose probe got well-formed responses with wrong results.
+    well_formed: Option<Dialect>,
     /// The first dialect whose probe found the nodes temporarily unavailable, and that was not confirmed.
     unavailable: Option<Dialect>,
     /// The request types whose response was not an error with a code. After an error without a code the dialect is
     /// included, since the program may speak it.
     answered: Vec<(String, Option<Dialect>)>,
-    /// Each reaction to the probes of other dialects, with the requests that caused it.
-    refused: Vec<(String, Vec<String>)>,
+    /// The reactions to the probes of other dialects.
+    refused: Refusals,
 }
 
 /// The description of requests without a response.
@@ -77,6 +79,11 @@ const NO_RESPONSE: &str = "no answer came";
 /// The number of attempts per node in a dialect whose nodes need consensus to respond. They may still have to elect a
 /// leader.
 const ROUNDS: usize = 3;
+
+/// Whether a response has the form of a committed transaction of Maelstrom.
+fn is_transaction(response: &Json) -> bool {
+    response["type"] == "txn_ok" && response["txn"][0].is_array()
+}
 
 impl Prober {
     /// Detects which dialect the program speaks. About half of all programs crash on an unknown request, and then get a new
@@ -172,6 +179,7 @@ impl Prober {
         let ProbeResults {
             mut confirmed,
             plausible,
+            well_formed,
             unavailable,
             answered,
             refused,
@@ -196,11 +204,13 @@ impl Prober {
         let refuses_anything = ErrorCode::of(&control) == Some(ErrorCode::TemporarilyUnavailable);
         let unavailable = unavailable.filter(|_| confirmed.is_empty() || !refuses_anything);
         let unconfirmed = plausible.into_iter().next().or(unavailable).or(uncoded);
-        confirmed.extend(unconfirmed.filter(|_| !accepts_anything));
+        confirmed.extend(well_formed.or(unconfirmed.filter(|_| !accepts_anything)));
         if !confirmed.is_empty() {
             return Ok(confirmed);
         }
-        Err(self.no_dialect(refused))
+        Err(Undetected::Failed(
+            refused.into_failure(self.program.names.of(0).as_str()),
+        ))
     }
 
     /// Probes for one dialect, and adds the result.
@@ -243,34 +253,36 @@ impl Prober {
                 "error 11 (temporarily unavailable)".to_owned()
             }
             Ok(Outcome::OtherResponse(response)) => {
+                // Either dialect reads null for a lost write, but only lists can be empty.
+                let has_lists = dialect
+                    .transactions()
+                    .is_some_and(TransactionOptions::appends_to_lists);
+                let fits = response["txn"][0][2].is_array() == has_lists;
+                if kind == "txn"
+                    && is_transaction(&response)
+                    && (fits || results.well_formed.is_none())
+                {
+                    results.well_formed = Some(dialect);
+                }
                 if !is_refusal(&response) {
                     results.answered.push((kind.clone(), None));
                 }
-                deviations::excerpt(&response.to_string()).replace(&kind, "…")
+                deviations::excerpt(&response.to_string())
             }
             Ok(Outcome::UncodedError(response)) => {
                 results.answered.push((kind.clone(), Some(dialect)));
-                deviations::excerpt(&response.to_string()).replace(&kind, "…")
+                deviations::excerpt(&response.to_string())
             }
             Ok(Outcome::NoResponse) => NO_RESPONSE.to_owned(),
             Err(ProbeError::NotStarted(failure)) => return Err(failure),
             Err(ProbeError::Failed(failure)) if failure.kind() == FailureKind::Interrupted => {
                 return Err(failure);
             }
-            Err(ProbeError::Failed(failure)) => failure.to_string().replace(&kind, "…"),
+            Err(ProbeError::Failed(failure)) => failure.to_string(),
             Err(ProbeError::Untraceable(why)) => why,
             Err(ProbeError::NeverIdle) => "it never becomes idle".to_owned(),
         };
-        match results
-            .refused
-            .iter_mut()
-            .find(|(before, _)| *before == outcome)
-        {
-            // Several workloads begin with the same request.
-            Some((_, kinds)) if kinds.contains(&kind) => {}
-            Some((_, kinds)) => kinds.push(kind),
-            None => results.refused.push((outcome, vec![kind])),
-        }
+        results.refused.add(kind, &outcome);
         Ok(())
     }
 
@@ -302,25 +314,6 @@ impl Prober {
         response.ok().flatten()
     }
 
-    /// The failure that lists each reaction with the requests that caused it.
-    fn no_dialect(&self, tried: Vec<(String, Vec<String>)>) -> Undetected {
-        let mut list = String::new();
-        for (outcome, kinds) in tried {
-            let outcome = outcome.trim_end().replace('\n', "\n    ");
-            // Writing to a string cannot fail.
-            let _ = write!(list, "\n  {}: {outcome}", kinds.join(", "));
-        }
-        Undetected::Failed(NodeFailure::new(
-            FailureKind::Output,
-            self.program.names.of(0).as_str(),
-            "it answers the read of no dialect that is known here",
-            &format!(
-                "give --dialect NAME if it speaks one of them all the same, or describe its own in a \
-                 file (docs/reference/dialect-files.md) and give --dialect FILE. What came of each:{list}"
-            ),
-        ))
-    }
-
     /// Sends a dialect's probe to one node after the other, until a response is conclusive.
     fn try_dialect(&mut self, dialect: &Dialect) -> Result<Outcome, ProbeError> {
         let (timeout, interval) = (self.response_timeout(), self.retry_interval());
@@ -343,9 +336,18 @@ impl Prober {
                                 cluster.request_all(0..nodes, body, timeout)?
                             };
                             let code = response.as_ref().and_then(ErrorCode::of);
-                            if !matches!(code, Some(ErrorCode::Abort | ErrorCode::TxnConflict)) {
+                            if matches!(code, Some(ErrorCode::Abort | ErrorCode::TxnConflict)) {
+                                continue;
+                            }
+                            // Nodes may still be creating their keys, or applying the probe's write.
+                            let is_early = !W::AGREES_FIRST && response.clone().map(Json::Object).is_some_and(|response| {
+                                let is_stale = at + 1 == probe.len() && is_transaction(&response);
+                                (is_stale || code == Some(ErrorCode::KeyDoesNotExist)) && !schema.is_spoken(&response)
+                            });
+                            if !is_early {
                                 break;
                             }
+                            cluster.run_for(interval)?;
                         }
                         let Some(response) = response else {
                             continue;

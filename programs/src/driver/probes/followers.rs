@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use sibcheck_base::{stopwatch::Stopwatch, time::nanos};
+use sibcheck_base::time::nanos;
 use sibcheck_simulator::{simulation::Nanos, with_words, workloads::Workload};
 
 use crate::driver::timers::{clamp_period, median_gap, round_to_two_digits};
@@ -15,8 +15,8 @@ use super::{Prober, cluster::Cluster, error::ProbeError, vocabulary::ProbeClient
 /// How long the cluster runs without requests, in simulated time.
 const OBSERVATION_TIME: Duration = Duration::from_secs(10);
 
-/// The real-time limit of that observation.
-const MAX_REAL_TIME: Duration = Duration::from_secs(2);
+/// The limit of that observation for nodes that poll. Unlike real time, it does not depend on the machine's load.
+const MAX_WAKEUPS: u32 = 12_000;
 
 /// The observation ends early once the timers of a single node, the leader, have made it write this often.
 const ENOUGH_HEARTBEATS: usize = 80;
@@ -71,13 +71,12 @@ fn measure_failover<W: Workload>(
     client: &mut ProbeClient<'_, W>,
     cluster: &mut Cluster,
 ) -> Result<Option<Followers>, ProbeError> {
-    let watch = Stopwatch::start();
     for _ in 0..OBSERVATION_TIME.as_secs() {
         cluster.run_for(Duration::from_secs(1))?;
         let senders = cluster
             .timer_activity()
             .filter(|times| times.len() >= ENOUGH_HEARTBEATS);
-        if watch.elapsed() > MAX_REAL_TIME || senders.count() == 1 {
+        if cluster.wakeups > MAX_WAKEUPS || senders.count() == 1 {
             break;
         }
     }
@@ -86,7 +85,7 @@ fn measure_failover<W: Workload>(
         return Ok(Some(Followers::default()));
     };
     let heartbeat = Duration::from_nanos(period.0);
-    let is_slow = watch.elapsed() > MAX_REAL_TIME;
+    let is_slow = cluster.wakeups > MAX_WAKEUPS;
     let mut times = Vec::new();
     let mut next = fail_over(client, cluster, heartbeat)?;
     while let Some(time) = next {

@@ -13,6 +13,7 @@ mod guess;
 mod membership;
 mod network;
 mod quorums;
+mod refusals;
 mod survey;
 mod tasks;
 mod vocabulary;
