@@ -55,6 +55,14 @@ impl Report {
             .fold(Exit::Holds, Exit::and)
     }
 
+    /// The verdict on one result. An interrupted check is never valid.
+    pub(super) fn outcome_of(&self, checked: &Checked) -> Outcome {
+        match checked.outcome() {
+            Outcome::Valid if self.interrupted.is_some() => Outcome::Unknown,
+            outcome => outcome,
+        }
+    }
+
     /// The name of one result: the store, or the program's command line, with the dialect if several were checked.
     pub(super) fn name_of(&self, checked: &Checked) -> String {
         let Some(program) = &checked.program else {
@@ -114,14 +122,18 @@ impl Checked {
         }
     }
 
-    /// The invariants for this kind of object, each with how often there was something to test.
-    pub fn tested(&self) -> impl Iterator<Item = (Invariant, u64)> {
-        let promise = Promise {
+    /// The claim, and whether nodes must be monotonic.
+    pub(super) const fn promise(&self) -> Promise {
+        Promise {
             claim: self.shape.claim,
             replica_monotonic: self.shape.replica_monotonic,
-        };
+        }
+    }
+
+    /// The invariants for this kind of object, each with how often there was something to test.
+    pub fn tested(&self) -> impl Iterator<Item = (Invariant, u64)> {
         let all = with_workload!(self.shape.workload(), W => {
-            <<W as Workload>::Object as Object>::tested(promise)
+            <<W as Workload>::Object as Object>::tested(self.promise())
         });
         let times = |invariant: &Invariant| (*invariant, self.tally.exercised.count(*invariant));
         all.iter().map(times)

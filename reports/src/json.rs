@@ -14,6 +14,7 @@ use sibcheck_simulator::{
 use crate::{
     cases::{self, CaseFile},
     exit::{Exit, Failure},
+    unchecked::Unchecked,
 };
 
 use crate::levels::Levels;
@@ -201,7 +202,8 @@ pub(super) fn store(checked: &Checked, report: &Report) -> Json {
         "claim": checked.claim_name(),
         "isolation": Levels::of_runs(tally).map(|levels| levels.to_json()),
         "claim_because": checked.claim_because(),
-        "outcome": checked.outcome().name(),
+        "outcome": report.outcome_of(checked).name(),
+        "not_checked": Unchecked::of_runs(checked).names(),
         "untested": checked.untested(),
         "advice": checked.advice(),
         "nodes": shape.nodes,

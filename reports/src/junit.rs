@@ -186,7 +186,7 @@ fn check(checked: &Checked, report: &Report) -> TestSuite {
     let repeat = proof.map_or(&report.command, |proof| &proof.command);
     suite.add_properties([
         property("claim", &checked.claim_name()),
-        property("outcome", &checked.outcome().name()),
+        property("outcome", &report.outcome_of(checked).name()),
         property("nodes", &shape.nodes),
         property("runs", &tally.outcomes.values().sum::<u64>()),
         property("operations", &tally.operations),
@@ -212,12 +212,12 @@ fn check(checked: &Checked, report: &Report) -> TestSuite {
             suite.add_property(property("failed again", &told));
         }
     }
-    let promise = Promise {
-        claim: shape.claim,
-        replica_monotonic: shape.replica_monotonic,
-    };
     let found = proof.map(|proof| proof.judged.told.violations());
-    suite.add_test_cases(invariants(promise, checked.tested(), found.as_deref()));
+    suite.add_test_cases(invariants(
+        checked.promise(),
+        checked.tested(),
+        found.as_deref(),
+    ));
     suite.add_test_cases(shortcomings(checked));
     suite
 }

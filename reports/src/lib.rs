@@ -43,6 +43,7 @@ pub mod picture;
 mod replayed;
 #[cfg(feature = "command-line")]
 mod summary;
+mod unchecked;
 #[cfg(feature = "command-line")]
 mod verified;
 pub mod words;

@@ -11,7 +11,7 @@ use crate::exit::Exit;
 
 use super::{
     Checked, Found, Replayed, Report, Verified, caveats::caveats, conform, human, levels::Levels,
-    writer::ReportContent,
+    unchecked::Unchecked, writer::ReportContent,
 };
 
 /// The width of proofs in columns.
@@ -156,9 +156,17 @@ fn check(checked: &Checked, report: &Report) -> Item {
             reasons.join("\n"),
         ),
         _ => {
+            let unchecked = Unchecked::of_runs(checked)
+                .summary()
+                .map(|names| format!("; not checked: {names}"));
+            let held = held + &unchecked.unwrap_or_default();
             let warnings = caveats(checked).into_iter();
             let line = warnings.fold(held, |line, warning| format!("{line}; warning: {warning}"));
-            (End::Judged(checked.outcome()), line, reasons.join("\n"))
+            (
+                End::Judged(report.outcome_of(checked)),
+                line,
+                reasons.join("\n"),
+            )
         }
     };
     if !details.is_empty() && !details.ends_with('\n') {

@@ -177,7 +177,7 @@ fn a_correct_mv_store_holds_alone_and_in_a_cluster() {
         &[
             "VALID (claim linearizable)",
             "(dialect mv)",
-            "contexts, and the invariants that need them: ",
+            "contexts: writes of the dialect carry none",
             "siblings: on one node",
         ],
     );

@@ -367,7 +367,11 @@ fn what_was_interrupted_is_never_said_to_hold() {
         let said = Said::of(child.wait_with_output().unwrap());
         said.expect(
             code,
-            &["dotted: VALID", "interrupted after", "of 100,000,000 runs"],
+            &[
+                "dotted: UNKNOWN",
+                "interrupted after",
+                "of 100,000,000 runs",
+            ],
         );
     });
 }

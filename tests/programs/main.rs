@@ -6,6 +6,7 @@
 mod support;
 
 mod blind;
+mod borderline;
 mod commands;
 mod conform;
 mod conventions;
@@ -23,6 +24,7 @@ mod power;
 mod processes;
 mod real_time;
 mod registers;
+mod replicas;
 mod run_size;
 mod served_raft;
 mod store_tasks;

@@ -281,7 +281,8 @@ fn evidence_shows_what_was_confused_and_nothing_else_that_is_odd() {
         &["--seed", "1", "--runs", "60", "--faults", "none"],
     );
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(text.contains("(key Å)"), "{text}");
+    assert!(text.contains(r#"(key "\u212b")"#), "{text}");
+    assert!(text.contains("wrote it to key"), "{text}");
     // Shrinking has made the values plain again, since the failure did not need unusual ones.
     let evidence = text.lines().filter(|line| line.contains(": write "));
     for line in evidence {

@@ -162,6 +162,15 @@ pub(crate) fn sibcheck(folder: &Path, arguments: &[&str]) -> Command {
     command
 }
 
+/// Checks a Python program of `tests/nodes/`, given with its arguments, from seed 1.
+pub(crate) fn check_test_node(folder: &Path, node: &str, options: &str) -> Said {
+    let nodes = shell_words::quote(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes"));
+    let bin = format!("python3 -B {nodes}/{node}");
+    let mut arguments = vec!["check", "--bin", &bin, "--seed", "1"];
+    arguments.extend(options.split_whitespace());
+    Said::by(&mut sibcheck(folder, &arguments))
+}
+
 /// The command that runs `sibcheck` in a folder, with exactly these arguments.
 pub(crate) fn sibcheck_as_given(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_sibcheck"));

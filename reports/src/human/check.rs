@@ -22,7 +22,10 @@ use sibcheck_simulator::plans::{Kind, Shape, Time};
 
 use crate::{Checked, ProgramFigures, Proof, Report, caveats::caveats, writer::Canvas};
 
-use crate::levels::Levels;
+use crate::{
+    levels::Levels,
+    unchecked::{Unchecked, sibling_remedy},
+};
 
 use super::{
     diagram::write_picture,
@@ -74,9 +77,14 @@ pub(super) fn write_check(
     last.map_or(Ok(()), |last| writeln!(out, "{last}"))
 }
 
-/// The line with the subject and its verdict.
-pub(super) fn write_headline(out: &mut String, checked: &Checked, report: &Report) -> fmt::Result {
-    let outcome = checked.outcome();
+/// The line with the subject and its verdict, which `scope` follows.
+pub(super) fn write_headline(
+    out: &mut String,
+    checked: &Checked,
+    report: &Report,
+    scope: &str,
+) -> fmt::Result {
+    let outcome = report.outcome_of(checked);
     write!(
         out,
         "{BOLD}{}{BOLD:#}: {} (claim {}",
@@ -105,7 +113,8 @@ pub(super) fn write_headline(out: &mut String, checked: &Checked, report: &Repor
         let runs = count(checked.runs, "run");
         write!(out, ", interrupted after {} of {runs}", thousands(after))?;
     }
-    writeln!(out, ")")
+    let unchecked = Unchecked::of_runs(checked).headline(sibling_remedy(checked));
+    writeln!(out, "){scope}{unchecked}")
 }
 
 fn write_checked(
@@ -117,7 +126,10 @@ fn write_checked(
 ) -> fmt::Result {
     let verbose = room.is_none();
     let shape = &checked.shape;
-    write_headline(out, checked, report)?;
+    write_headline(out, checked, report, "")?;
+    if let Some(unchecked) = Unchecked::of_runs(checked).summary() {
+        writeln!(out, "{}", row("not checked", &unchecked, width))?;
+    }
     if let Some(because) = checked.claim_because() {
         let because = format!("{}, since {because}", shape.claim);
         writeln!(out, "{}", row("claim", &because, width))?;

@@ -2,12 +2,14 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_checkers::{AnyJudged, Outcome, judged::Violated, shown, verdict::Reason};
+use sibcheck_checkers::{
+    AnyJudged, ObjectModel, Outcome, judged::Violated, shown, verdict::Reason,
+};
 
 use crate::levels::{self, Levels};
 
 use super::text::{color, count, first_lines, row, thousands, verdict_word, wrapped};
-use crate::kept::kept;
+use crate::{kept::kept, unchecked::Unchecked};
 
 /// Writes the verdict, what was tested, the picture if there is one, and the violations.
 pub(super) fn write_judged(
@@ -22,9 +24,14 @@ pub(super) fn write_judged(
     } else {
         ""
     };
+    let unchecked = Unchecked::of_history(judged);
+    let note = match judged.header().model {
+        ObjectModel::Context => String::new(),
+        ObjectModel::Replica => unchecked.headline(None),
+    };
     writeln!(
         out,
-        "{} (claim {}{monotonic})",
+        "{} (claim {}{monotonic}){note}",
         verdict_word(judged.outcome()),
         judged.claim_name()
     )?;
@@ -46,6 +53,9 @@ pub(super) fn write_judged(
     writeln!(out, "{}", row("history", &figures.join(", "), width))?;
     if !tests.is_empty() {
         writeln!(out, "{}", row("checks", &tests, width))?;
+    }
+    if let Some(unchecked) = unchecked.summary() {
+        writeln!(out, "{}", row("not checked", &unchecked, width))?;
     }
     if let Some(how) = judged.how_decided() {
         writeln!(out, "{}", row("method", &how, width))?;

@@ -10,27 +10,29 @@ use super::{
     figures::{write_efficiency, write_saved_first},
     text::{count, first_lines, height, row},
 };
-use crate::{Checked, ProgramFigures, Report, caveats::caveats, levels::Levels};
+use crate::{
+    Checked, ProgramFigures, Report, caveats::caveats, levels::Levels, unchecked::Unchecked,
+};
 
-/// The lines that the report should fit in. Only results that were asked for, and warnings, may add more.
+/// The lines that the report should fit in. Only requested results, warnings and unchecked invariants may add more.
 const MAX_LINES: usize = 6;
 
 /// Writes a line for each subject, more for a single one, and the command that repeats the check.
 pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> fmt::Result {
     for checked in &report.checked {
-        let mut text = String::new();
-        write_headline(&mut text, checked, report)?;
-        text.pop();
+        let mut scope = String::new();
         if let Some(program) = &checked.program {
-            write!(text, ", dialect {}", program.dialect)?;
+            write!(scope, ", dialect {}", program.dialect)?;
         }
         let (runs, nodes) = (checked.tally.outcomes.values().sum(), checked.shape.nodes);
-        writeln!(
-            text,
+        write!(
+            scope,
             ", {} on {}",
             count(runs, "run"),
             count(nodes.into(), "node")
         )?;
+        let mut text = String::new();
+        write_headline(&mut text, checked, report, &scope)?;
         let mut add = |name: &str, value: &str| writeln!(text, "{}", row(name, value, width));
         write_saved_first(checked, &mut add)?;
         let levels = Levels::of_runs(&checked.tally);
@@ -68,6 +70,9 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
                 "{}",
                 first_lines(&row("warning", &warnings.join("; "), width), room, width)
             )?;
+        }
+        if let Some(unchecked) = Unchecked::of_runs(checked).summary() {
+            writeln!(text, "{}", row("not checked", &unchecked, width))?;
         }
         out.push_str(&text);
     }

@@ -120,6 +120,7 @@ fn write_origin(
     if let Some(Repeats { failed, runs }) = proof.repeats {
         let why = match program.map(|program| program.time) {
             Some(Time::Real) => "runs in real time differ",
+            _ if failed == runs => "their messages or timing differed",
             _ => "the program is not deterministic",
         };
         let what = format!("in {failed} of {runs} replays ({why})");

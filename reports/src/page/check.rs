@@ -14,6 +14,7 @@ use crate::{
     caveats::caveats,
     human::figures::{answers, messages, runs},
     situations,
+    unchecked::Unchecked,
 };
 
 use crate::levels::Levels;
@@ -21,11 +22,10 @@ use crate::levels::Levels;
 use super::{Part, plot, proof, text, title};
 
 /// A store or program: what was found, and how it was checked.
-pub(super) fn checked(checked: &Checked, at: usize) -> Part {
+pub(super) fn checked(checked: &Checked, outcome: Outcome, at: usize) -> Part {
     let subject = checked.subject();
     let proof = checked.proof.as_ref();
     let sentence = proof.and_then(|proof| title(&*proof.judged.told));
-    let outcome = checked.outcome();
     let title = sentence.unwrap_or_else(|| match outcome {
         _ if checked.failed() => format!("{subject}: a node failed"),
         Outcome::Valid => format!(
@@ -99,6 +99,7 @@ fn whole(checked: &Checked) -> Markup {
                     (format!("{:.1}", efficiency.messages)) " messages between nodes for each request"
                 } }
             }
+            @if let Some(names) = Unchecked::of_runs(checked).summary() { tr { th scope="row" { "not checked" } td { (names) } } }
             @for untested in checked.untested() { tr.wrong { th scope="row" { "not tested" } td { (untested) } } }
             @for exceeded in checked.exceeded() { tr.wrong { th scope="row" { "over limit" } td { (exceeded) } } }
             @if let Some(advice) = checked.advice() { tr { th scope="row" { "hint" } td { (advice) } } }

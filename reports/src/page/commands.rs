@@ -82,7 +82,10 @@ pub fn of_findings(report: &Report) -> Vec<(std::path::PathBuf, String)> {
             .as_ref()
             .and_then(|proof| proof.saved.as_ref().ok());
         if let Some(folder) = saved {
-            pages.push((folder.clone(), document(&[check::checked(checked, 0)])));
+            pages.push((
+                folder.clone(),
+                document(&[check::checked(checked, report.outcome_of(checked), 0)]),
+            ));
         }
     }
     pages
@@ -94,7 +97,7 @@ fn of_report(report: &Report) -> Vec<Part> {
     checked.order_by_key(|checked| checked.proof.is_none() && !checked.failed());
     let parts = checked.into_iter().enumerate();
     let mut parts: Vec<Part> = parts
-        .map(|(at, checked)| check::checked(checked, at))
+        .map(|(at, checked)| check::checked(checked, report.outcome_of(checked), at))
         .collect();
     if let Some(last) = parts.last_mut() {
         let content = html! {

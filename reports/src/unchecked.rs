@@ -1,0 +1,99 @@
+//! The invariants of a claim that had nothing to test, which a VALID verdict has to name.
+
+use sibcheck_checkers::{AnyJudged, Invariant, Outcome, Promise, Situation, calls::Model};
+use sibcheck_simulator::workloads::{AnySchema, Dialect, siblings::Contexts};
+
+use crate::Checked;
+
+/// The invariants that a valid result says nothing about. Empty for other outcomes.
+pub(super) struct Unchecked(Vec<Invariant>);
+
+impl Unchecked {
+    fn new(
+        outcome: Outcome,
+        promise: Promise,
+        tests: impl Iterator<Item = (Invariant, u64)>,
+    ) -> Self {
+        let mut tests: Vec<_> = tests.collect();
+        // Transactions claim isolation levels, which the report lists by themselves.
+        if outcome != Outcome::Valid
+            || tests
+                .iter()
+                .any(|(invariant, _)| *invariant == Invariant::StrictSerializability)
+        {
+            tests.clear();
+        }
+        tests.retain(|(invariant, times)| *times == 0 && promise.includes(*invariant));
+        Self(tests.into_iter().map(|(invariant, _)| invariant).collect())
+    }
+
+    pub(super) fn of_history(judged: &dyn AnyJudged) -> Self {
+        Self::new(
+            judged.outcome(),
+            judged.promise(),
+            judged.exercised().into_iter(),
+        )
+    }
+
+    pub(super) fn of_runs(checked: &Checked) -> Self {
+        let shape = &checked.shape;
+        let of_store = shape
+            .store
+            .filter(|store| store.takes_transactions())
+            .map(|_| Model::Transactions);
+        let model = shape.program.as_ref().map_or(of_store, Dialect::model);
+        let tests = checked.tested().filter(|(invariant, _)| {
+            model.is_none_or(|model| model.invariants().contains(invariant))
+        });
+        Self::new(checked.outcome(), checked.promise(), tests)
+    }
+
+    pub(super) fn names(&self) -> Vec<&'static str> {
+        self.0.iter().map(|invariant| invariant.name()).collect()
+    }
+
+    /// The names in one line, if there are any.
+    pub(super) fn summary(&self) -> Option<String> {
+        let mut of_clocks = Invariant::OF_SIBLINGS
+            .into_iter()
+            .filter(|invariant| invariant.is_of_clocks());
+        let has_no_clocks = of_clocks.all(|invariant| self.0.contains(&invariant));
+        let listed = self
+            .0
+            .iter()
+            .filter(|invariant| !(has_no_clocks && invariant.is_of_clocks()));
+        let mut names: Vec<_> = listed.map(|invariant| invariant.name()).collect();
+        names.extend(has_no_clocks.then_some("all clock invariants"));
+        (!names.is_empty()).then(|| names.join(", "))
+    }
+
+    /// The end of the verdict's first line: empty, unless sibling preservation was not checked.
+    pub(super) fn headline(&self, remedy: Option<&str>) -> String {
+        if !self.0.contains(&Invariant::SiblingPreservation) {
+            return String::new();
+        }
+        let remedy = remedy.map(|remedy| format!(": {remedy}"));
+        format!(
+            "; sibling preservation was not checked{}",
+            remedy.unwrap_or_default()
+        )
+    }
+}
+
+/// Why sibling preservation was not checked of a store without contexts, or how to require it.
+pub(super) fn sibling_remedy(checked: &Checked) -> Option<&'static str> {
+    let AnySchema::Siblings(schema) = checked.shape.program.as_ref()?.words() else {
+        return None;
+    };
+    let arose = |situation: Situation| checked.tally.situations.count(situation.name()) > 0;
+    let has_siblings = arose(Situation::TwoSiblings) || arose(Situation::ManySiblings);
+    (schema.contexts() == Contexts::Absent).then_some(match schema.keeps_siblings() {
+        Some(false) => "the dialect says siblings = false",
+        None if !has_siblings && checked.shape.nodes == 1 => {
+            "require it with --nodes 3, and siblings = true in a dialect file"
+        }
+        None if !has_siblings => "require it with siblings = true in a dialect file",
+        _ if checked.shape.nodes == 1 => "it needs --nodes 3",
+        _ => "no two writes were known to be concurrent",
+    })
+}

@@ -1,0 +1,73 @@
+//! Programs whose verdict the harness itself could spoil: by its reads, its load or its probes.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+
+use crate::support::{Said, check_test_node, empty_folder, have};
+
+fn check(class: &str, options: &str) -> Said {
+    let folder = empty_folder(&format!("borderline-{class}"));
+    check_test_node(
+        &folder,
+        &format!("borderline.py {class}"),
+        &format!("{options} --leave-out all --shrink-for 0s"),
+    )
+}
+
+#[test]
+fn final_reads_do_not_repair_a_broadcast() {
+    if !have("python3") {
+        return;
+    }
+    let options = "--dialect broadcast --nodes 3 --faults partition --no-ladder --runs 16 --ops 20";
+    check("Broadcast", options).expect(1, &["no lost update"]);
+    check("Broadcast", &format!("{options} --time lockstep")).expect(1, &["no lost update"]);
+    check("BroadcastWithHeartbeats", options).expect(1, &["no lost update"]);
+    check("BroadcastWithSlowGossip", options).expect(0, &[]);
+}
+
+#[test]
+fn a_well_formed_response_identifies_the_dialect() {
+    if !have("python3") {
+        return;
+    }
+    check("ForgetsTransactions", "--nodes 1 --runs 2").expect(1, &["dialect txn-rw-register"]);
+    check("LateCounter", "--nodes 1 --runs 4").expect(0, &["dialect g-counter"]);
+}
+
+#[test]
+fn a_refusal_fits_on_one_screen() {
+    if !have("python3") {
+        return;
+    }
+    let said = check("Crashes", "").expect(4, &["no dialect", "ValueError"]);
+    let rows: usize = said
+        .stderr
+        .lines()
+        .map(|line| line.len().div_ceil(80))
+        .sum();
+    assert!(rows <= 24, "{}", said.stderr);
+}
+
+#[test]
+fn starved_clients_do_not_make_a_node_fail() {
+    if !have("python3") {
+        return;
+    }
+    let options = "--dialect lin-kv --nodes 2 --runs 1 --ops 600 --clients 150 --latency 50ms --time lockstep --faults none";
+    check("StarvesUnderLoad", options).expect(3, &["clients stopped early"]);
+}
+
+#[test]
+fn a_run_in_real_time_ends_once_it_is_violated() {
+    if !have("python3") {
+        return;
+    }
+    let said = check(
+        "ReusesClock",
+        "--dialect mv --nodes 2 --time real --runs 1 --faults none --ops 900",
+    );
+    let text = said
+        .expect(1, &["Reused version", "and 0 final reads"])
+        .unwrapped();
+    assert!(!text.contains("900 operations"), "{text}");
+}

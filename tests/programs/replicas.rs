@@ -1,0 +1,142 @@
+//! Stores whose writes carry no context, and keys with many siblings.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::{fs, path::PathBuf};
+
+use crate::support::{Said, check_test_node, empty_folder, have, sibcheck};
+
+const REPLICA: &str = include_str!("../../examples/dialects/replica.toml");
+const CLUSTER: &str = "--nodes 3 --time virtual --period 100ms --leave-out all --shrink-for 0s --no-ladder --faults reorder,partition,loss,duplicate,pause";
+const CONTEXTS: &str = r#"
+name = "contexts"
+clocks = "opaque"
+read = { request = { type = "mv_read", key = "${key}" }, values = "/values", value = "", context = "/context" }
+write = { request = { type = "mv_write", key = "${key}", value = "${value}", context = "${context}" } }
+"#;
+
+fn check(class: &str, dialect: &str, options: &str) -> (Said, PathBuf) {
+    let folder = empty_folder(&format!("replicas-{class}-{}", options.len()));
+    fs::write(folder.join("dialect.toml"), dialect).unwrap();
+    let options = format!("--dialect ./dialect.toml {options}");
+    (
+        check_test_node(&folder, &format!("replicas.py {class}"), &options),
+        folder,
+    )
+}
+
+#[test]
+fn correct_stores_pass_and_say_what_was_not_checked() {
+    if !have("python3") {
+        return;
+    }
+    for (class, is_observable) in [
+        ("State", true),
+        ("Operations", true),
+        ("StaleReads", true),
+        ("Quorum", false),
+        ("SharedFiles", false),
+    ] {
+        let (said, _) = check(class, REPLICA, &format!("{CLUSTER} --runs 8"));
+        let text = said
+            .expect(0, &["not checked", "all clock invariants"])
+            .unwrapped();
+        assert_eq!(text.contains("dominance"), !is_observable, "{text}");
+        assert_eq!(
+            text.contains("sibling preservation was not checked"),
+            !is_observable,
+            "{text}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "takes minutes: cargo test --release --test programs replicas::long -- --ignored --nocapture"]
+fn long_correct_stores_pass_a_thousand_runs() {
+    for class in ["State", "Operations", "Quorum"] {
+        let (said, _) = check(class, REPLICA, &format!("{CLUSTER} --runs 1000"));
+        print!("{}", said.expect(0, &["1,000 runs"]).stdout);
+    }
+}
+
+#[test]
+fn broken_stores_fail_and_so_do_their_saved_histories() {
+    if !have("python3") {
+        return;
+    }
+    let undeclared = REPLICA.replace("siblings = true", "");
+    for (class, dialect, invariant) in [
+        ("KeepsPeerValues", &*undeclared, "dominance"),
+        ("IgnoresDeletes", &undeclared, "no lost update"),
+        ("OneClockForAllKeys", &undeclared, "no lost update"),
+        ("OneWinner", REPLICA, "sibling preservation"),
+    ] {
+        let (said, folder) = check(class, dialect, &format!("{CLUSTER} --runs 200"));
+        said.expect(1, &[invariant]);
+        let saved = fs::read_dir(folder.join("sibcheck-results"))
+            .unwrap()
+            .next()
+            .unwrap()
+            .unwrap()
+            .path();
+        Said::by(&mut sibcheck(&saved, &["verify", "history.jsonl"])).expect(1, &[invariant]);
+        let plan = fs::read_to_string(saved.join("plan.json")).unwrap();
+        assert_eq!(plan.contains("\"siblings\": true"), dialect == REPLICA);
+    }
+}
+
+#[test]
+fn a_store_without_siblings_passes_as_a_register() {
+    if !have("python3") {
+        return;
+    }
+    let options = format!("{CLUSTER} --runs 8");
+    let detected = check_test_node(
+        &empty_folder("replicas-mv"),
+        "replicas.py OneWinner",
+        &options,
+    )
+    .expect(0, &["dialect mv"]);
+    let first = detected.stdout.lines().next().unwrap();
+    assert!(
+        first.contains("sibling preservation was not checked: require it with siblings = true"),
+        "{first}"
+    );
+    let (declared, _) = check("OneWinner", &REPLICA.replace("= true", "= false"), &options);
+    declared.expect(0, &["the dialect says siblings = false"]);
+    let (with_contexts, _) = check("OneWinner", &format!("siblings = false{CONTEXTS}"), "");
+    with_contexts.expect(2, &["has to keep siblings"]);
+}
+
+#[test]
+fn a_limit_on_siblings_must_not_be_silent() {
+    if !have("python3") {
+        return;
+    }
+    let options = "--runs 8 --leave-out all --shrink-for 0s --time lockstep";
+    check("SilentLimit", CONTEXTS, options)
+        .0
+        .expect(1, &["Dropped sibling"]);
+    check("RefusesAtLimit", CONTEXTS, options).0.expect(0, &[]);
+}
+
+#[test]
+fn values_are_not_mistaken_for_the_protocol() {
+    if !have("python3") {
+        return;
+    }
+    check(
+        "Contexts",
+        CONTEXTS,
+        "--runs 24 --ops 1000 --strict --time lockstep",
+    )
+    .0
+    .expect(0, &[]);
+    let (said, _) = check(
+        "WrapsValues",
+        CONTEXTS,
+        "--runs 1 --leave-out all --time lockstep",
+    );
+    said.expect(1, &[r#"mangled copy of "v1""#, r#"write "v1""#]);
+}
