@@ -1,8 +1,12 @@
 //! The invariants of a claim that had nothing to test, which a VALID verdict has to name.
 
-use sibcheck_checkers::{AnyJudged, Invariant, Outcome, Promise, Situation, calls::Model};
+use sibcheck_checkers::{AnyJudged, Invariant, Outcome, Promise};
+#[cfg(feature = "command-line")]
+use sibcheck_checkers::{Situation, calls::Model};
+#[cfg(feature = "command-line")]
 use sibcheck_simulator::workloads::{AnySchema, Dialect, siblings::Contexts};
 
+#[cfg(feature = "command-line")]
 use crate::Checked;
 
 /// The invariants that a valid result says nothing about. Empty for other outcomes.
@@ -35,6 +39,7 @@ impl Unchecked {
         )
     }
 
+    #[cfg(feature = "command-line")]
     pub(super) fn of_runs(checked: &Checked) -> Self {
         let shape = &checked.shape;
         let of_store = shape
@@ -48,6 +53,7 @@ impl Unchecked {
         Self::new(checked.outcome(), checked.promise(), tests)
     }
 
+    #[cfg(feature = "command-line")]
     pub(super) fn names(&self) -> Vec<&'static str> {
         self.0.iter().map(|invariant| invariant.name()).collect()
     }
@@ -81,6 +87,7 @@ impl Unchecked {
 }
 
 /// Why sibling preservation was not checked of a store without contexts, or how to require it.
+#[cfg(feature = "command-line")]
 pub(super) fn sibling_remedy(checked: &Checked) -> Option<&'static str> {
     let AnySchema::Siblings(schema) = checked.shape.program.as_ref()?.words() else {
         return None;
