@@ -32,8 +32,9 @@ const START_SAMPLES: usize = 2;
 /// If a nearly empty run takes longer than this, larger ones are not tried.
 const MAX_START_TIME: Duration = Duration::from_secs(3);
 
-/// The minimum time that is assumed for the operations of a group.
-const MIN_GROUP_TIME: Duration = Duration::from_millis(1);
+/// The minimum time that is assumed for the operations of a group. It is the difference of two measurements, which on a
+/// busy machine may be anything.
+const MIN_GROUP_TIME: Duration = Duration::from_millis(20);
 
 /// If more operations of a group than this get no response although there are no faults, clients contend with each
 /// other.
@@ -95,6 +96,9 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
     // Elections make the times vary by more than the operations take, so a large estimate is most likely noise.
     let groups = if shape.recovery.is_some() {
         groups.min(GROUPS[1])
+    } else if shape.period.is_none() && shape.time != Time::Real {
+        // Without timers a group is cheap, so the machine's load must not decide against it.
+        groups.max(GROUPS[1])
     } else {
         groups
     };
@@ -175,7 +179,8 @@ mod tests {
         assert_eq!(groups_of(100, 80), 1);
         assert_eq!(groups_of(100, 60), 3);
         assert_eq!(groups_of(100, 20), 10);
-        assert_eq!(groups_of(100, 0), 30);
+        assert_eq!(groups_of(100, 0), 10);
+        assert_eq!(groups_of(1_000, 50), 30);
         assert_eq!(groups_of(1_000, 1_100), 1);
     }
 }

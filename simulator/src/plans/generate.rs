@@ -8,7 +8,9 @@ use sibcheck_stores::Key;
 
 use crate::{
     choices::{Choices, narrow},
-    simulation::{Distribution, Fault, FaultKind, Latency, Link, Nanos, NetworkPlan, Purpose},
+    simulation::{
+        Distribution, Fault, FaultKind, FaultName, Latency, Link, Nanos, NetworkPlan, Purpose,
+    },
     workloads::{
         Act, Dialect, Schema, Values, Workload, calls::TransactionOptions, siblings, with_words,
         with_workload,
@@ -147,8 +149,10 @@ fn add_faults<W: Workload>(
     }
     let mut faults = faults::faults(shape, shape.nodes.max(1), length, choices);
     faults.extend(race);
+    // Nodes with a leader get a single run at the level of reordering.
+    let is_only_chance = shape.store.is_none() && shape.faults == [FaultName::Reorder];
     if shape.program.is_some()
-        && shape.recovery.is_none()
+        && (shape.recovery.is_none() || is_only_chance)
         && shape.conditions.latency.is_none()
         && faults.iter().any(|fault| fault.what == FaultKind::Reorder)
     {
