@@ -17,3 +17,8 @@ mod as_of_1205d08;
 #[rustfmt::skip]
 #[path = "released/as_of_0ceaf82.rs"]
 mod as_of_0ceaf82;
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[rustfmt::skip]
+#[path = "released/as_of_b63fba9.rs"]
+mod as_of_b63fba9;

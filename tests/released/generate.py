@@ -1,4 +1,4 @@
-"""Writes a Rust file that uses the whole public API of a release, so that it stops compiling when that API breaks.
+"""Writes a Rust file that uses the documented API of a release, so that it stops compiling when that API breaks.
 
 In a clean checkout of the release, on Linux and x86-64:
 
@@ -6,7 +6,7 @@ In a clean checkout of the release, on Linux and x86-64:
         cargo doc --no-deps --lib --workspace
     python3 tests/released/generate.py target/doc COMMIT > tests/released/as_of_COMMIT.rs
 
-The output imports every public path, calls every function and method with its signature, matches every enum, builds
+The output imports every documented path, calls every function and method with its signature, matches every enum, builds
 every struct whose fields are all public, reads the public fields of the others, implements every trait with only its
 required items, and requires the trait implementations of types without parameters. The lengths of constant arrays are
 left open, since lists such as those of faults and formats grow. What cannot be written outside the crates is listed on
@@ -19,9 +19,12 @@ import sys
 from collections import defaultdict, deque
 from pathlib import Path
 
-CRATES = ["sibcheck", "sibcheck_checkers", "sibcheck_simulator", "sibcheck_oracles", "sibcheck_ptrace"]
+CRATES = ["sibcheck", "sibcheck_checkers", "sibcheck_clocks"]
+# Hidden items that the manual or the examples use.
+USED = {f"sibcheck::{path}" for path in """campaign::Campaign campaign::Failure campaign::run_and_judge campaign::shrink_failure
+    interrupt::Interrupt nodes::Serves plans::Shape stores::faulty::Flaw workloads::Registers workloads::Siblings""".split()}
 # Crates whose items count only where one of the above re-exports them.
-INTERNAL = [f"sibcheck_{name}" for name in "base built_in campaign checkers_core clocks demo process programs reports server stores".split()]
+INTERNAL = [f"sibcheck_{name}" for name in "base built_in campaign checkers_core demo oracles process programs ptrace reports server simulator stores".split()]
 PRELUDE = set(
     "AsRef Box Clone Copy Default DoubleEndedIterator Eq ExactSizeIterator Extend Fn FnMut FnOnce From FromIterator Into "
     "IntoIterator Iterator Option Ord PartialEq PartialOrd Send Sized String Sync TryFrom Vec".split()
@@ -51,6 +54,10 @@ def tagged(value):
     return (value, None) if isinstance(value, str) else next(iter(value.items()))
 
 
+def is_hidden(item):
+    return "doc(hidden)" in str(item["attrs"])
+
+
 def angled(parts):
     return f"<{', '.join(parts)}>" if parts else ""
 
@@ -67,16 +74,20 @@ class Api:
             if summary["crate_id"] == 0
         }
         # The paths of each module's members, and the shortest path of each item.
-        self.members, self.path = defaultdict(list), {}
-        queue = deque((crate, (crate, self.docs[crate]["root"])) for crate in CRATES)
-        while queue:
-            path, module = queue.popleft()
-            for name, key in sorted(self.children(module), key=lambda child: child[0]):
-                self.members[path].append(name)
-                if key:
-                    self.path.setdefault(key, f"{path}::{name}")
-                    if "module" in self.item(key)["inner"]:
-                        queue.append((f"{path}::{name}", key))
+        self.members, self.path, self.promised = defaultdict(list), {}, set()
+        # Hidden items are not promised, but signatures need their paths.
+        for with_hidden in (False, True):
+            queue = deque((crate, (crate, self.docs[crate]["root"])) for crate in CRATES)
+            while queue:
+                path, module = queue.popleft()
+                for name, key in sorted(self.children(module, with_hidden), key=lambda child: child[0]):
+                    if not with_hidden or f"{path}::{name}" in USED:
+                        self.members[path].append(name)
+                        self.promised.add(key)
+                    if key:
+                        self.path.setdefault(key, f"{path}::{name}")
+                        if "module" in self.item(key)["inner"]:
+                            queue.append((f"{path}::{name}", key))
 
     def item(self, key):
         return self.docs[key[0]]["index"][str(key[1])]
@@ -90,16 +101,19 @@ class Api:
         key = summary and self.definitions.get((tuple(summary["path"]), summary["kind"]))
         return key if key and str(key[1]) in self.docs[key[0]]["index"] else None
 
-    def children(self, key):
+    def children(self, key, with_hidden):
         """Yields the names in a module or enum with their items, following re-exports."""
         crate, (_, inner) = key[0], tagged(self.item(key)["inner"])
         for id in inner.get("items", inner.get("variants")):
             item = self.item((crate, id))
             kind, use = tagged(item["inner"])
+            target = kind == "use" and self.resolve(crate, use["id"])
+            if not with_hidden and (is_hidden(item) or target and is_hidden(self.item(target))):
+                continue
             if kind == "use" and use["is_glob"]:
-                yield from self.children(self.resolve(crate, use["id"]))
+                yield from self.children(target, with_hidden)
             elif kind == "use" and use["name"] != "_":
-                yield use["name"], self.resolve(crate, use["id"])
+                yield use["name"], target
             elif kind not in ("use", "impl") and not (kind == "module" and use["is_stripped"]):
                 yield item["name"], (crate, id)
 
@@ -351,7 +365,7 @@ class Writer:
         return self.function(syntax, "matches", [enum["generics"]], f"(v: {type})", body)
 
     def members(self, syntax, prefix, ids, generics):
-        for item in map(self.member, ids):
+        for item in filter(lambda item: not is_hidden(item), map(self.member, ids)):
             kind, inner = tagged(item["inner"])
             if kind == "function":
                 self.add(item["name"], self.call, syntax, prefix + item["name"], item, generics)
@@ -436,7 +450,7 @@ def main(folder, commit):
     for module, names in sorted(api.members.items()):
         print(f"use {module}::{{{', '.join(f'{name} as _' for name in dict.fromkeys(names))}}};")
     for key, path in sorted(api.path.items(), key=lambda entry: entry[1]):
-        if lines := Writer(api, key).uses():
+        if key in api.promised and (lines := Writer(api, key).uses()):
             print(f"\n// {path}\nconst _: () = {{")
             print("".join(f"    {line}\n" for line in lines) + "};")
 
