@@ -1,73 +1,92 @@
 #!/usr/bin/env python3
-"""Measures how long it takes to find each planted bug, and prints a Markdown table.
+"""Measures what `fuzz` says of each correct store and planted bug, and prints a Markdown table.
 
-    python3 examples/detection.py target/release/sibcheck [SEEDS [CHECK_SEEDS [BUG...]]]
+    python3 examples/detection.py target/release/sibcheck [SEEDS [CHECK_SEEDS [STORE...]]]
 
-`fuzz` runs from SEEDS seeds (default 5): in process, and blind, with the store served as a program of which only the
-number of nodes is given. A blind `check` runs from CHECK_SEEDS seeds (default 1). Figures are medians. Seconds include
-probing, but not shrinking.
+Each store is served as a program, and searched for a minute on one core: once with only its number of nodes, and once with
+the profile of its correct store. That is the one of `init`, with the store's claim and, where nodes can join, replaced disks
+declared. Cells are medians over SEEDS seeds (default 1), or the worst result for a correct store. Seconds include probing,
+but not shrinking. CHECK_SEEDS (default 0) adds a column for a default `check` without a profile.
 """
 
 import json
-import math
+import os
 import re
+import shlex
 import statistics
 import subprocess
 import sys
 import tempfile
-import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
+
+QUORUMS = "3-1-1 3-1-2 3-2-1 3-1-3 3-3-1 3-2-2-sloppy 3-2-2-blocking 3-2-2-sloppy-blocking 3-2-2-background 3-2-2-swim"
+CORRECT = ["versioned", "dotted", "dynamo", *(f"dynamo:{name}" for name in QUORUMS.split()), "raft", "raft:log", "raft:lease"]
+VERDICTS = ["VIOLATED", "FAILED", "conditional", "UNKNOWN", "VALID"]
 
 sibcheck, *rest = sys.argv[1:]
-seeds, check_seeds = map(int, (rest + ["5", "1"][len(rest) :])[:2])
+seeds, check_seeds = map(int, (rest + ["1", "0"][len(rest) :])[:2])
+scratch = tempfile.TemporaryDirectory()
 
 
-def search(words, seed, limit=600):
-    """The runs and seconds until a violation, or infinity; and the number of nodes. Blind, only the seconds."""
-    with tempfile.TemporaryDirectory() as results:
-        options = ["--seed", str(seed), "--shrink-for", "0s", "--results", results, "--format", "json"]
-        start, seconds = time.monotonic(), math.inf
-        with open(f"{results}/report.json", "w+") as out:
-            with subprocess.Popen([sibcheck, *words, *options], stdout=out, stderr=subprocess.PIPE, text=True) as run:
-                timer = threading.Timer(limit, run.terminate)
-                timer.daemon = True
-                timer.start()
-                for line in run.stderr:
-                    if "VIOLATED" in line:
-                        seconds = min(seconds, time.monotonic() - start)
-                timer.cancel()
-            if "--store" not in words:
-                return math.nan, seconds, math.nan
-            out.seek(0)
-            last = json.load(out)["stores"][-1]
-    runs = last["violation"]["seed"] - seed + 1 if seconds < math.inf and last.get("violation") else math.inf
-    return runs, seconds, last["nodes"]
+def output(*words):
+    return subprocess.run([sibcheck, *words], capture_output=True, text=True).stdout
 
 
-def medians(words, count):
-    results = [search(words, 1 + 100_000 * at) for at in range(count)]
-    return [statistics.median_low(column) for column in zip(*results)] or [math.nan] * 3
+def served(store):
+    return ["--bin", shlex.join([sibcheck, "node", "--store", store])]
 
 
-def blind_seconds(program):
-    """The median time of `fuzz`. A search ends once it is slower than most others, since it can no longer be the median."""
-    times = [math.inf] * seeds
-    for at in range(seeds):
-        limit = math.ceil(min(60, statistics.median_low(times)))
-        times[at] = search(["fuzz", *program, "--first", "--for", "60s"], 1 + 100_000 * at, limit)[1]
-    return statistics.median_low(times)
+def options(seed):
+    return ["--seed", str(seed), "--jobs", "1", "--shrink-for", "0s", "--results", tempfile.mkdtemp(dir=scratch.name)]
 
 
-def cell(figure, digits):
-    return "not found" if figure == math.inf else f"{figure:,.{digits}f}"
+def in_process(store, runs):
+    report = output("fuzz", "--store", store, "--first", "--runs", str(runs), "--format", "json", *options(1))
+    return json.loads(report)["stores"][-1]
 
 
-listed = subprocess.run([sibcheck, "stores"], capture_output=True, text=True, check=True).stdout
-print("| bug | runs in process | seconds | blind `fuzz`: seconds | blind `check`: seconds |")
-print("| --- | --- | --- | --- | --- |")
-for bug in rest[2:] or dict.fromkeys(re.findall(r"faulty:([a-z][a-z-]+)", listed)):
-    store, limit = f"faulty:{bug}", ["--first", "--for", "60s"]
-    runs, seconds, nodes = medians(["fuzz", "--store", store, *limit], seeds)
-    program = ["--bin", f"{sibcheck} node --store {store}", "--nodes", str(nodes)]
-    blind = [blind_seconds(program), medians(["check", *program], check_seeds)[1]]
-    print(f"| `{bug}` | {cell(runs, 0)} | {cell(seconds, 2)} | {cell(blind[0], 0)} | {cell(blind[1], 0)} |", flush=True)
+def profile(store):
+    path, known = f"{scratch.name}/{store}.toml", in_process(store, 1)
+    disks = ["--replace-disks"] * store.startswith(("dynamo", "raft"))
+    output("init", *served(store), "--nodes", str(known["nodes"]), "--claim", known["claim"], *disks, "--profile", path)
+    return path
+
+
+def search(words, seed):
+    """The position of the verdict in VERDICTS, and the seconds until it was announced."""
+    start, seconds = time.monotonic(), {}
+    with subprocess.Popen([sibcheck, *words, *options(seed)], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as run:
+        for line in run.stderr:
+            if found := re.match("program: (VIOLATED|conditional)", line):
+                seconds.setdefault(found[1], time.monotonic() - start)
+    verdict = {0: "VALID", 1: "VIOLATED", 3: "conditional" if seconds else "UNKNOWN", 4: "FAILED"}[run.returncode]
+    return VERDICTS.index(verdict), seconds.get(verdict, 0)
+
+
+def row(store):
+    is_bug = store in bases
+    known = in_process(store, 5000 if is_bug else 1)
+
+    def cell(words, count):
+        results = [search([*words, *served(store)], 1 + 100_000 * at) for at in range(count)]
+        verdict, seconds = statistics.median_low(results) if is_bug else min(results)
+        return VERDICTS[verdict] + (f", {max(seconds, 1):.0f} s" if seconds else "")
+
+    fuzz, bare = ["fuzz", "--first", "--for", "60s"], ["--no-profile", "--nodes", str(known["nodes"])]
+    # Some bugs change a variant that promises less than their store's default.
+    weaker = ["--claim", "eventual"] * (known["claim"] == "eventual")
+    cells = [f"`{store}`", str(known["violation"]["seed"]) if known["violation"] else "", cell(fuzz + bare, seeds)]
+    cells.append(cell([*fuzz, "--profile", profiles[bases.get(store, store)], *weaker], seeds))
+    return cells + ([cell(["check", *bare], check_seeds)] if check_seeds else [])
+
+
+bases = dict(re.findall(r"(faulty:[a-z-]+) +([a-z]+):", output("stores")))
+stores = [f"faulty:{name}" if f"faulty:{name}" in bases else name for name in rest[2:]] or [*CORRECT, *bases]
+header = ["store", "runs in process", "without a profile", "with a profile"] + ["`check`"] * (check_seeds > 0)
+print("|", " | ".join(header), "|\n|" + " --- |" * len(header))
+with scratch, ThreadPoolExecutor(os.cpu_count()) as pool:
+    correct = list(dict.fromkeys(bases.get(store, store) for store in stores))
+    profiles = dict(zip(correct, pool.map(profile, correct)))
+    for cells in pool.map(row, stores):
+        print("|", " | ".join(cells), "|", flush=True)

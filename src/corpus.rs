@@ -19,15 +19,14 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_base::files;
-use sibcheck_campaign::{CheckedRun, RunError, Subject};
+use sibcheck_campaign::{Observed, RunError, Subject};
 use sibcheck_checkers::{
     Anomaly, AnyJudged, Claim, History, Invariant, Object, Outcome,
     format::{AnyHistory, FormatError, read_recorded},
-    history::{Header, OpId, Status},
+    history::Header,
     import::{self, ImportError},
     outside,
     sorting::Order,
-    verdict::{Reason, Unknown},
 };
 use sibcheck_programs::{
     driver::{NodeFailure, Program},
@@ -36,10 +35,9 @@ use sibcheck_programs::{
 use sibcheck_reports::cases::{CaseFile, Judged, Kind};
 use sibcheck_server::{Server, serve};
 use sibcheck_simulator::{
-    plans::{InvariantName, Plan, PlanError, PlanFile},
+    plans::{InvariantName, PlanError, PlanFile},
     protocol::Case,
 };
-use sibcheck_stores::Store;
 
 use crate::fuzzing::TARGETS;
 
@@ -59,7 +57,8 @@ pub const LOG_EXTENSION: &str = "stderr";
 pub const PROGRAMS_FILE: &str = "programs.toml";
 
 /// Files in the corpus that are not cases.
-const FOR_PEOPLE: [&str; 5] = [
+const FOR_PEOPLE: [&str; 6] = [
+    crate::profile::FILE_NAME,
     "README.md",
     VERDICT_FILE,
     TRACE_FILE,
@@ -198,8 +197,8 @@ fn kind(path: &Path) -> Option<Kind> {
     }
 }
 
-/// Changes a plan and the program that is about to run it.
-type Adapt<'a> = &'a dyn Fn(&mut Plan, &mut Program);
+/// Returns the program for a plan, if there is one, and may adapt the plan to it.
+type ProgramFor<'a> = &'a dyn Fn(&mut PlanFile) -> Option<Program>;
 
 impl Saved {
     /// Judges the file; a plan that was made for a program is run on `program`.
@@ -209,22 +208,18 @@ impl Saved {
     /// When the file cannot be read or does not match its kind, or when a program is needed and is missing or
     /// fails.
     pub fn judge(&self, program: Option<&Program>) -> Result<Judged, CorpusError> {
-        self.judge_adapted(program, &|_, _| ())
+        self.judge_on(&|_| program.cloned())
     }
 
-    /// Like [`Saved::judge`], but a plan for a program and that program pass through `adapt` first.
-    pub(crate) fn judge_adapted(
-        &self,
-        program: Option<&Program>,
-        adapt: Adapt<'_>,
-    ) -> Result<Judged, CorpusError> {
+    /// Like [`Saved::judge`], with a program that depends on the plan.
+    pub(crate) fn judge_on(&self, program: ProgramFor<'_>) -> Result<Judged, CorpusError> {
         match self.kind {
             Kind::Plan => {
                 let text = self.text(files::Kind::Plan)?;
                 if !text.contains("\"sibcheck_plan\"") && is_history(&self.path) {
                     return self.judge_history();
                 }
-                self.judge_plan(&text, program, adapt)
+                self.judge_plan(&text, program)
             }
             Kind::History => self.judge_history(),
             Kind::Conformance => self.judge_case(&self.text(files::Kind::Case)?),
@@ -260,16 +255,31 @@ impl Saved {
         crate::text_file::read_text(&self.path, kind).map_err(|error| self.unreadable(error))
     }
 
-    fn judge_plan(
-        &self,
-        text: &str,
-        program: Option<&Program>,
-        adapt: Adapt<'_>,
-    ) -> Result<Judged, CorpusError> {
-        let PlanFile { plan, store, .. } =
-            PlanFile::read(text).map_err(|error| self.malformed(&error))?;
-        let (run, trace) = self.run(&plan, store, program, adapt)?;
-        let told = run.told;
+    fn judge_plan(&self, text: &str, program: ProgramFor<'_>) -> Result<Judged, CorpusError> {
+        let mut file = PlanFile::read(text).map_err(|error| self.malformed(&error))?;
+        let observed = self.run(&mut file, program)?;
+        let (is_violation, PlanFile { plan, setup, .. }) = (observed.is_violation(), file);
+        let assumed = setup
+            .assumes
+            .first()
+            .filter(|_| observed.is_finding() && plan.expect.is_none());
+        let (told, trace) = (Arc::clone(&observed.judged.told), observed.trace);
+        if let Some(guarantee) = assumed {
+            return Ok(Judged {
+                found: format!("fails only under {guarantee}, which no profile declares"),
+                outcome: Outcome::Unknown,
+                as_expected: false,
+                trace,
+                ..compare(None, &told)
+            });
+        }
+        // A violation counts for more than a later failure of the node.
+        if let Some(failure) = observed.failure.filter(|_| !is_violation) {
+            return Err(CorpusError::Node {
+                path: self.path.clone(),
+                failure,
+            });
+        }
         let judged = match &plan.expect {
             Some(expect) => {
                 let invariants: Vec<_> = expect.invariants.iter().map(|name| name.0).collect();
@@ -282,57 +292,47 @@ impl Saved {
             .expect
             .is_none_or(|expect| expect.verdict == Outcome::Valid);
         Ok(match plan.violated {
-            Some(InvariantName(violated)) if expects_valid && holds(violated, &*told) => Judged {
-                found: format!("no violation; {violated} was tested"),
-                outcome: Outcome::Valid,
-                as_expected: true,
-                ..judged
-            },
+            Some(InvariantName(violated))
+                if expects_valid && observed.judged.has_tested(violated) =>
+            {
+                Judged {
+                    found: format!("no violation; {violated} was tested"),
+                    outcome: Outcome::Valid,
+                    as_expected: true,
+                    ..judged
+                }
+            }
             _ => judged,
         })
     }
 
     /// Runs a plan. What violated something comes with its trace.
-    fn run(
-        &self,
-        plan: &Plan,
-        store: Option<Store>,
-        program: Option<&Program>,
-        adapt: Adapt<'_>,
-    ) -> Result<(CheckedRun, String), CorpusError> {
-        let failed = |error| CorpusError::Run {
+    fn run(&self, file: &mut PlanFile, program: ProgramFor<'_>) -> Result<Observed, CorpusError> {
+        if file.setup.test.is_some() {
+            return Err(self.malformed(
+                &"this plan was made for the nodes of a Rust test: run it with Check::replay",
+            ));
+        }
+        let in_process = file.store.is_some_and(|store| store.dialect().is_some());
+        let observed = if let Some(dialect) = file.plan.program.clone().filter(|_| !in_process) {
+            let program = program(file).ok_or_else(|| {
+                self.malformed(&format_args!(
+                    "this plan was made for a program that speaks {dialect}: name it with --bin or --program, or its folder in the list of --programs"
+                ))
+            })?;
+            let subject = ProgramUnderTest::for_replay(program, file)
+                .map_err(|error| self.malformed(&error))?;
+            subject.run(&file.plan, Purpose::Search)
+        } else {
+            let store = file
+                .store
+                .ok_or_else(|| self.malformed(&PlanError::Subject))?;
+            store.run(&file.plan, Purpose::Search)
+        };
+        observed.map_err(|error| CorpusError::Run {
             path: self.path.clone(),
             error,
-        };
-        let in_process = store.is_some_and(|store| store.dialect().is_some());
-        let Some(dialect) = plan.program.as_ref().filter(|_| !in_process) else {
-            let Some(store) = store else {
-                return Err(self.malformed(&PlanError::Subject));
-            };
-            let observed = store.run(plan, Purpose::Search).map_err(failed)?;
-            return Ok((observed.judged, observed.trace));
-        };
-        let Some(program) = program else {
-            let what = format!(
-                "this plan was made for a program that speaks {dialect}: name it with --bin, or its folder in the list of --programs"
-            );
-            return Err(self.malformed(&what));
-        };
-        let (mut program, mut plan) = (program.for_plan(dialect.clone(), plan), plan.clone());
-        adapt(&mut plan, &mut program);
-        let observed = ProgramUnderTest::new(program)
-            .run(&plan, Purpose::Search)
-            .map_err(failed)?;
-        match observed.failure {
-            // A violation counts for more than a later failure of the node.
-            Some(failure) if observed.judged.told.outcome() != Outcome::Violated => {
-                Err(CorpusError::Node {
-                    path: self.path.clone(),
-                    failure,
-                })
-            }
-            _ => Ok((observed.judged, observed.trace)),
-        }
+        })
     }
 
     fn judge_history(&self) -> Result<Judged, CorpusError> {
@@ -425,23 +425,6 @@ impl Saved {
 /// The claim by which a history is judged: the one in its header, or `eventual`.
 pub fn claim_of(header: &Header) -> Claim {
     header.claim.unwrap_or(Claim::Eventual)
-}
-
-/// Whether a run tested an invariant and found no violation, and lacks nothing but more operations for
-/// a verdict. All requests must have succeeded: a store that refuses some may hide the bug.
-fn holds(invariant: Invariant, judged: &dyn AnyJudged) -> bool {
-    let tested = |(each, times): (Invariant, u64)| each == invariant && times > 0;
-    let lacks_operations = |unknown: &Unknown| {
-        matches!(
-            unknown.reason,
-            Reason::NothingTested | Reason::NotExercised { .. }
-        )
-    };
-    let mut operations = OpId::all(judged.operations()).map(|op| judged.operation(op));
-    judged.outcome() == Outcome::Unknown
-        && judged.exercised().into_iter().any(tested)
-        && judged.unknown().iter().all(lacks_operations)
-        && operations.all(|operation| operation.status == Status::Ok)
 }
 
 fn compare(expected: Option<(Outcome, &[Invariant])>, judged: &Arc<dyn AnyJudged>) -> Judged {

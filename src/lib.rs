@@ -30,9 +30,13 @@ pub mod corpus;
 #[cfg(feature = "command-line")]
 #[doc(hidden)]
 pub mod fuzzing;
+#[cfg(feature = "command-line")]
+mod profile;
 #[cfg(test)]
 #[path = "../tests/support/property_tests.rs"]
 mod property_tests;
+#[cfg(feature = "programs")]
+mod settings;
 pub mod testing;
 #[cfg(feature = "programs")]
 mod text_file;

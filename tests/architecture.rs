@@ -221,7 +221,18 @@ const LAYERS: [(&str, &[&str]); 3] = [
         "programs/src",
         &["services", "driver", "program_under_test"],
     ),
-    ("src", &["workloads", "testing", "fuzzing", "corpus", "cli"]),
+    (
+        "src",
+        &[
+            "workloads",
+            "settings",
+            "profile",
+            "testing",
+            "fuzzing",
+            "corpus",
+            "cli",
+        ],
+    ),
 ];
 
 #[test]

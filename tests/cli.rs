@@ -439,8 +439,8 @@ fn bad_files_are_told_with_their_place() {
         ),
         (
             "plan.json",
-            "{\"sibcheck_plan\": 5}".to_owned(),
-            "version 5",
+            "{\"sibcheck_plan\": 6}".to_owned(),
+            "version 6",
         ),
         (
             "cut.json",

@@ -4,7 +4,7 @@
 
 use sibcheck::{
     stores::raft::Raft,
-    testing::{Check, Replica, Value},
+    testing::{Check, Level, ProblemKind, Replica, Value},
     workloads::Dialect,
 };
 use sibcheck_checkers::{Claim, Outcome};
@@ -40,6 +40,77 @@ fn a_correct_type_holds_and_one_for_other_uses_is_caught_with_a_proof() {
     assert!(
         text.contains("cargo test testing::a_correct_type"),
         "{text}"
+    );
+}
+
+#[test]
+fn a_shrunk_plan_fails_again_and_passes_on_a_correct_type() {
+    let problem = Check::new()
+        .seed(700)
+        .replicas::<RegisterMap>()
+        .unwrap_err();
+    assert!(problem.seed() >= Some(700));
+    let replay = Check::new().replay(problem.plan().unwrap());
+    let again = replay.replicas::<RegisterMap>().unwrap_err();
+    assert_eq!(
+        (again.kind(), again.plan()),
+        (ProblemKind::Violation, problem.plan())
+    );
+    assert!(replay.replicas::<DottedMap>().unwrap().operations < 5);
+    assert_eq!(
+        replay.registers::<Raft>().unwrap_err().kind(),
+        ProblemKind::Inconclusive
+    );
+}
+
+#[test]
+fn a_history_is_held_to_an_isolation_level() {
+    let write_skew = b"{:process 0 :type :invoke :f :txn :value [[:r 1 nil] [:append 2 1]]}
+{:process 1 :type :invoke :f :txn :value [[:r 2 nil] [:append 1 1]]}
+{:process 0 :type :ok :f :txn :value [[:r 1 []] [:append 2 1]]}
+{:process 1 :type :ok :f :txn :value [[:r 2 []] [:append 1 1]]}
+{:process 2 :type :invoke :f :txn :value [[:r 1 nil] [:r 2 nil]]}
+{:process 2 :type :ok :f :txn :value [[:r 1 [1]] [:r 2 [1]]]}";
+    let check = |level: &str| Check::new().isolation(level.parse::<Level>().unwrap());
+    check("snapshot-isolation").history(write_skew).unwrap();
+    assert_eq!(
+        check("serializable")
+            .history(write_skew)
+            .unwrap_err()
+            .kind(),
+        ProblemKind::Violation
+    );
+    assert_eq!(
+        check("serializable")
+            .replicas::<DottedMap>()
+            .unwrap_err()
+            .kind(),
+        ProblemKind::Inconclusive
+    );
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_program_is_held_to_an_isolation_level_and_may_fail() {
+    let node = [env!("CARGO_BIN_EXE_sibcheck"), "node", "--store", "raft"];
+    let dialect: Dialect = "store-2pc-snapshots".parse().unwrap();
+    let check = Check::new().runs(8);
+    check.program(node, dialect.clone()).unwrap();
+    let problem = check
+        .isolation(Level::STRICT_SERIALIZABLE)
+        .program(node, dialect.clone())
+        .unwrap_err();
+    let again = Check::new()
+        .replay(problem.plan().unwrap())
+        .program(node, dialect)
+        .unwrap_err();
+    assert_eq!(again.kind(), ProblemKind::Violation);
+    assert_eq!(
+        Check::new()
+            .program(["false"], Dialect::Vc)
+            .unwrap_err()
+            .kind(),
+        ProblemKind::NodeFailure
     );
 }
 

@@ -73,7 +73,7 @@ fn a_write_skew_is_shrunk_saved_drawn_and_replayed() {
         .path();
     let read = |file: &str| fs::read_to_string(saved.join(file)).unwrap();
     let plan: Json = serde_json::from_str(&read("plan.json")).unwrap();
-    assert_eq!(plan["sibcheck_plan"], 3);
+    assert_eq!(plan["sibcheck_plan"], 5);
     assert_eq!(plan["keys"].as_array().unwrap().len(), 2);
     for client in 0..2 {
         assert_eq!(
@@ -102,7 +102,7 @@ fn a_write_skew_is_shrunk_saved_drawn_and_replayed() {
         ],
     );
     for (from, to, error) in [
-        ("\"sibcheck_plan\": 3", "\"sibcheck_plan\": 2", "version 3"),
+        ("\"simulated\"", "\"namespaces\"", "setup.network"),
         ("\"append\",", "\"w\",", "no words for it"),
     ] {
         fs::write(

@@ -6,6 +6,8 @@
 //! and produce histories of any size whose verdict is known.
 //!
 //! No checker uses this crate. Tests, fuzz targets, benchmarks and `sibcheck generate` do.
+//!
+//! This crate is internal: users depend on `sibcheck`.
 
 #![forbid(unsafe_code)]
 

@@ -18,6 +18,7 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
         return Vec::new();
     }
     let mut caveats = Vec::from_iter(few_runs(checked));
+    caveats.extend(checked.basis.warnings.iter().cloned());
     if checked
         .program
         .as_ref()

@@ -22,7 +22,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use crate::exit::Exit;
+use crate::{Basis, exit::Exit};
 
 /// The version of the JSON reports' schema.
 pub const SCHEMA_VERSION: u32 = 2;
@@ -99,6 +99,8 @@ pub struct Checked {
     pub asked: Vec<FaultName>,
     /// What the program may cost.
     pub limits: Limits,
+    /// What the result rests on.
+    pub basis: Basis,
 }
 
 impl Checked {
@@ -164,13 +166,20 @@ impl Checked {
     pub fn failed(&self) -> bool {
         let node_failed = self.proof.as_ref().is_some_and(Proof::is_of_a_failure);
         let program = self.program.as_ref();
-        node_failed || program.is_some_and(|program| program.refused.is_some())
+        node_failed && !self.basis.is_conditional()
+            || program.is_some_and(|program| program.refused.is_some())
     }
 
-    /// The verdict on the whole check. A violation always counts. If something that was requested was not
+    /// The verdict on the whole check. A violation counts unless it is conditional. If something that was requested was not
     /// exercised, the outcome is never valid.
     pub fn outcome(&self) -> Outcome {
-        let outcome = self.tally.outcome();
+        let outcome = match (&self.proof, self.tally.outcome()) {
+            _ if self.basis.is_conditional() => Outcome::Unknown,
+            (Some(proof), _) if !proof.is_of_a_failure() => Outcome::Violated,
+            // That violation has a result of its own.
+            (Some(_), Outcome::Violated) => Outcome::Unknown,
+            (_, outcome) => outcome,
+        };
         if outcome == Outcome::Valid && !self.untested().is_empty() {
             return Outcome::Unknown;
         }
@@ -258,6 +267,7 @@ impl Checked {
             Exit::Violation
         };
         let failed = match &self.proof {
+            Some(_) if self.basis.is_conditional() => Exit::Inconclusive,
             Some(proof) if proof.lacks_a_service() => Exit::Usage,
             Some(proof) if proof.is_of_a_failure() => Exit::Node,
             _ if self.failed() => Exit::Machine,
@@ -362,16 +372,27 @@ impl Proof {
     }
 
     /// The command that runs the shrunk plan again, if it was saved.
-    pub(super) fn replay_command(&self, program: Option<&ProgramFigures>) -> Option<String> {
-        let plan = self.saved.as_ref().ok()?.join("plan.json");
-        let bin = program.map_or_else(String::new, |program| {
+    pub(super) fn replay_command(&self, checked: &Checked) -> Option<String> {
+        let bin = checked.program.as_ref().map(|program| {
             let bin = shell_words::quote(&program.command_line);
             format!(" --bin {bin}{}", program.names_flag)
         });
-        let plan = plan.to_string_lossy();
+        self.command_on_plan(
+            "replay",
+            &checked.basis.profile.clone().or(bin).unwrap_or_default(),
+        )
+    }
+
+    /// The command that keeps the shrunk plan as a regression test of a profile's program.
+    pub(super) fn keep_command(&self, checked: &Checked) -> Option<String> {
+        self.command_on_plan("keep", checked.basis.profile.as_ref()?)
+    }
+
+    fn command_on_plan(&self, command: &str, flags: &str) -> Option<String> {
+        let plan = self.saved.as_ref().ok()?.join("plan.json");
         Some(format!(
-            "sibcheck replay{bin} {}",
-            shell_words::quote(&plan)
+            "sibcheck {command}{flags} {}",
+            shell_words::quote(&plan.to_string_lossy())
         ))
     }
 

@@ -194,7 +194,7 @@ pub(super) fn store(checked: &Checked, report: &Report) -> Json {
     let of = |failure: bool| {
         let found = checked.proof.as_ref();
         found
-            .filter(|found| found.is_of_a_failure() == failure)
+            .filter(|found| found.is_of_a_failure() == failure && !checked.basis.is_conditional())
             .map(proof)
     };
     json!({
@@ -232,7 +232,20 @@ pub(super) fn store(checked: &Checked, report: &Report) -> Json {
         "program": checked.program.as_ref().map(|figures| program(figures, checked)),
         "violation": of(false),
         "failure": of(true),
+        "conditional": conditional(checked),
     })
+}
+
+/// A finding that needs undeclared promises, with those.
+fn conditional(checked: &Checked) -> Option<Json> {
+    let mut object = proof(
+        checked
+            .proof
+            .as_ref()
+            .filter(|_| checked.basis.is_conditional())?,
+    );
+    object["conditions"] = json!(checked.basis.conditions);
+    Some(object)
 }
 
 /// What became of the messages of all runs.

@@ -212,6 +212,14 @@ fn check(checked: &Checked, report: &Report) -> TestSuite {
             suite.add_property(property("failed again", &told));
         }
     }
+    if checked.basis.is_conditional() {
+        let item = crate::summary::check(checked, report);
+        suite.add_test_case(open(
+            "undeclared promise",
+            &format!("{}\n{}", item.line, item.details),
+        ));
+        return suite;
+    }
     let found = proof.map(|proof| proof.judged.told.violations());
     suite.add_test_cases(invariants(
         checked.promise(),

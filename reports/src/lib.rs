@@ -2,12 +2,16 @@
 //!
 //! Commands return their results as values, and [`FORMATS`] has the formats in which these are written. The
 //! formats only render and decide nothing.
+//!
+//! This crate is internal: users depend on `sibcheck`.
 
 #![cfg_attr(
     not(feature = "command-line"),
     allow(dead_code, reason = "the command line uses the rest")
 )]
 
+#[cfg(feature = "command-line")]
+mod basis;
 #[cfg(feature = "command-line")]
 pub mod cases;
 #[cfg(feature = "command-line")]
@@ -59,6 +63,7 @@ pub use human::verdict;
 pub use kept::{kept, kept_by_both};
 #[cfg(feature = "command-line")]
 pub use {
+    basis::{Basis, Condition, Setting},
     checked::{Checked, Oddity, ProgramFigures, Proof, Report, SCHEMA_VERSION},
     format::{FORMATS, Format},
     merge::{Merged, merge},

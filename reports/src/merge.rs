@@ -160,6 +160,11 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
         !told["violation"].is_null() || !told["failure"].is_null()
     };
     let found = parts.iter().position(has_finding);
+    let found = found.or_else(|| {
+        parts
+            .iter()
+            .position(|read| !told(read)["conditional"].is_null())
+    });
     let end = found.map_or(parts.len(), |found| found + 1);
     let of = |at: usize| &parts[at].part.checked[position];
     let first = of(0);
@@ -176,6 +181,7 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
         proof: None,
         asked: first.asked.clone(),
         limits: first.limits,
+        basis: of(found.unwrap_or(0)).basis.clone(),
     };
     for at in 0..parts.len() {
         let part = of(at);
@@ -193,7 +199,7 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
         return (object, checked.exit());
     };
     let told = told(&parts[found]);
-    for field in ["violation", "failure", "too_much"] {
+    for field in ["violation", "failure", "conditional", "too_much"] {
         object[field] = told[field].clone();
     }
     if checked.program.is_some() {

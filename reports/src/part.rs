@@ -8,7 +8,7 @@ use sibcheck_campaign::{Limits, Shard, Tally};
 use sibcheck_checkers::names::as_text;
 use sibcheck_simulator::{plans::Shape, simulation::FaultName};
 
-use super::{Checked, ProgramFigures, Replayed, Report};
+use super::{Basis, Checked, ProgramFigures, Replayed, Report};
 
 /// What the report on a part has besides.
 #[derive(Debug, Deserialize)]
@@ -33,6 +33,8 @@ pub(super) struct Counted {
     pub(super) program: Option<ProgramFigures>,
     pub(super) asked: Vec<FaultName>,
     pub(super) limits: Limits,
+    #[serde(default)]
+    pub(super) basis: Basis,
     pub(super) exit: u8,
 }
 
@@ -46,6 +48,7 @@ pub(super) fn of_check(report: &Report) -> Json {
             "elapsed": checked.elapsed,
             "program": checked.program,
             "asked": checked.asked,
+            "basis": checked.basis,
             "limits": checked.limits,
             "exit": checked.exit().code(),
         })

@@ -117,7 +117,7 @@ fn headline(judged: &dyn AnyJudged) -> Option<String> {
     Some(format!("{} ({})", lead.explanation(), lead.anomaly))
 }
 
-fn check(checked: &Checked, report: &Report) -> Item {
+pub(super) fn check(checked: &Checked, report: &Report) -> Item {
     let program = checked.program.as_ref();
     let name = report.name_of(checked);
     let proof = checked.proof.as_ref();
@@ -134,7 +134,7 @@ fn check(checked: &Checked, report: &Report) -> Item {
     reasons.extend(checked.untested());
     let refused = program.and_then(|program| program.refused.clone());
     let failure = proof.and_then(|proof| proof.failure.as_ref());
-    let (end, line, mut details) = match (proof, failure, refused) {
+    let (mut end, mut line, mut details) = match (proof, failure, refused) {
         (Some(proof), _, _) if !proof.is_of_a_failure() => {
             let judged = &*proof.judged.told;
             let line = headline(judged).unwrap_or_default();
@@ -172,7 +172,14 @@ fn check(checked: &Checked, report: &Report) -> Item {
     if !details.is_empty() && !details.ends_with('\n') {
         details.push('\n');
     }
-    if let Some(replay) = proof.and_then(|proof| proof.replay_command(program)) {
+    if checked.basis.is_conditional() {
+        (end, line) = (
+            End::Judged(Outcome::Unknown),
+            format!("only under an undeclared promise: {line}"),
+        );
+        details += &checked.basis.text();
+    }
+    if let Some(replay) = proof.and_then(|proof| proof.replay_command(checked)) {
         details = format!("{details}replay with: {}\n", Outside(replay));
     }
     details += &repeat;

@@ -2,6 +2,8 @@
 //!
 //! [`runner::drive`] plays the clients of a [`plans::Plan`] against [`nodes`] over a network that [`simulation`] makes
 //! faulty, and returns the history. Users depend on `sibcheck`.
+//!
+//! This crate is internal: users depend on `sibcheck`.
 
 #![cfg_attr(
     not(feature = "stores"),

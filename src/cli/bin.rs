@@ -3,13 +3,14 @@
 use std::path::Path;
 
 use sibcheck_base::interrupt::Interrupt;
-use sibcheck_programs::driver::{FailureKind, NodeFailure, Prober, Program, Undetected};
+use sibcheck_programs::driver::{FailureKind, Program};
 use sibcheck_simulator::workloads::Dialect;
 
 use super::{Exit, Failure};
+use crate::settings::{Depth, Probes, Profile, SettingsError};
 
 /// The words of a command line, as a shell splits them.
-pub(super) fn words(command_line: &str) -> Result<Vec<String>, Failure> {
+fn words(command_line: &str, base: &Path) -> Result<Vec<String>, Failure> {
     let words = shell_words::split(command_line)
         .map_err(|error| Failure::usage(format!("--bin {command_line:?}: {error}")))?;
     let Some(first) = words.first() else {
@@ -22,7 +23,7 @@ pub(super) fn words(command_line: &str) -> Result<Vec<String>, Failure> {
         && name
             .bytes()
             .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
-        && !Path::new(first).exists()
+        && !base.join(first).exists()
     {
         let command = shell_words::quote(&format!("env {command_line}")).into_owned();
         return Err(Failure::usage(format!(
@@ -32,8 +33,14 @@ pub(super) fn words(command_line: &str) -> Result<Vec<String>, Failure> {
     // A node runs in its own folder, so paths of existing files are made absolute. A first word without a
     // slash is left alone, since it is searched in `PATH`.
     let absolute = |(index, word): (usize, String)| {
-        let path = Path::new(&word);
-        let names_a_file = path.exists() && (index > 0 || path.components().count() > 1);
+        let path = base.join(&word);
+        let is_program_path = index == 0 && word.contains('/');
+        // A missing program must not be looked for in another folder.
+        let names_a_file = if is_program_path {
+            path.exists() || base != Path::new("")
+        } else {
+            index > 0 && !word.is_empty() && path.exists()
+        };
         match std::path::absolute(path) {
             Ok(absolute) if names_a_file => absolute.to_string_lossy().into_owned(),
             _ => word,
@@ -42,42 +49,49 @@ pub(super) fn words(command_line: &str) -> Result<Vec<String>, Failure> {
     Ok(words.into_iter().enumerate().map(absolute).collect())
 }
 
-/// Checks that the program exists and can be started. If not, that is a usage error and not a failed node.
-pub(super) fn look_up(program: &Program) -> Result<(), Failure> {
-    let found = program.look_up();
-    found.map_err(|failure| Failure::usage(failure.to_string()))
+/// The program of a command line whose paths start in `base`. Its nodes get folders in `folder`.
+pub(super) fn program(command_line: &str, base: &Path, folder: &Path) -> Result<Program, Failure> {
+    Ok(Program {
+        guard: std::env::current_exe().ok(),
+        ..Program::new(words(command_line, base)?, Dialect::Vc, folder.to_owned())
+    })
 }
 
-/// Detects the dialects that a program speaks; see [`Prober::dialects`].
-pub(super) fn found_out(
-    trials: &mut Prober,
-    all: bool,
-    may_rename: bool,
+/// Starts to probe a profile's program.
+pub(super) fn probe(
+    profile: &Profile,
+    folder: &Path,
+    depth: Depth,
     interrupt: &Interrupt,
-) -> Result<Vec<Dialect>, Failure> {
-    trials
-        .dialects(all, may_rename)
-        .map_err(|undetected| match (undetected, interrupt.signal()) {
-            (Undetected::Failed(failure), Some(signal))
-                if failure.kind() == FailureKind::Interrupted =>
-            {
-                Failure {
-                    exit: Exit::Interrupted(signal),
-                    message: "interrupted before the first run".to_owned(),
-                }
-            }
-            (Undetected::Failed(failure), _) => failed(&failure),
-            (Undetected::NotJudged(what), _) => Failure::usage(what.to_string()),
-        })
+) -> Result<Probes, Failure> {
+    let (command_line, base) = profile.command.clone().unwrap_or_default();
+    let program = Program {
+        interrupt: interrupt.clone(),
+        ..program(&command_line, &base, folder)?
+    };
+    Probes::new(profile, program, depth).map_err(|error| match interrupt.signal() {
+        Some(signal) => Failure {
+            exit: Exit::Interrupted(signal),
+            message: "interrupted before the first run".to_owned(),
+        },
+        None => error.into(),
+    })
 }
 
-fn failed(failure: &NodeFailure) -> Failure {
-    Failure {
-        exit: match failure.kind() {
-            FailureKind::BusyMachine => Exit::Inconclusive,
-            _ => Exit::Node,
-        },
-        message: failure.to_string(),
+impl From<SettingsError> for Failure {
+    fn from(error: SettingsError) -> Self {
+        let exit = match &error {
+            SettingsError::Usage(_) => Exit::Usage,
+            SettingsError::Machine(_) => Exit::Machine,
+            SettingsError::Node(failure) if failure.kind() == FailureKind::BusyMachine => {
+                Exit::Inconclusive
+            }
+            SettingsError::Node(_) => Exit::Node,
+        };
+        Self {
+            exit,
+            message: error.to_string(),
+        }
     }
 }
 
@@ -90,7 +104,7 @@ pub(super) fn hint(arguments: &[String], word: &str) -> Option<String> {
         let checks = arguments
             .iter()
             .take(at)
-            .any(|word| word == "check" || word == "conform");
+            .any(|word| ["check", "conform", "init"].contains(&word.as_str()));
         let command: Vec<&str> = arguments[at..]
             .iter()
             .map(String::as_str)

@@ -1,22 +1,22 @@
 //! `sibcheck check`: generates plans, runs them, judges the histories and reports.
 
-use std::fmt::Write;
-
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_campaign::{CampaignOn, Effort, TimeBudget, single_level};
+use sibcheck_campaign::{CampaignOn, Effort, TimeBudget};
 use sibcheck_reports::Report;
 use sibcheck_simulator::plans::Shape;
 use sibcheck_stores::{Store, StoreName};
 
 use super::{
     Exit, Failure,
-    check_flags::{Arguments, fresh_seed, jobs, shape_of_store},
-    check_program::check_program,
-    conduct::conduct,
-    results::{can_save, tell},
-    runs,
+    check_flags::Arguments,
+    check_program::check_programs,
+    conduct::Conductor,
+    results::{can_save, print_report},
+    runs::{self, Budget},
+    selection::{flag, no_profile_flag},
     signals::listen,
 };
+use crate::settings::{Options, Settings, store_bounds};
 
 /// The number of runs for each store, unless the command line gives one.
 const RUNS: u64 = 2_000;
@@ -25,102 +25,90 @@ const RUNS: u64 = 2_000;
 const DEFAULT_STORES: [&str; 4] = ["versioned", "dotted", "dynamo", "raft"];
 
 pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
-    let Some(command_line) = &arguments.bin else {
-        return check_stores(arguments);
+    let report = match &arguments.programs()?[..] {
+        [] => check_stores(&arguments.store, &arguments.options()?, &arguments.budget)?,
+        programs => check_programs(programs, &arguments.budget, None)?,
     };
-    let report = check_program(arguments, command_line, None, &listen()?)?;
-    tell(&report, &arguments.format, arguments.verbose)
+    print_report(&report, &arguments.format, arguments.verbose)
 }
 
-/// The stores of [`DEFAULT_STORES`] that the options apply to. The fully replicated ones are always checked; the others
-/// make other promises, and cannot take every cluster size or fault.
-fn default_stores(arguments: &Arguments) -> Vec<Store> {
-    let has_claim = arguments.claim.is_some() || arguments.replica_monotonic;
-    let all = DEFAULT_STORES
+/// The named stores with their settings, or else those of [`DEFAULT_STORES`] that the options apply to. The fully replicated
+/// ones are always checked; the others make other promises, and cannot take every cluster size or fault.
+pub(super) fn store_settings(
+    named: &[Store],
+    options: &Options,
+) -> Result<Vec<(Store, Settings)>, Failure> {
+    let has_claim = options.claim.is_some() || options.replica_monotonic == Some(true);
+    let is_default = |store: &Store| {
+        named.is_empty()
+            && (StoreName::CORRECT.contains(&store.base())
+                || !has_claim && store_bounds(options, *store).is_ok())
+    };
+    let defaults = DEFAULT_STORES
         .into_iter()
-        .filter_map(|name| name.parse::<Store>().ok());
-    all.filter(|store| {
-        StoreName::CORRECT.contains(&store.base())
-            || !has_claim && shape_of_store(arguments, *store).is_ok()
-    })
-    .collect()
+        .flat_map(str::parse)
+        .filter(is_default);
+    let stores = named.iter().copied().chain(defaults);
+    stores
+        .map(|store| Ok((store, Settings::of_store(store_bounds(options, store)?))))
+        .collect()
 }
 
-/// The named stores, or else the default ones, and the bounds of the plans for each.
-pub(super) fn stores_and_shapes(
-    arguments: &Arguments,
-) -> Result<(Vec<Store>, Vec<Shape>), Failure> {
-    let stores = match arguments.store.as_slice() {
-        [] => default_stores(arguments),
-        named => named.to_vec(),
-    };
-    let shapes = stores.iter().map(|&store| shape_of_store(arguments, store));
-    let shapes = shapes.collect::<Result<_, _>>()?;
-    Ok((stores, shapes))
-}
-
-fn check_stores(arguments: &Arguments) -> Result<Exit, Failure> {
-    let (stores, shapes) = stores_and_shapes(arguments)?;
-    runs::check(&arguments.runs, "stores", &stores)?;
-    can_save(&arguments.results)?;
-    let seed = arguments.seed.unwrap_or_else(fresh_seed);
-    let listening = listen()?;
-    let mut named = String::new();
-    let is_implied = arguments.store.is_empty() && stores.len() == DEFAULT_STORES.len();
-    for store in stores.iter().filter(|_| !is_implied) {
-        // Writing to a string cannot fail.
-        let _ = write!(named, " --store {store}");
-    }
-    let flags = Shape::flags_of_all(&shapes);
-    let mut report = Report {
-        seed,
-        command: String::new(),
-        threads: jobs(arguments),
-        checked: Vec::new(),
-        interrupted: None,
-        shard: arguments.shard,
-    };
-    let mut all = Vec::new();
-    let watch = Stopwatch::start();
-    for (position, (&store, shape)) in stores.iter().zip(shapes).enumerate() {
-        let rungs = single_level(shape.faults.clone(), shape.bursts);
-        let asked = runs::asked(&arguments.runs, position).unwrap_or(RUNS);
-        let share = runs::share(arguments.shard, asked)?;
-        let mut campaign = CampaignOn::new(&store, shape, rungs, seed.wrapping_add(share.start));
-        campaign.jobs = report.threads;
-        campaign.effort = Effort::Planned;
-        for rung in &mut campaign.rungs {
-            rung.planned = share.end - share.start;
-        }
-        if let Some(duration) = arguments.duration {
-            let left = (stores.len() - position) as u64;
-            let until = watch.next_part(duration.into(), left);
-            campaign.effort = Effort::For(until.saturating_sub(watch.elapsed()));
-        }
-        let conducted = conduct(
-            &mut campaign,
-            (&store.to_string(), TimeBudget::alone()),
-            arguments,
-            &listening,
-        );
-        if let Some(why) = conducted.refused {
+fn check_stores(named: &[Store], options: &Options, budget: &Budget) -> Result<Report, Failure> {
+    let stores = store_settings(named, options)?;
+    runs::check(
+        &budget.runs,
+        "stores",
+        stores.iter().map(|(store, _)| store),
+    )?;
+    can_save(&budget.results)?;
+    let (listening, mut report) = (&listen()?, budget.new_report());
+    let (watch, mut all_runs) = (Stopwatch::start(), Vec::new());
+    for (position, (store, settings)) in stores.iter().enumerate() {
+        let requested = runs::requested(&budget.runs, position).unwrap_or(RUNS);
+        let share = runs::share(budget.shard, requested)?;
+        let seed = report.seed.wrapping_add(share.start);
+        let mut campaign = CampaignOn::new(store, settings.shape.clone(), settings.levels(), seed);
+        campaign.rungs[0].planned = share.end - share.start;
+        campaign.effort = budget.duration.map_or(Effort::Planned, |duration| {
+            let until = watch.next_part(duration.into(), (stores.len() - position) as u64);
+            Effort::For(until.saturating_sub(watch.elapsed()))
+        });
+        let conductor = Conductor {
+            name: &store.to_string(),
+            budget,
+            time: TimeBudget::alone(),
+            has_deadline: false,
+            listening,
+        };
+        let mut result = conductor.run(&mut campaign, settings);
+        if let Some(why) = result.error {
             return Err(Failure::machine(why));
         }
-        let checked = conducted.checked(&campaign, arguments);
-        all.push(if arguments.duration.is_some() {
-            checked.runs
-        } else {
-            asked
-        });
-        report.checked.push(checked);
+        all_runs.push(budget.duration.map_or(requested, |_| result.checked.runs));
+        result.checked.asked = options.named_faults().to_vec();
+        report.checked.push(result.checked);
         // The other stores are reported, too: as not checked.
         report.interrupted = listening.interrupt.signal();
     }
+    let selection = if named.is_empty() && stores.len() == DEFAULT_STORES.len() {
+        no_profile_flag().to_owned()
+    } else {
+        stores
+            .iter()
+            .map(|(store, _)| flag("store", &store.to_string()))
+            .collect()
+    };
+    let shapes: Vec<_> = stores
+        .into_iter()
+        .map(|(_, settings)| settings.shape)
+        .collect();
     report.command = format!(
-        "sibcheck check{named} --seed {seed} --runs {}{flags}{}{}",
-        runs::flag(all),
-        arguments.limits(),
-        arguments.shard.flag(),
+        "sibcheck check{selection} --seed {} --runs {}{}{}",
+        report.seed,
+        runs::flag(all_runs),
+        Shape::flags_of_all(&shapes),
+        budget.flags(),
     );
-    tell(&report, &arguments.format, arguments.verbose)
+    Ok(report)
 }

@@ -1,6 +1,6 @@
 //! Arranges the options of `sibcheck check` in its help: `-h` shows the common ones, `--help` all under headings.
 
-use clap::Command;
+use clap::{Arg, Command};
 
 /// The options of `-h`, each with a description that fits one line.
 const COMMON: [(&str, &str); 11] = [
@@ -24,7 +24,8 @@ const COMMON: [(&str, &str); 11] = [
 ];
 
 /// The other options by heading.
-const GROUPS: [(&str, &[&str]); 6] = [
+const GROUPS: [(&str, &[&str]); 7] = [
+    ("Profile", &["profile", "program_name", "no_profile"]),
     ("Runs", &["runs", "ops", "jobs", "shard", "shrink_for"]),
     (
         "Workload",
@@ -50,6 +51,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
             "latency_dist",
             "topology",
             "fault_interval",
+            "replace_disks",
             "bursts",
             "no_ladder",
         ],
@@ -79,10 +81,7 @@ pub(super) fn arrange(mut command: Command) -> Command {
         command = command.mut_arg(id, |arg| arg.group("program"));
     }
     for (order, (id, short)) in COMMON.into_iter().enumerate() {
-        command = command.mut_arg(id, |arg| {
-            let long = arg.get_help().cloned().unwrap_or_default();
-            arg.help(short).long_help(long).display_order(order)
-        });
+        command = command.mut_arg(id, |arg| with_short_help(arg, short).display_order(order));
     }
     for (heading, ids) in GROUPS {
         for (order, id) in ids.iter().enumerate() {
@@ -94,4 +93,20 @@ pub(super) fn arrange(mut command: Command) -> Command {
         }
     }
     command
+}
+
+/// Shortens `-h` of a command that has some options of `check`, and its `own`.
+pub(super) fn shorten(command: Command, own: &[&str]) -> Command {
+    command.mut_args(
+        |arg| match COMMON.iter().find(|(id, _)| arg.get_id() == id) {
+            _ if own.contains(&arg.get_id().as_str()) => arg,
+            Some((_, short)) => with_short_help(arg, short),
+            None => arg.hide_short_help(true),
+        },
+    )
+}
+
+fn with_short_help(arg: Arg, short: &'static str) -> Arg {
+    let long = arg.get_help().cloned().unwrap_or_default();
+    arg.help(short).long_help(long)
 }

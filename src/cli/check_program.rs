@@ -1,252 +1,290 @@
-//! `sibcheck check --bin`: checks an external program on a ladder of faults.
+//! `sibcheck check` of programs: a campaign over the fault levels for each dialect.
 
 use sibcheck_base::{files::IfEmpty, stopwatch::Stopwatch};
 use sibcheck_campaign::{Effort, Shard, TimeBudget, WantedFaults};
 use sibcheck_checkers::outside::Outside;
-use sibcheck_programs::program_under_test::{Logging, ProgramCampaign, ProgramUnderTest};
+use sibcheck_programs::{
+    driver::Prober,
+    program_under_test::{Logging, ProgramCampaign},
+};
 use sibcheck_reports::{Checked, Oddity, ProgramFigures, Report};
-use sibcheck_simulator::{plans::Shape, workloads::Dialect};
+use sibcheck_simulator::plans::{Guarantee, Shape};
 
 use super::{
-    Failure,
-    check_flags::{self, Arguments},
-    conduct::conduct,
-    inference::Depth,
-    preparation::{Prepared, detect, folder_of_nodes, options_fit, prepare},
+    Failure, bin,
+    conduct::Conductor,
+    repeat::{Repeat, disclaimers},
     results::can_save,
-    runs,
-    signals::Listening,
+    runs::{self, Budget},
+    selection::Selected,
+    signals::listen,
+};
+use crate::{
+    profile::values::fault_names,
+    settings::{Depth, Fact, NamedDialect, Prepared, Topic},
 };
 
-/// Sets how many runs there are, and how many at once. Returns the numbers that a command has to ask for to repeat them, if
-/// they are not simply those of the rungs.
-fn set_effort(
-    campaign: &mut ProgramCampaign<'_>,
-    arguments: &Arguments,
-    allowance: TimeBudget,
-) -> Result<Option<Vec<u64>>, Failure> {
-    campaign.effort = match arguments.duration {
-        _ if !arguments.runs.is_empty() => Effort::Planned,
-        Some(duration) => Effort::For(allowance.share_of(*duration)),
-        None => Effort::Usual,
-    };
-    campaign.jobs = check_flags::jobs(arguments);
-    for (position, rung) in campaign.rungs.iter_mut().enumerate() {
-        rung.planned = runs::asked(&arguments.runs, position).unwrap_or(0);
-    }
-    if arguments.shard == Shard::WHOLE {
-        return Ok(None);
-    }
-    if arguments.runs.is_empty() {
-        return Err(Failure::usage(format!(
-            "--shard {} of a program needs --runs: how many runs fit in a time differs from machine to machine",
-            arguments.shard
-        )));
-    }
-    let all: Vec<u64> = campaign.rungs.iter().map(|rung| rung.planned).collect();
-    // A climb has one run on each rung, so a part is a part of the climbs.
-    let climbs = runs::share(arguments.shard, all.iter().copied().max().unwrap_or(0))?;
-    campaign.seed = campaign.seed.wrapping_add(climbs.start);
-    for rung in &mut campaign.rungs {
-        rung.planned = rung.planned.min(climbs.end).saturating_sub(climbs.start);
-    }
-    Ok(Some(all))
-}
-
-/// Checks a program in each of its dialects, up to the first finding. The dialects share the time.
-pub(super) fn check_program(
-    arguments: &Arguments,
-    command_line: &str,
+/// Checks each program in each of its dialects, up to its first violation or failure. The dialects share the time.
+pub(super) fn check_programs(
+    programs: &[Selected],
+    budget: &Budget,
     logging: Option<Logging>,
-    listening: &Listening,
 ) -> Result<Report, Failure> {
-    let began = Stopwatch::start();
-    can_save(&arguments.results)?;
-    let _results = IfEmpty::goes(&arguments.results);
-    let _nodes = IfEmpty::goes(&folder_of_nodes(arguments));
-    let mut detected = detect(arguments, command_line, Depth::Check, &listening.interrupt)?;
-    let dialects = fitting(arguments, &detected.dialects)?;
-    let mut report = Report {
-        seed: arguments.seed.unwrap_or_else(check_flags::fresh_seed),
-        command: String::new(),
-        threads: check_flags::jobs(arguments),
-        checked: Vec::new(),
-        interrupted: None,
-        shard: arguments.shard,
-    };
-    let mut commands = Vec::new();
-    for dialect in &dialects {
-        let prepared = prepare(
-            arguments,
-            command_line,
-            (&mut detected, dialect),
-            (logging, Depth::Check),
+    can_save(&budget.results)?;
+    let _results = IfEmpty::goes(&budget.results);
+    let _nodes = IfEmpty::goes(&budget.nodes_folder());
+    let (listening, mut report) = (&listen()?, budget.new_report());
+    let depth = budget.limits.map_or(Depth::Check, |_| Depth::Measure);
+    let (mut repeats, mut is_sized) = (Vec::new(), true);
+    for program in programs {
+        let (began, first, mut refuted) = (Stopwatch::start(), report.checked.len(), Vec::new());
+        let mut probes = bin::probe(
+            &program.profile,
+            &budget.nodes_folder(),
+            depth,
+            &listening.interrupt,
         )?;
-        let remaining = dialects[report.checked.len()..].iter();
-        let remaining = remaining.filter(|dialect| dialect.has_shared_state());
-        let allowance = TimeBudget::of_check(began, dialects.len(), remaining.count());
-        let (checked, command) =
-            check_dialect(arguments, prepared, (report.seed, allowance), listening)?;
-        // The parts of a check have to list the same dialects.
-        let is_over =
-            (checked.proof.is_some() || checked.failed()) && arguments.shard == Shard::WHOLE;
-        report.checked.push(checked);
-        commands.push(command);
-        if is_over || listening.interrupt.is_raised() {
+        let dialects = probes.dialects()?;
+        for (at, dialect) in dialects.iter().enumerate() {
+            let prepared = probes.prepare(dialect, logging)?;
+            is_sized &= prepared.facts.topics[&Topic::Size] == Fact::Declared;
+            let remaining = dialects[at..]
+                .iter()
+                .filter(|named| named.dialect.has_shared_state());
+            // Programs share `--for`, but each has the default time.
+            let sharing = dialects.len() * budget.duration.map_or(1, |_| programs.len());
+            let conductor = Conductor {
+                name: &Outside(program.profile.command_line()).to_string(),
+                budget,
+                time: TimeBudget::of_check(began, sharing, remaining.count()),
+                has_deadline: prepared.facts.options.schedule.steady_for.is_some(),
+                listening,
+            };
+            repeats.push(check_dialect(
+                (program, dialect, &prepared),
+                &conductor,
+                &mut refuted,
+                &mut report,
+            )?);
+            // The parts of a check have to list the same dialects.
+            let has_failed = report
+                .checked
+                .last()
+                .is_some_and(|last| last.proof.is_some() || last.failed());
+            if has_failed && budget.shard == Shard::WHOLE || listening.interrupt.is_raised() {
+                break;
+            }
+        }
+        list_unchecked(&mut report.checked[first..], program, &probes.spoken);
+        if listening.interrupt.is_raised() {
             break;
         }
     }
-    list_unchecked(&mut report, &detected.dialects);
-    report.command = commands.join(" && ");
+    if is_sized && programs.iter().all(|program| program.has_file) {
+        let runs = if let [(_, runs)] = &repeats[..] {
+            runs
+        } else {
+            &budget.runs
+        };
+        repeats = vec![(Repeat::as_typed(), runs.clone())];
+    }
+    let lines = repeats
+        .iter()
+        .map(|(repeat, runs)| repeat.line(report.seed, runs) + &budget.flags());
+    report.command = lines.collect::<Vec<_>>().join(" && ");
     report.interrupted = listening.interrupt.signal();
     Ok(report)
 }
 
-/// Adds the dialects that a program speaks, and that have no results, to what the report calls not exercised.
-pub(super) fn list_unchecked(report: &mut Report, spoken: &[Dialect]) {
-    let mut unchecked = spoken.to_vec();
-    for figures in report.checked.iter().flat_map(|checked| &checked.program) {
-        unchecked.retain(|dialect| *dialect != figures.dialect);
-    }
-    if let Some(figures) = report
-        .checked
-        .last_mut()
-        .and_then(|checked| checked.program.as_mut())
-    {
-        let line = |dialect| {
-            format!("{dialect} (--dialect {dialect}): the program answers these requests, too")
-        };
-        figures
-            .not_exercised
-            .splice(..0, unchecked.iter().map(line));
-    }
-}
-
-/// The dialects to which the options apply. A claim is meant for dialects that promise what the first of them does.
-///
-/// # Errors
-///
-/// When they apply to none.
-pub(super) fn fitting(
-    arguments: &Arguments,
-    dialects: &[Dialect],
-) -> Result<Vec<Dialect>, Failure> {
-    let mut fitting = dialects.to_vec();
-    fitting.retain(|dialect| options_fit(arguments, dialect).is_ok());
-    let promise = |dialect: &Dialect| Shape::of_program(dialect.clone(), Shape::NODES).claim;
-    match (fitting.first().map(promise), dialects.first()) {
-        (Some(first), _) => {
-            fitting.retain(|dialect| arguments.claim.is_none() || promise(dialect) == first);
-        }
-        (None, Some(dialect)) => options_fit(arguments, dialect)?,
-        (None, None) => {}
-    }
-    Ok(fitting)
-}
-
-/// Runs the campaign of one dialect, in its share of the time. Also returns the command line that repeats it.
+/// Runs the campaign of one dialect, and again without each guess that a finding refutes, since that finding may hide a
+/// violation. Returns the command and the numbers of runs that repeat it.
 fn check_dialect(
-    arguments: &Arguments,
-    mut prepared: Prepared,
-    (seed, allowance): (u64, TimeBudget),
-    listening: &Listening,
-) -> Result<(Checked, String), Failure> {
-    let Prepared {
-        subject,
-        shape,
-        rungs,
-        ..
-    } = &prepared;
-    let mut campaign = ProgramCampaign::new(subject, shape.clone(), rungs.clone(), seed);
-    let all = set_effort(&mut campaign, arguments, allowance)?;
-    let name = Outside(subject.command_line()).to_string();
-    let mut conducted = conduct(&mut campaign, (&name, allowance), arguments, listening);
-    let all = all.unwrap_or_else(|| campaign.rungs.iter().map(|rung| rung.planned).collect());
-    let command = whole_command(&campaign, arguments, (seed, all), &prepared.faults);
-    let mut figures = figures(&prepared, &campaign);
-    let usual = arguments.nodes.is_none() && arguments.claim.is_none();
-    let on_one_node = usual && campaign.shape.nodes == 1 && subject.dialect().has_shared_state();
-    figures.refused = conducted.refused.take();
-    let may_replicate = conducted.held && on_one_node;
-    let mut checked = conducted.checked(&campaign, arguments);
-    figures.replicates = may_replicate && prepared.cluster.talk_to_each_other();
-    checked.program = Some(figures);
-    if let Some(proof) = &mut checked.proof {
-        prepared.inferred.annotate(proof);
+    (program, dialect, prepared): (&Selected, &NamedDialect, &Prepared),
+    conductor: &Conductor<'_>,
+    refuted: &mut Vec<Guarantee>,
+    report: &mut Report,
+) -> Result<(Repeat, Vec<u64>), Failure> {
+    let (budget, declared) = (conductor.budget, &prepared.details.declared);
+    runs::check(
+        &budget.runs,
+        "fault levels",
+        prepared.settings.levels().iter().map(|level| level.name),
+    )?;
+    loop {
+        let settings = prepared.settings.without(refuted);
+        let mut campaign = ProgramCampaign::new(
+            &prepared.subject,
+            settings.shape.clone(),
+            settings.levels(),
+            report.seed,
+        );
+        set_effort(&mut campaign, budget, conductor.time)?;
+        let result = conductor.run(&mut campaign, &settings);
+        let repeat = match program.flags.as_ref().filter(|_| program.has_file) {
+            Some(selection) => Repeat::with_profile(selection, &dialect.name, prepared),
+            None => Repeat::with_flags(prepared, &campaign.shape),
+        };
+        let mut checked = result.checked;
+        match &mut checked.proof {
+            Some(proof) if program.has_file || !prepared.settings.guesses().is_empty() => {
+                proof.command = repeat.line(proof.seed, &[1]);
+            }
+            Some(proof) => proof.command += &disclaimers(prepared),
+            None => {}
+        }
+        let is_interrupted = conductor.listening.interrupt.is_raised();
+        let has_passed = checked.proof.is_none() && result.error.is_none() && !is_interrupted;
+        let is_single_by_default =
+            declared.nodes.is_none() && declared.claim.is_none() && campaign.shape.nodes == 1;
+        let figures = add_figures(&mut checked, program, prepared, &campaign);
+        figures.refused = result.error;
+        figures.replicates = has_passed
+            && is_single_by_default
+            && dialect.dialect.has_shared_state()
+            && Prober::new(&prepared.details.program, Shape::NODES).talk_to_each_other();
+        checked.basis.warnings.extend(
+            settings
+                .replaces_disks
+                .then(|| "only fuzz replaces disks".to_owned()),
+        );
+        if budget.shard != Shard::WHOLE {
+            // Parts are merged by their bounds, with one result for each dialect.
+            checked.shape = campaign.shape;
+            report.checked.push(checked);
+            return Ok((repeat, budget.runs.clone()));
+        }
+        report.checked.push(checked);
+        if result.refuted.is_empty() || is_interrupted {
+            return Ok((
+                repeat,
+                campaign.rungs.iter().map(|level| level.planned).collect(),
+            ));
+        }
+        refuted.extend(result.refuted);
     }
-    Ok((checked, command))
 }
 
-/// What the runs of a campaign have shown of a program.
-pub(super) fn figures(prepared: &Prepared, campaign: &ProgramCampaign<'_>) -> ProgramFigures {
+/// Sets the number of runs at each level, or the time for all.
+fn set_effort(
+    campaign: &mut ProgramCampaign<'_>,
+    budget: &Budget,
+    time: TimeBudget,
+) -> Result<(), Failure> {
+    let Some(rounds) = budget.runs.iter().max() else {
+        if budget.shard != Shard::WHOLE {
+            return Err(Failure::usage(format!(
+                "--shard {} of a program needs --runs: how many runs fit in a time differs from machine to machine",
+                budget.shard
+            )));
+        }
+        campaign.effort = budget.duration.map_or(Effort::Usual, |duration| {
+            Effort::For(time.share_of(*duration))
+        });
+        return Ok(());
+    };
+    // A round has one run at each level, so a shard is a range of rounds.
+    let rounds = runs::share(budget.shard, *rounds)?;
+    (campaign.effort, campaign.seed) = (Effort::Planned, campaign.seed.wrapping_add(rounds.start));
+    for (position, level) in campaign.rungs.iter_mut().enumerate() {
+        let requested = runs::requested(&budget.runs, position).unwrap_or(0);
+        level.planned = requested.min(rounds.end).saturating_sub(rounds.start);
+    }
+    Ok(())
+}
+
+/// Adds to a program's last result what none of them covers: dialects that it speaks, and faults that it declares.
+pub(super) fn list_unchecked(results: &mut [Checked], program: &Selected, spoken: &[NamedDialect]) {
+    let mut dialects: Vec<_> = spoken.iter().map(|named| &named.dialect).collect();
+    let mut faults = match program.profile.options(None).survives {
+        Some(WantedFaults::Named(faults)) => faults,
+        _ => Vec::new(),
+    };
+    for checked in &*results {
+        dialects.retain(|dialect| {
+            checked
+                .program
+                .iter()
+                .all(|figures| figures.dialect != **dialect)
+        });
+        faults.retain(|fault| !checked.shape.faults.contains(fault));
+    }
+    let Some(Checked {
+        program: Some(figures),
+        basis,
+        ..
+    }) = results.last_mut()
+    else {
+        return;
+    };
+    let line = |dialect| {
+        format!("{dialect} (--dialect {dialect}): the program answers these requests, too")
+    };
+    figures.not_exercised.splice(..0, dialects.iter().map(line));
+    if !faults.is_empty() {
+        basis.warnings.push(format!(
+            "declared faults that cannot occur here: {}",
+            fault_names(&faults).join(", ")
+        ));
+    }
+    if !dialects.is_empty() {
+        let names: Vec<_> = dialects.iter().map(|dialect| dialect.name()).collect();
+        basis
+            .warnings
+            .push(format!("dialects not checked: {}", names.join(", ")));
+    }
+}
+
+/// Adds what the probes and the runs have shown of a program to a result.
+pub(super) fn add_figures<'c>(
+    checked: &'c mut Checked,
+    program: &Selected,
+    prepared: &Prepared,
+    campaign: &ProgramCampaign<'_>,
+) -> &'c mut ProgramFigures {
     let Prepared {
         subject,
-        vocabulary,
+        details,
+        facts,
         ..
     } = prepared;
-    ProgramFigures {
+    let (declared, nodes) = (&details.declared, campaign.shape.nodes);
+    let nodes_because = match (&facts.topics[&Topic::Nodes], declared.claim) {
+        (Fact::Observed(evidence), _) => Some(evidence.clone()),
+        _ if declared.nodes.is_some() || declared.has_namespaces() => None,
+        (_, Some(claim)) if nodes == 1 => Some(format!(
+            "1, as --claim {claim} is tested on one node unless --nodes says otherwise"
+        )),
+        (_, claim) => claim.map(|claim| {
+            format!("{nodes}, as --claim {claim} speaks of replicas; for another number: --nodes")
+        }),
+    };
+    let tolerated = subject.tolerated().into_iter();
+    (checked.basis.profile, checked.basis.warnings) = (program.flags.clone(), facts.unknowns());
+    checked.program.insert(ProgramFigures {
         command_line: subject.command_line().to_owned(),
-        names_flag: prepared.cluster.names().flag(),
+        names_flag: details.program.names.flag(),
         dialect: subject.dialect().clone(),
         time: campaign.shape.time,
-        clock_refused: prepared.clock_refused.clone(),
+        clock_refused: details.clock_refused.clone(),
         leaks: subject.leaks(),
         real_time_because: subject.real_time_because(),
         rungs: campaign.rungs.clone(),
-        nodes_because: prepared.nodes_because.clone(),
+        nodes_because,
         messages: subject.delivered(),
         sent: subject.sent(),
         first_error: subject.first_error(),
-        not_taken: vocabulary.not_taken.clone(),
+        not_taken: details.vocabulary.not_taken.clone(),
         links: subject.has_links(),
-        unknown_request: vocabulary.unknown.clone(),
+        unknown_request: details.vocabulary.unknown.clone(),
         replicates: false,
-        not_exercised: subject.not_exercised(campaign.shape.nodes),
-        tolerated: oddities(subject),
+        not_exercised: subject.not_exercised(nodes),
+        tolerated: tolerated
+            .map(|(deviation, count, first)| Oddity {
+                deviation,
+                count,
+                first,
+            })
+            .collect(),
         refused: None,
-    }
-}
-
-/// The deviations from the protocol that were tolerated.
-fn oddities(subject: &ProgramUnderTest) -> Vec<Oddity> {
-    let tolerated = subject.tolerated().into_iter();
-    tolerated
-        .map(|(deviation, count, first)| Oddity {
-            deviation,
-            count,
-            first,
-        })
-        .collect()
-}
-
-/// The command line that repeats all runs.
-fn whole_command(
-    campaign: &ProgramCampaign<'_>,
-    arguments: &Arguments,
-    (seed, runs): (u64, Vec<u64>),
-    faults: &[String],
-) -> String {
-    let mut shape = campaign.shape.clone();
-    // The command line names the faults as given, and the ladder is rebuilt from them.
-    shape.faults = WantedFaults::Usual.of(&Shape::usual_faults(None, shape.nodes));
-    shape.bursts = arguments.bursts;
-    let mut flags = shape.flags() + &campaign.subject.flags();
-    if !faults.is_empty() {
-        flags.push_str(" --faults ");
-        flags.push_str(&faults.join(","));
-    }
-    if arguments.no_ladder {
-        flags.push_str(" --no-ladder");
-    }
-    // An interrupt may come before any run is planned.
-    let runs = match runs::flag(runs) {
-        none if none.is_empty() => none,
-        runs => format!(" --runs {runs}"),
-    };
-    format!(
-        "{} --seed {seed}{runs}{flags}{}{}",
-        campaign.subject.command(),
-        arguments.limits(),
-        arguments.shard.flag(),
-    )
+    })
 }

@@ -1,33 +1,39 @@
 //! `sibcheck conform`: checks what every store of a dialect has to do, and runs scripted cases.
 
 use std::{
-    env,
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use clap::Args;
 use sibcheck_base::files::{self, Temporary};
-use sibcheck_campaign::RunError;
+use sibcheck_campaign::{RunError, WantedFaults};
 use sibcheck_checkers::outside;
 use sibcheck_programs::{
-    driver::{FailureKind, NodeNames, Prober, Program, converse},
-    program_under_test::{ProgramUnderTest, Purpose, settle_time},
+    driver::{FailureKind, NodeNames, Program, converse},
+    program_under_test::{ProgramUnderTest, Purpose},
 };
 use sibcheck_reports::{
     ReportContent,
     conform::{CaseResult, Conformed, Ran, Report},
 };
 use sibcheck_simulator::{
-    plans::{Shape, demands},
+    plans::{Kinds, Shape, demands},
     protocol::Case,
     workloads::Dialect,
 };
 
-use crate::workloads::samples_of;
+use crate::{
+    settings::{Depth, NamedDialect, Options, Probes},
+    workloads::samples_of,
+};
 
 use super::{
-    Exit, Failure, bin, dialect::GivenDialect, format::GivenFormat, lists, signals::listen,
+    Exit, Failure, bin,
+    format::GivenFormat,
+    lists,
+    selection::{Selected, Selection},
+    signals::listen,
 };
 
 /// Run a few fixed cases against a program, as a smoke test
@@ -46,16 +52,15 @@ Examples:
   sibcheck conform --bin 'python3 node.py' --dialect vc --strict
   sibcheck conform --bin ./node corpora/conformance/vc-write-read.txt")]
 pub(super) struct Arguments {
-    /// The program: its command line, as a shell would split it
-    #[arg(long, value_name = "COMMAND")]
-    bin: String,
+    #[command(flatten)]
+    selection: Selection,
 
     #[arg(long, value_name = "NAME|FILE", conflicts_with = "files", help = lists::dialects())]
-    dialect: Option<GivenDialect>,
+    dialect: Option<NamedDialect>,
 
-    /// The number of nodes; clients are spread over them
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=100), conflicts_with = "files")]
-    nodes: u32,
+    /// The number of nodes; clients are spread over them [default: 1]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100), conflicts_with = "files")]
+    nodes: Option<u32>,
 
     /// What the program's nodes are called: the first name, as in n0 or n1, a prefix, or a list [default: n1,
     /// unless the program needs n0]
@@ -75,56 +80,54 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
-    let argv = bin::words(&arguments.bin)?;
-    let listening = listen()?;
-    let folder = Temporary::of_process("conform");
-    let mut program = Program {
-        guard: env::current_exe().ok(),
-        names: arguments.node_names.clone().unwrap_or_default(),
-        strict: arguments.strict,
-        interrupt: listening.interrupt.clone(),
-        ..Program::new(argv, Dialect::Vc, folder.path().to_owned())
+    let overrides = Options {
+        nodes: arguments.nodes,
+        node_names: arguments.node_names.clone(),
+        strict: arguments.strict.then_some(true),
+        ..Options::default()
     };
+    // Cases from files need no dialect, so none is detected for them.
+    let dialect = arguments
+        .dialect
+        .clone()
+        .or_else(|| arguments.files.first().map(|_| Dialect::Vc.into()));
+    let programs = arguments
+        .selection
+        .programs(&overrides, dialect.as_ref(), &[])?;
+    if programs.is_empty() {
+        return Err(Selection::missing("conform"));
+    }
     let cases = arguments.files.iter().map(|file| read(file));
     let cases = cases.collect::<Result<Vec<_>, _>>()?;
-    bin::look_up(&program)?;
+    let (listening, folder) = (listen()?, Temporary::of_process("conform"));
     let mut report = Report::default();
-    let mut tasks = Vec::new();
-    if cases.is_empty() {
-        program.dialect = if let Some(given) = &arguments.dialect {
-            given.dialect.clone()
-        } else {
-            let mut trials = Prober::new(&program, arguments.nodes);
-            let may_rename = arguments.node_names.is_none();
-            let found =
-                bin::found_out(&mut trials, false, may_rename, &listening.interrupt)?.remove(0);
-            program.names = trials.names().clone();
-            if found == Dialect::LinKv {
-                tasks = trials.tasks();
-            }
-            found
-        };
-        report.dialect = Some(program.dialect.to_string());
-        report.nodes = arguments.nodes;
-        ask_all(program.clone(), arguments.nodes, &mut report)?;
-        if arguments.nodes == 1 {
-            compare_habits(&program, arguments.strict, &mut report)?;
+    for Selected { mut profile, .. } in programs {
+        let first = report.cases.len();
+        // The cases have their own operations, and no faults.
+        let flags = &mut profile.overrides;
+        (flags.ops, flags.faults) = (
+            Some(Shape::OPERATIONS),
+            Some(WantedFaults::Named(Vec::new())),
+        );
+        profile.shared.leave_out.get_or_insert(Kinds::NONE);
+        profile.shared.nodes.get_or_insert(1);
+        let mut probes = bin::probe(
+            &profile,
+            folder.path(),
+            Depth::Declared,
+            &listening.interrupt,
+        )?;
+        if cases.is_empty() {
+            check_dialects(&mut probes, &mut report)?;
         }
-        for task in tasks {
-            program.dialect = Dialect::Store(task);
-            let first = report.cases.len();
-            ask_all(program.clone(), arguments.nodes, &mut report)?;
-            for case in &mut report.cases[first..] {
-                case.name = format!("{}: {}", task.name(), case.name);
-            }
-            if arguments.nodes == 1 {
-                compare_habits(&program, arguments.strict, &mut report)?;
-            }
+        for (number, (name, case)) in cases.iter().enumerate() {
+            let result = run_case(probes.program(), case, number, &mut report);
+            report.cases.push(Conformed {
+                name: name.clone(),
+                result,
+            });
         }
-    }
-    for (number, (name, case)) in cases.into_iter().enumerate() {
-        let result = run_case(&program, &case, number, &mut report);
-        report.cases.push(Conformed { name, result });
+        prefix(&mut report.cases[first..], profile.name.as_deref());
     }
     if let Some(signal) = listening.interrupt.signal() {
         return Err(Failure {
@@ -138,19 +141,38 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
     Ok(report.exit())
 }
 
-/// Checks everything that a store of the dialect has to do. Stops after a failure that does not depend on
-/// what is asked.
-fn ask_all(mut program: Program, nodes: u32, report: &mut Report) -> Result<(), Failure> {
-    let mut shape = Shape {
-        faults: Vec::new(),
-        ..Shape::of_program(program.dialect.clone(), nodes)
-    };
-    // If its clock cannot be replaced, a program with timers runs in real time.
-    settle_time(&mut program, None, &mut shape)
-        .map_err(|error| Failure::usage(error.to_string()))?;
-    let demands = demands(&program.dialect, &shape);
-    let subject = ProgramUnderTest::new(program);
-    for demand in demands {
+/// Puts the name of a program or dialect before those of its cases.
+fn prefix(cases: &mut [Conformed], name: Option<&str>) {
+    for (case, name) in cases.iter_mut().zip(name.iter().cycle()) {
+        case.name = format!("{name}: {}", case.name);
+    }
+}
+
+/// Runs the fixed cases of each dialect. The tasks of a store come after `lin-kv`.
+fn check_dialects(probes: &mut Probes, report: &mut Report) -> Result<(), Failure> {
+    let mut dialects = probes.dialects()?;
+    dialects.sort_by_key(|named| named.dialect != Dialect::LinKv);
+    for named in dialects {
+        let (prepared, first) = (probes.prepare(&named, None)?, report.cases.len());
+        let (shape, name) = (&prepared.settings.shape, named.dialect.name());
+        report.nodes = report.nodes.max(shape.nodes);
+        check_demands(&prepared.subject, shape, report)?;
+        let is_other = report.dialect.get_or_insert_with(|| name.to_owned()) != name;
+        prefix(&mut report.cases[first..], is_other.then_some(name));
+        if shape.nodes == 1 && !prepared.facts.options.has_namespaces() {
+            compare_samples(&prepared.details.program, report)?;
+        }
+    }
+    Ok(())
+}
+
+/// Checks everything that a store of the dialect has to do. Stops after a failure that does not depend on the requests.
+fn check_demands(
+    subject: &ProgramUnderTest,
+    shape: &Shape,
+    report: &mut Report,
+) -> Result<(), Failure> {
+    for demand in demands(subject.dialect(), shape) {
         let observed = match subject.run(&demand.plan, Purpose::Repeat) {
             Ok(observed) => observed,
             Err(RunError::Machine(why)) => return Err(Failure::machine(why)),
@@ -182,9 +204,9 @@ fn ask_all(mut program: Program, nodes: u32, report: &mut Report) -> Result<(), 
     Ok(())
 }
 
-/// Compares a program with the published samples of its dialect. Differences are only notes, unless `strict`
+/// Compares a program with the published samples of its dialect. Differences are only notes, unless `--strict`
 /// makes them failures.
-fn compare_habits(program: &Program, strict: bool, report: &mut Report) -> Result<(), Failure> {
+fn compare_samples(program: &Program, report: &mut Report) -> Result<(), Failure> {
     if !report.is_met() {
         return Ok(());
     }
@@ -194,7 +216,7 @@ fn compare_habits(program: &Program, strict: bool, report: &mut Report) -> Resul
     for (number, sample) in samples.enumerate() {
         let (name, script) = parse(sample.name, sample.text)?;
         let result = run_case(program, &script, number, report);
-        if strict {
+        if program.strict {
             report.cases.push(Conformed { name, result });
         } else {
             report.note(&name, &result);

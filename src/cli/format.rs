@@ -39,7 +39,7 @@ enum Diagram {
 }
 
 /// Accepts a path that a file can be written to. A check may take long, and must not end in vain.
-fn file(path: &str) -> Result<PathBuf, String> {
+pub(super) fn file(path: &str) -> Result<PathBuf, String> {
     let path = PathBuf::from(path);
     let folder = path
         .parent()

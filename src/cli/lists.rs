@@ -1,8 +1,10 @@
 //! Lists of names for help texts, taken from where the names are defined.
 
-use sibcheck_checkers::{Claim, transactions::Level};
+use sibcheck_checkers::Claim;
 use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 use sibcheck_stores::Store;
+
+use crate::settings::Claimed;
 
 fn list<'n>(names: impl IntoIterator<Item = &'n str>) -> String {
     names.into_iter().collect::<Vec<_>>().join(", ")
@@ -14,17 +16,12 @@ pub(super) fn claims(what: &str, usual: &str) -> String {
     format!("{what}: one of {claims} [default: {usual}]")
 }
 
-/// The isolation levels.
-pub(super) fn levels() -> String {
-    list(Level::ALL.iter().map(|level| level.name()))
-}
-
 /// The help text of `--claim` where it also takes isolation levels.
 pub(super) fn claims_and_levels(what: &str, usual: &str) -> String {
     format!(
         "{}. For transactions: one of {} [default: find the strongest]",
         claims(what, usual),
-        levels()
+        Claimed::levels()
     )
 }
 

@@ -18,14 +18,10 @@ use sibcheck_programs::program_under_test::Logging;
 use sibcheck_simulator::{simulation::Distribution, workloads::Topology};
 
 use super::{
-    Exit, Failure,
-    check_flags::{self, MOST_OPERATIONS},
-    check_program::check_program,
-    format::GivenFormat,
-    output,
-    results::tell,
-    signals::listen,
+    Exit, Failure, check_flags, check_program::check_programs, format::GivenFormat, output,
+    results::print_report, runs::fresh_seed, selection::no_profile_flag,
 };
+use crate::profile::values::MAX_OPERATIONS;
 
 /// The number of nodes if neither their number nor their names are given. They are then called `n1`, `n2`, …
 const DEFAULT_NODES: u32 = 5;
@@ -327,17 +323,18 @@ impl Arguments {
             ),
             ("leave-out", text(&"all")),
             ("runs", text(&self.test_count)),
-            (
-                "seed",
-                text(&self.seed.unwrap_or_else(check_flags::fresh_seed)),
-            ),
+            ("seed", text(&self.seed.unwrap_or_else(fresh_seed))),
             ("results", self.results.clone()),
             ("shrink-for", self.shrink_for.map(|limit| limit.to_string())),
         ];
         let given = options
             .into_iter()
             .filter_map(|(name, value)| Some([format!("--{name}"), value?]));
-        Ok(given.flatten().chain(["--no-ladder".to_owned()]).collect())
+        let switches = format!("--no-ladder{}", no_profile_flag());
+        Ok(given
+            .flatten()
+            .chain(switches.split(' ').map(str::to_owned))
+            .collect())
     }
 
     /// The strongest of the consistency models.
@@ -401,10 +398,10 @@ impl Arguments {
     fn operations(&self) -> Result<f64, Failure> {
         let (rate, seconds) = (self.rate, self.time_limit);
         let operations = (rate * f64::from(seconds)).round().max(1.0);
-        if operations > f64::from(MOST_OPERATIONS) {
+        if operations > f64::from(MAX_OPERATIONS) {
             return Err(Failure::usage(format!(
                 "--rate {rate} with --time-limit {seconds} gives {operations} requests, and a test has \
-                 {MOST_OPERATIONS} at most: lower one of them, and add --test-count"
+                 {MAX_OPERATIONS} at most: lower one of them, and add --test-count"
             )));
         }
         Ok(operations)
@@ -442,13 +439,8 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
         .try_get_matches_from(words)
         .and_then(|matches| check_flags::Arguments::from_arg_matches(&matches))
         .map_err(|error| Failure::usage(outside::OutsideLines(error.render()).to_string()))?;
-    let report = check_program(
-        &check,
-        &arguments.command_line(),
-        arguments.logging(),
-        &listen()?,
-    )?;
-    let exit = tell(&report, &arguments.format, arguments.verbose)?;
+    let report = check_programs(&check.programs()?, &check.budget, arguments.logging())?;
+    let exit = print_report(&report, &arguments.format, arguments.verbose)?;
     if let Some(checked) = report
         .checked
         .first()

@@ -5,47 +5,43 @@ mod check;
 mod check_flags;
 mod check_help;
 mod check_program;
-mod claimed;
 mod completions;
 mod conduct;
 mod conform;
 mod demo;
-mod dialect;
 mod dialects;
-mod faults;
+mod finding;
 mod format;
 mod fuzz;
 mod generate;
 mod generate_register;
 mod generate_siblings;
 mod generate_transactions;
-mod inference;
+mod init;
+mod keep;
 mod lists;
 mod maelstrom;
 mod man;
 mod merge;
-mod network;
 mod node;
 mod output;
-mod preparation;
+mod profile_flags;
 mod programs;
 mod prompt;
+mod repeat;
 mod replay;
 mod results;
 mod ring;
 mod run_folder;
 mod runs;
-mod servers;
+mod selection;
 mod shrinking;
-mod sighting;
 mod signals;
 mod stores;
-mod tasks;
-mod time;
 mod verify;
 
 use clap::{
-    Parser, Subcommand, ValueEnum,
+    CommandFactory, Id, Parser, Subcommand, ValueEnum,
     error::{ContextKind, ContextValue, ErrorKind},
 };
 use sibcheck_checkers::outside::Outside;
@@ -64,6 +60,7 @@ pub use sibcheck_reports::exit::{Exit, Failure};
 #[command(version, propagate_version = true, max_term_width = 100)]
 #[command(mut_subcommand("check", check_help::arrange))]
 #[command(mut_subcommand("fuzz", |command| fuzz::adapt(check_help::arrange(command))))]
+#[command(mut_subcommand("init", |command| check_help::shorten(command, &["profile", "force"])))]
 #[command(after_help = "\
 Examples:
   sibcheck check                               check the reference stores
@@ -71,6 +68,7 @@ Examples:
   sibcheck check --bin ./my-node --nodes 3     check your own program
   sibcheck fuzz --bin ./my-node --nodes 3      search it until Ctrl-C
   sibcheck test -w broadcast --bin ./my-node   the same with Maelstrom's options
+  sibcheck init --bin ./my-node --nodes 3      declare it in sibcheck.toml
   sibcheck verify history.edn                  check a recorded history
   sibcheck replay corpora/                     rerun saved cases
 
@@ -96,6 +94,7 @@ struct Arguments {
 enum Command {
     Check(Box<check_flags::Arguments>),
     Fuzz(Box<fuzz::Arguments>),
+    Init(Box<init::Arguments>),
     Test(Box<maelstrom::Arguments>),
     Conform(conform::Arguments),
     Dialects(dialects::Arguments),
@@ -104,6 +103,7 @@ enum Command {
     Verify(verify::Arguments),
     Generate(generate::Arguments),
     Replay(replay::Arguments),
+    Keep(keep::Arguments),
     Merge(merge::Arguments),
     Ring(ring::Arguments),
     Demo(demo::Arguments),
@@ -122,6 +122,8 @@ impl Command {
             Self::Verify(arguments) => Some(arguments.format.clone()),
             Self::Replay(arguments) => Some(arguments.format.clone()),
             Self::Dialects(_)
+            | Self::Init(_)
+            | Self::Keep(_)
             | Self::Stores(_)
             | Self::Node(_)
             | Self::Generate(_)
@@ -170,6 +172,17 @@ fn command_line() -> impl Iterator<Item = String> {
     std::env::args_os().map(|word| word.to_string_lossy().into_owned())
 }
 
+/// The first flag on this process's command line that applies only to programs.
+fn program_flag() -> Option<String> {
+    let matches = Arguments::command().try_get_matches().ok()?;
+    let id = matches
+        .subcommand()?
+        .1
+        .try_get_one::<Id>("program")
+        .ok()??;
+    Some(format!("--{}", id.as_str().replace('_', "-")))
+}
+
 /// Parses the command line of this process, or reports the error and returns the exit code. Control
 /// characters are escaped first, because error messages quote the command line.
 fn arguments() -> Result<Arguments, Exit> {
@@ -205,6 +218,8 @@ pub fn main() -> Exit {
     let done = match arguments.command {
         Command::Check(arguments) => check::check(&arguments),
         Command::Fuzz(arguments) => fuzz::fuzz(&arguments),
+        Command::Init(arguments) => init::init(&arguments),
+        Command::Keep(arguments) => keep::keep(&arguments),
         Command::Test(arguments) => maelstrom::test(&arguments),
         Command::Conform(arguments) => conform::conform(&arguments),
         Command::Dialects(arguments) => dialects::dialects(&arguments),

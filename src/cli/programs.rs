@@ -6,25 +6,76 @@ use std::{
 };
 
 use sibcheck_base::files;
-use sibcheck_checkers::outside;
+use sibcheck_checkers::{Claim, outside};
 use sibcheck_programs::driver::Program;
+use sibcheck_simulator::plans::{Guarantee, PlanFile};
 
-use super::Failure;
+use super::{Failure, bin};
+use crate::settings::{Claimed, Options, Profile};
+
+/// A program that runs saved plans.
+#[derive(Clone, Debug)]
+pub(super) struct Replayer {
+    program: Program,
+    profile: Profile,
+}
+
+impl Replayer {
+    /// Looks the profile's program up. Its nodes get folders in `folder`.
+    pub(super) fn new(profile: Profile, folder: &Path) -> Result<Self, Failure> {
+        let (command_line, base) = profile.command.clone().unwrap_or_default();
+        let program = bin::program(&command_line, &base, folder)?;
+        program
+            .look_up()
+            .map_err(|failure| Failure::usage(failure.to_string()))?;
+        Ok(Self { program, profile })
+    }
+
+    /// Applies the flags and the declarations to a saved plan, and returns the program for it. Only flags override what the
+    /// plan says.
+    pub(super) fn adapt(&self, file: &mut PlanFile) -> Program {
+        let PlanFile { plan, setup, .. } = file;
+        let flags = &self.profile.overrides;
+        setup.network = flags.network.unwrap_or(setup.network);
+        setup.node_names = flags
+            .node_names
+            .as_ref()
+            .map(ToString::to_string)
+            .or(setup.node_names.take());
+        let options = Options {
+            network: Some(setup.network),
+            node_names: None,
+            ..self.profile.options(plan.program.as_ref())
+        };
+        if options.has_namespaces() {
+            *plan = plan.in_real_time();
+        }
+        setup.assumes.retain(|guarantee| match guarantee {
+            Guarantee::Quorum => !matches!(
+                options.claim,
+                Some(Claimed::Claim(Claim::Quorum | Claim::Linearizable))
+            ),
+            Guarantee::ReplacedDisks => options.replace_disks != Some(true),
+            Guarantee::Survives(fault) => options
+                .survives
+                .iter()
+                .all(|faults| faults.of(&[*fault]).is_empty()),
+        });
+        let mut program = self.program.clone();
+        options.configure(&mut program);
+        program
+    }
+}
 
 /// Programs, each for the plans in a folder.
 #[derive(Debug, Default)]
-pub(super) struct Programs(BTreeMap<PathBuf, Program>);
+pub(super) struct Programs(pub(super) BTreeMap<PathBuf, Replayer>);
 
 impl Programs {
-    /// One program for all plans.
-    pub(super) fn one(program: Program) -> Self {
-        Self([(PathBuf::from("/"), program)].into())
-    }
-
     /// Reads a TOML file with a command line for each folder. Folders are given from where the file is.
     pub(super) fn read(
         path: &Path,
-        make: impl Fn(&str) -> Result<Program, Failure>,
+        make: impl Fn(&str) -> Result<Replayer, Failure>,
     ) -> Result<Self, Failure> {
         let wrong = |what: &dyn std::fmt::Display| {
             Failure::usage(format!(
@@ -62,7 +113,7 @@ impl Programs {
     }
 
     /// The program for a plan: that of the innermost folder around it.
-    pub(super) fn of(&self, plan: &Path) -> Option<&Program> {
+    pub(super) fn of(&self, plan: &Path) -> Option<&Replayer> {
         let plan = plan.canonicalize().ok()?;
         plan.ancestors().find_map(|folder| self.0.get(folder))
     }

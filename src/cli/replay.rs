@@ -7,27 +7,25 @@ use std::{
 
 use clap::Args;
 use sibcheck_base::files::{self, Temporary};
-use sibcheck_campaign::{RunError, Shard};
-use sibcheck_checkers::Outcome;
-use sibcheck_programs::{
-    driver::{NodeNames, Program},
-    program_under_test::{FirstFailure, ProgramUnderTest, Purpose},
-};
-use sibcheck_reports::{Replayed, ReportContent};
-use sibcheck_simulator::{
-    plans::{Plan, PlanFile},
-    workloads::Dialect,
-};
-
-use crate::corpus::{CorpusError, find};
+use sibcheck_campaign::{Assumptions, FirstFailure, Purpose, RunError, Shard};
+use sibcheck_programs::{driver::NodeNames, program_under_test::ProgramUnderTest};
+use sibcheck_reports::{Replayed, ReportContent, cases::Kind};
+use sibcheck_simulator::plans::PlanFile;
 
 use super::{
-    Exit, Failure, bin,
+    Exit, Failure,
+    finding::Handling,
     format::GivenFormat,
-    network, output,
-    programs::Programs,
-    sighting::{Handling, follow_up},
-    signals::{Listening, listen},
+    output,
+    profile_flags::NetworkFlags,
+    programs::{Programs, Replayer},
+    selection::{Selected, Selection},
+    signals::listen,
+};
+use crate::{
+    corpus::{CorpusError, find},
+    profile::PLANS_FOLDER,
+    settings::{Options, Profile},
 };
 
 /// Rerun saved plans, histories, cases and fuzz inputs
@@ -36,31 +34,30 @@ use super::{
 A case that names the verdict it expects must get it; any other must be valid.
 
 Examples:
+  sibcheck replay
   sibcheck replay corpora/
   sibcheck replay sibcheck-results/dotted-seed-7/plan.json
   sibcheck replay --bin ./node --shrink sibcheck-results/program-seed-7/plan.json
   sibcheck replay --programs plans/programs.toml plans/
   sibcheck replay fuzz/artifacts/histories/crash-0123abcd")]
 pub(super) struct Arguments {
-    /// Files, or folders to be searched for them
-    #[arg(required = true)]
+    /// Files, or folders to be searched for them [default: the plans that `sibcheck keep` has kept]
     paths: Vec<PathBuf>,
 
-    /// The program on which plans that were made for a program are run
-    #[arg(long, value_name = "COMMAND")]
-    bin: Option<String>,
+    #[command(flatten)]
+    selection: Selection,
 
     /// A TOML file that names the program for the plans of each folder, as in "python" = "python3 node.py";
     /// folders are given from where the file is
-    #[arg(long, value_name = "FILE", conflicts_with = "bin")]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["bin", "profile", "program_name"])]
     programs: Option<PathBuf>,
 
-    /// What the program's nodes are called, unless the plan's origin says it
-    #[arg(long, value_name = "NAMES", requires = "bin", default_value_t)]
-    node_names: NodeNames,
+    /// What the program's nodes are called [default: as in the plan]
+    #[arg(long, value_name = "NAMES")]
+    node_names: Option<NodeNames>,
 
     /// Shrink failing plans further, then save and check the results
-    #[arg(long, requires = "bin")]
+    #[arg(long)]
     shrink: bool,
 
     /// How long each plan is shrunk at most, such as 30s or 5m [default: 10s, or up to 25s for a program
@@ -78,7 +75,7 @@ pub(super) struct Arguments {
     results: PathBuf,
 
     #[command(flatten)]
-    setup: network::Arguments,
+    setup: NetworkFlags,
 
     /// Check only a part of the cases, as in 2/3 for the second third; `sibcheck merge` combines the reports
     #[arg(
@@ -94,94 +91,135 @@ pub(super) struct Arguments {
     pub(super) format: GivenFormat,
 }
 
-impl Arguments {
-    /// Applies the options to a saved plan and to the program that runs it.
-    fn adapt(&self, plan: &mut Plan, program: &mut Program) {
-        if let Some(network) = self.setup.network {
-            *plan = plan.on_network(network);
-        }
-        program.start_patience = self.setup.start_patience(plan.network_kind());
-    }
-}
-
-/// Shrinks a plan further if it fails on the program. Returns the path of the smallest plan.
+/// Shrinks a plan further if it fails on the program, and returns the path of the smallest plan. Anything else is left to
+/// the replay, which reports what is wrong with it.
 fn shrink(
-    arguments: &Arguments,
-    program: &Program,
     path: &Path,
-    listening: &Listening,
-) -> Result<PathBuf, Failure> {
-    let read = crate::text_file::read_text(path, files::Kind::Plan).ok();
-    let Some(PlanFile { mut plan, .. }) = read.and_then(|text| PlanFile::read(&text).ok()) else {
-        // It is judged as it is, which tells what is wrong with it.
-        return Ok(path.to_owned());
-    };
-    let Some(dialect) = plan.program.clone() else {
-        return Ok(path.to_owned());
-    };
-    let mut program = Program {
-        interrupt: listening.interrupt.clone(),
-        ..program.for_plan(dialect, &plan)
-    };
-    arguments.adapt(&mut plan, &mut program);
-    let subject = ProgramUnderTest::new(program);
+    replayer: &Replayer,
+    handling: Handling<'_>,
+) -> Option<Result<PathBuf, Failure>> {
+    let text = crate::text_file::read_text(path, files::Kind::Plan).ok()?;
+    let mut file = PlanFile::read(&text)
+        .ok()
+        .filter(|file| file.plan.program.is_some())?;
+    let mut program = replayer.adapt(&mut file);
+    program.interrupt = handling.listening.interrupt.clone();
+    let subject = ProgramUnderTest::for_replay(program, &file).ok()?;
+    let PlanFile { plan, setup, .. } = file;
     let observed = match subject.run(&plan, Purpose::Search) {
-        Ok(observed) => observed,
-        Err(RunError::Machine(why)) => return Err(Failure::machine(why)),
-        Err(RunError::Interrupted) => return Ok(path.to_owned()),
+        Ok(observed) if observed.is_finding() => observed,
+        Err(RunError::Machine(why)) => return Some(Err(Failure::machine(why))),
+        _ => return None,
     };
-    if observed.judged.told.outcome() != Outcome::Violated && observed.failure.is_none() {
-        return Ok(path.to_owned());
-    }
-    let sighting = FirstFailure {
+    let needs = Assumptions {
+        guarantees: setup.assumes,
+        ..Assumptions::default()
+    };
+    let failure = FirstFailure {
         seed: plan.network.seed,
         command: String::new(),
         plan,
         observed,
     };
-    let handling = Handling {
-        results: &arguments.results,
-        shrink_for: arguments.shrink_for.map(Into::into),
-    };
-    let proof = follow_up(&subject, handling, listening, sighting);
+    let proof = handling.follow_up(&subject, failure, needs).proof;
     let (before, after) = (proof.original, proof.shrunk.plan.operations());
     output::tell(&format!("shrunk from {before} to {after} operations"));
-    let folder = proof.saved.map_err(Failure::machine)?;
-    Ok(folder.join("plan.json"))
+    Some(
+        proof
+            .saved
+            .map(|folder| folder.join("plan.json"))
+            .map_err(Failure::machine),
+    )
+}
+
+impl Arguments {
+    /// The paths to replay, each with the programs for its plans. Nodes get folders in `folder`.
+    fn sources(&self, folder: &Path) -> Result<Vec<(PathBuf, Programs)>, Failure> {
+        let overrides = Options {
+            node_names: self.node_names.clone(),
+            network: self.setup.network,
+            start_patience: self.setup.start_patience,
+            ..Options::default()
+        };
+        let selected = match self.programs {
+            Some(_) => Vec::new(),
+            None => self.selection.programs(&overrides, None, &self.paths)?,
+        };
+        if selected.is_empty() && (self.shrink || self.node_names.is_some()) {
+            return Err(Selection::missing(if self.shrink {
+                "--shrink"
+            } else {
+                "--node-names"
+            }));
+        }
+        let listed = |line: &str| {
+            let command = Some((line.to_owned(), PathBuf::new()));
+            Replayer::new(
+                Profile {
+                    command,
+                    overrides: overrides.clone(),
+                    ..Profile::default()
+                },
+                folder,
+            )
+        };
+        let programs = |selected: &[Selected]| -> Result<Programs, Failure> {
+            if let Some(file) = &self.programs {
+                return Programs::read(file, listed);
+            }
+            let entry = |program: &Selected| {
+                let plans = if selected.len() == 1 {
+                    "/".into()
+                } else {
+                    program.plans().canonicalize().unwrap_or_default()
+                };
+                Ok((plans, Replayer::new(program.profile.clone(), folder)?))
+            };
+            selected
+                .iter()
+                .map(entry)
+                .collect::<Result<_, _>>()
+                .map(Programs)
+        };
+        let sources: Vec<(PathBuf, &[Selected])> = match (&self.paths[..], &selected[..]) {
+            ([], [Selected { has_file: true, .. }, ..]) => {
+                let kept = selected.chunks(1).map(|one| (one[0].plans(), one));
+                kept.filter(|(plans, _)| plans.exists()).collect()
+            }
+            ([], _) if Path::new(PLANS_FOLDER).exists() => vec![(PLANS_FOLDER.into(), &selected)],
+            ([], _) => {
+                return Err(Failure::usage(
+                    "give the <PATHS> to replay, or keep a failure with `sibcheck keep`",
+                ));
+            }
+            (paths, _) => paths
+                .iter()
+                .map(|path| (path.clone(), &selected[..]))
+                .collect(),
+        };
+        sources
+            .into_iter()
+            .map(|(path, selected)| Ok((path, programs(selected)?)))
+            .collect()
+    }
 }
 
 pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     let folder = Temporary::of_process("replay");
-    let make = |command_line: &str| {
-        let argv = bin::words(command_line)?;
-        let program = Program {
-            guard: std::env::current_exe().ok(),
-            names: arguments.node_names.clone(),
-            ..Program::new(argv, Dialect::Vc, folder.path().to_owned())
-        };
-        bin::look_up(&program)?;
-        Ok(program)
-    };
-    let program = arguments.bin.as_deref().map(make).transpose()?;
+    let sources = arguments.sources(folder.path())?;
+    let listening = arguments.shrink.then(listen).transpose()?;
     let mut replayed = Replayed {
         shard: arguments.shard,
         ..Replayed::default()
     };
     let mut cases = Vec::new();
-    let mut paths = arguments.paths.clone();
-    if let Some(program) = program.as_ref().filter(|_| arguments.shrink) {
-        let listening = listen()?;
-        for path in &mut paths {
-            *path = shrink(arguments, program, path, &listening)?;
-        }
-    }
-    let programs = match (&arguments.programs, program) {
-        (Some(file), _) => Programs::read(file, make)?,
-        (None, program) => program.map(Programs::one).unwrap_or_default(),
-    };
-    for path in &paths {
+    for (path, programs) in &sources {
         match find(path) {
-            Ok(found) => cases.extend(found),
+            Ok(found) => cases.extend(
+                found
+                    .into_iter()
+                    .map(|case| (case.path == *path, programs.of(&case.path), case)),
+            ),
             // The first part tells it for all.
             Err(_) if arguments.shard.number() > 1 => {}
             Err(error) => replayed.unreadable.push((path.clone(), to_failure(error))),
@@ -189,11 +227,19 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     }
     let share = arguments.shard.share(cases.len() as u64);
     let here = |(number, case)| share.contains(&number).then_some(case);
-    for case in (0..).zip(cases).filter_map(here) {
+    for (is_named, replayer, mut case) in (0..).zip(cases).filter_map(here) {
+        if let (Some(listening), Some(replayer), Kind::Plan, true) =
+            (&listening, replayer, case.kind, is_named)
+        {
+            let handling = Handling {
+                results: &arguments.results,
+                shrink_for: arguments.shrink_for.map(Into::into),
+                listening,
+            };
+            case.path = shrink(&case.path, replayer, handling).unwrap_or(Ok(case.path))?;
+        }
         // One bad file must not hide the verdicts of the others.
-        match case.judge_adapted(programs.of(&case.path), &|plan, program| {
-            arguments.adapt(plan, program);
-        }) {
+        match case.judge_on(&|file| Some(replayer?.adapt(file))) {
             Ok(verdict) => replayed.judged.push((case.into(), verdict)),
             Err(error) => replayed.unreadable.push((case.path, to_failure(error))),
         }
@@ -203,7 +249,12 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     if is_empty && arguments.shard == Shard::WHOLE {
         return Err(Failure {
             exit: Exit::Inconclusive,
-            message: "there is no case to be judged in what was given".to_owned(),
+            message: if arguments.paths.is_empty() {
+                "no plan is kept yet; `sibcheck keep` adds one"
+            } else {
+                "there is no case to be judged in what was given"
+            }
+            .to_owned(),
         });
     }
     arguments

@@ -15,7 +15,8 @@ use sibcheck_checkers::{
 };
 use sibcheck_reports::{Found, Judgement};
 
-use super::{Failure, claimed::Claimed};
+use super::Failure;
+use crate::settings::Claimed;
 
 /// The files that hold the history, the most complete one first.
 const HISTORIES: [&str; 4] = ["history.edn", "history.edn.gz", "history.txt", "jepsen.log"];

@@ -1,14 +1,109 @@
-//! `--runs`: one number for all stores or rungs of the ladder, or one number for each.
+//! The budget of a campaign. `--runs` has one number for all stores or fault levels, or one for each.
 
-use std::ops::Range;
+use std::{
+    hash::{BuildHasher, RandomState},
+    num::NonZeroUsize,
+    ops::Range,
+    path::PathBuf,
+};
 
-use sibcheck_campaign::Shard;
+use clap::Args;
+use sibcheck_campaign::{Limits, Shard};
+use sibcheck_reports::Report;
 
 use super::Failure;
 
-/// The number of runs that the command line asks for, for the store or rung at this position. The last number
+/// Which runs a campaign makes, and what becomes of their results. No plan depends on it, except by its seed.
+#[derive(Debug, Args)]
+#[group(skip)]
+pub(super) struct Budget {
+    /// The seed of the first run; run k has the seed SEED + k [default: random]
+    #[arg(long)]
+    pub(super) seed: Option<u64>,
+
+    /// The number of runs for each store [default: 2000], or for each fault level of a program [default: as many as
+    /// fit in 10 s, or in 20 to 40 s if nodes elect a leader]. One number for all, or a list
+    #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
+    pub(super) runs: Vec<u64>,
+
+    /// How long to check, as in 30s, 10m or 2h. It changes only the number of runs; stores or fault levels share the
+    /// time
+    #[arg(long = "for", value_name = "DURATION", conflicts_with = "runs")]
+    pub(super) duration: Option<humantime::Duration>,
+
+    /// Do only a part of the runs, as in 2/3 for the second third; `sibcheck merge` combines the reports
+    #[arg(
+        long,
+        value_name = "K/N",
+        requires = "seed",
+        conflicts_with = "duration",
+        default_value_t,
+        hide_default_value = true
+    )]
+    pub(super) shard: Shard,
+
+    /// Parallel runs; results do not depend on it. Always 1 in real time [default: the number of processors]
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1_024))]
+    pub(super) jobs: Option<u16>,
+
+    /// The time limit for shrinking, as in 30s; 0s turns it off [default: 10s, or up to 25s for a slow program]
+    #[arg(long, value_name = "TIME")]
+    pub(super) shrink_for: Option<humantime::Duration>,
+
+    /// Fail above these costs, as in messages=20,median=400ms,longest=600ms: messages between nodes per request, and
+    /// the time until an acknowledged value is everywhere. availability=0.99 is the fraction of requests that must
+    /// succeed
+    #[arg(long, value_name = "LIMITS", group = "program")]
+    pub(super) limits: Option<Limits>,
+
+    /// The folder in which violations are saved
+    #[arg(long, value_name = "DIR", default_value = "sibcheck-results")]
+    pub(super) results: PathBuf,
+
+    /// Save plan, history and verdict of the first run even if it passes
+    #[arg(long)]
+    pub(super) save_first: bool,
+}
+
+impl Budget {
+    /// The number of parallel runs.
+    pub(super) fn jobs(&self) -> usize {
+        let processors = || std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+        self.jobs.map_or_else(processors, usize::from)
+    }
+
+    /// A report without results, with the given seed or a fresh one.
+    pub(super) fn new_report(&self) -> Report {
+        Report {
+            seed: self.seed.unwrap_or_else(fresh_seed),
+            command: String::new(),
+            threads: self.jobs(),
+            checked: Vec::new(),
+            interrupted: None,
+            shard: self.shard,
+        }
+    }
+
+    /// The flags for the limits and the shard, each after a space.
+    pub(super) fn flags(&self) -> String {
+        let limits = self.limits.map(|limits| format!(" --limits {limits}"));
+        limits.unwrap_or_default() + &self.shard.flag()
+    }
+
+    /// The folder with those of the nodes, which stays if something in it is worth a look.
+    pub(super) fn nodes_folder(&self) -> PathBuf {
+        self.results.join(format!("nodes-{}", std::process::id()))
+    }
+}
+
+/// A random seed, short enough to be typed.
+pub(super) fn fresh_seed() -> u64 {
+    RandomState::new().hash_one(()) % 1_000_000_000
+}
+
+/// The number of runs that the command line asks for, for the store or fault level at this position. The last number
 /// applies to all that follow.
-pub(super) fn asked(given: &[u64], position: usize) -> Option<u64> {
+pub(super) fn requested(given: &[u64], position: usize) -> Option<u64> {
     given.get(position).or(given.last()).copied()
 }
 
@@ -22,7 +117,7 @@ pub(super) fn share(shard: Shard, all: u64) -> Result<Range<u64>, Failure> {
     Ok(shard.share(all))
 }
 
-/// Refuses more numbers than there are stores or rungs.
+/// Refuses more numbers than there are stores or fault levels.
 pub(super) fn check<T: ToString>(
     given: &[u64],
     what: &str,
@@ -30,12 +125,12 @@ pub(super) fn check<T: ToString>(
 ) -> Result<(), Failure> {
     let names = names.into_iter().map(|name| name.to_string());
     let names: Vec<String> = names.collect();
-    let (asked, all) = (given.len(), names.len());
-    if asked <= all {
+    let (count, all) = (given.len(), names.len());
+    if count <= all {
         return Ok(());
     }
     Err(Failure::usage(format!(
-        "--runs gives {asked} numbers, and there are {all} {what} ({}): give one for all, or one \
+        "--runs gives {count} numbers, and there are {all} {what} ({}): give one for all, or one \
          for each",
         names.join(", ")
     )))
@@ -66,7 +161,7 @@ mod tests {
         assert_eq!(flag([30, 0, 0]), "30");
         assert_eq!(flag([4, 5, 4]), "4,5,4");
         for (position, runs) in [30, 20, 20].into_iter().enumerate() {
-            assert_eq!(asked(&[30, 20], position), Some(runs));
+            assert_eq!(requested(&[30, 20], position), Some(runs));
         }
     }
 }

@@ -24,9 +24,10 @@ use sibcheck_reports::{Found, Judgement, ReportContent, Source, Verified};
 
 use crate::corpus::claim_of;
 
+use crate::settings::Claimed;
+
 use super::{
     Exit, Failure,
-    claimed::Claimed,
     format::GivenFormat,
     lists, output,
     run_folder::{RunFolder, text_beside},

@@ -83,6 +83,7 @@ impl Checked {
             proof: self.proof.clone(),
             asked: self.asked.clone(),
             limits: self.limits,
+            basis: current::Basis::default(),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Tests every parser: messages, clocks, plans, histories and conformance cases.
+//! Tests every parser: messages, clocks, plans, profiles, histories and conformance cases.
 //!
 //! No input may make a parser panic. What a parser accepts must stay the same when it is written
 //! and read again. No input may make a served store lose an accepted write.
@@ -16,6 +16,7 @@ use sibcheck_server::Server;
 use sibcheck_simulator::{
     plans::{read_plan, write_plan},
     protocol::{Case, parse_line},
+    workloads::Dialect,
 };
 use sibcheck_stores::StoreName;
 
@@ -66,6 +67,7 @@ fn round_trips(line: &[u8]) {
 fn files(text: &str) {
     // This only checks that parsing does not panic.
     let _ = Case::parse(text);
+    let _ = crate::profile::parse(text, "".as_ref(), |_, _| Ok(Dialect::Vc.into()));
     if let Ok(plan) = read_plan(text) {
         let mut saved = Vec::new();
         let written = write_plan(&plan, &mut saved);

@@ -2,10 +2,10 @@
 
 use std::marker::PhantomData;
 
-use sibcheck_campaign::{Observed, Purpose, RunError, Subject, judged};
+use sibcheck_campaign::{Observed, Purpose, RunError, Subject, check_run};
 use sibcheck_simulator::{
     nodes::{InProcess, Serves},
-    plans::{Plan, Shape},
+    plans::{Plan, PlanFile, Shape},
     runner,
     workloads::Workload,
 };
@@ -34,6 +34,12 @@ impl<W: Workload, N: Serves<W>> Subject for Cluster<W, N> {
         format!("{SEED}={seed} cargo test {}", self.test)
     }
 
+    fn plan_file(&self, plan: Plan) -> PlanFile {
+        let mut file = PlanFile::new(plan, None);
+        file.setup.test = Some(self.test.clone());
+        file
+    }
+
     fn known(&self) {}
 
     fn learn(&self, (): ()) {}
@@ -46,10 +52,10 @@ impl<W: Workload, N: Serves<W>> Subject for Cluster<W, N> {
         (): &(),
     ) -> Result<(Observed, ()), RunError> {
         let nodes = || InProcess::<W, N>::new(self.like, plan);
-        let run = || judged(plan, runner::drive(plan, &mut nodes()));
+        let run = || check_run::<W>(plan, runner::drive(plan, &mut nodes()));
         let observed = Observed::in_process(purpose, run, || {
             let (recorded, trace) = runner::drive_traced(plan, &mut nodes());
-            Ok((judged(plan, recorded)?, trace))
+            Ok((check_run::<W>(plan, recorded)?, trace))
         })?;
         Ok((observed, ()))
     }

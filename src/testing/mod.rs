@@ -36,17 +36,19 @@
 //! environment gives another one, and `SIBCHECK_RUNS` the number of runs.
 
 mod cluster;
+mod problem;
 #[cfg(feature = "programs")]
 mod program;
 mod replica;
 
+pub use problem::{Problem, ProblemKind};
 pub use replica::{Replica, Value};
 pub use sibcheck_campaign::Tally;
-pub use sibcheck_checkers::{Claim, Outcome};
+pub use sibcheck_checkers::{Claim, Outcome, transactions::Level};
 pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 
 use std::{
-    fmt, fs, io,
+    fs,
     marker::PhantomData,
     path::{Path, PathBuf},
     time::Duration,
@@ -54,7 +56,8 @@ use std::{
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignOn, Effort, FirstFailure, Gap, Observed, Subject, reproduce_and_shrink, single_level,
+    CampaignOn, Effort, FirstFailure, Gap, Observed, Purpose, Subject, reproduce_and_shrink,
+    single_level,
 };
 use sibcheck_checkers::{
     AnyJudged, Judged, Object, Promise,
@@ -62,12 +65,13 @@ use sibcheck_checkers::{
     history,
     import::{Format, Known, import_any},
     outside,
-    transactions::Transaction,
+    registers::Budget,
+    transactions::{self, Transaction},
 };
 use sibcheck_reports::{self as reports, page, words::uncoloured};
 use sibcheck_simulator::{
     nodes::Serves,
-    plans::Shape,
+    plans::{InvariantName, Plan, PlanFile, Shape},
     workloads::{Registers, Siblings, Workload},
 };
 use sibcheck_stores::{StoreName, raft::Reads};
@@ -87,6 +91,9 @@ const USUAL_RUNS: u64 = 500;
 /// How long a violation is shrunk at most.
 const SHRINKING: Duration = Duration::from_secs(10);
 
+/// Why an isolation level cannot be checked.
+const NO_TRANSACTIONS: &str = "an isolation level was given, but there are no transactions";
+
 /// The width of messages in columns.
 const WIDTH: usize = 100;
 
@@ -99,38 +106,10 @@ pub struct Check {
     runs: Option<u64>,
     faults: Option<Vec<FaultName>>,
     claim: Option<Claim>,
+    isolation: Option<Level>,
+    seed: Option<u64>,
+    replay: Option<String>,
     results: Option<PathBuf>,
-}
-
-/// Why a check did not hold. Its text is meant for people; [`fmt::Debug`] gives the same, so that `unwrap()` shows it.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Problem {
-    /// Violated, or unknown if too little was exercised to say that the claim holds.
-    pub outcome: Outcome,
-    text: String,
-}
-
-impl fmt::Display for Problem {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.text)
-    }
-}
-
-impl fmt::Debug for Problem {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "\n{self}")
-    }
-}
-
-impl std::error::Error for Problem {}
-
-impl Problem {
-    fn unknown(why: impl fmt::Display) -> Self {
-        Self {
-            outcome: Outcome::Unknown,
-            text: format!("sibcheck cannot say whether this holds: {why}"),
-        }
-    }
 }
 
 impl Check {
@@ -181,7 +160,29 @@ impl Check {
         self
     }
 
-    /// The folder in which a page with the picture of a violation is saved: `target/sibcheck` unless it is given.
+    /// The isolation level that the transactions of a program or a history must keep. It replaces the claim.
+    #[must_use]
+    pub fn isolation(mut self, level: Level) -> Self {
+        self.isolation = Some(level);
+        self
+    }
+
+    /// The seed of the first run: 1 unless it is given. `SIBCHECK_SEED` replaces it.
+    #[must_use]
+    pub fn seed(mut self, seed: u64) -> Self {
+        self.seed = Some(seed);
+        self
+    }
+
+    /// Runs this saved plan once, instead of drawing plans. It is the JSON of [`Problem::plan`] or of a `plan.json`, and has
+    /// its own nodes, faults and claim.
+    #[must_use]
+    pub fn replay(mut self, plan: impl Into<String>) -> Self {
+        self.replay = Some(plan.into());
+        self
+    }
+
+    /// The folder in which the picture and the plan of a violation are saved: `target/sibcheck` unless it is given.
     #[must_use]
     pub fn results(mut self, folder: impl Into<PathBuf>) -> Self {
         self.results = Some(folder.into());
@@ -222,13 +223,24 @@ impl Check {
             nodes: PhantomData,
         };
         let mut shape = Shape::with_nodes(like, self.nodes.unwrap_or(Shape::NODES));
+        if self.isolation.is_some() {
+            return Err(Problem::unknown(NO_TRANSACTIONS));
+        }
+        if let Some(PlanFile { plan, .. }) = self.saved_plan()? {
+            if plan.program.is_some() || plan.workload() != shape.workload() {
+                return Err(Problem::unknown(
+                    "the plan to replay was made for another kind of node",
+                ));
+            }
+            return self.run_saved(&subject, plan);
+        }
         // The built-in store survives these, but a user's nodes need not.
         shape
             .faults
             .retain(|fault| *fault != FaultName::Clock && !fault.loses_disks());
         let shape = self.within(shape);
-        let rungs = single_level(shape.faults.clone(), false);
-        self.campaign(CampaignOn::new(&subject, shape, rungs, 1), USUAL_RUNS)
+        let levels = single_level(shape.faults.clone(), false);
+        self.campaign(CampaignOn::new(&subject, shape, levels, 1), USUAL_RUNS)
     }
 
     /// Judges a recorded history: the text of a file that `sibcheck verify` reads.
@@ -246,6 +258,15 @@ impl Check {
             }
         };
         let judged = match history {
+            AnyHistory::Transactions(history) if let Some(level) = self.isolation => {
+                let verdict = transactions::check(&history, level, Budget::default().steps)
+                    .map_err(Problem::unknown)?;
+                Ok(Box::new(Judged {
+                    history: history.into(),
+                    verdict,
+                }) as Box<dyn AnyJudged>)
+            }
+            _ if self.isolation.is_some() => Err(Problem::unknown(NO_TRANSACTIONS)),
             AnyHistory::Siblings(history) => self.judge(history),
             AnyHistory::Registers(history) => self.judge(history),
             AnyHistory::Calls(history) => self.judge(history),
@@ -263,10 +284,7 @@ impl Check {
         match (judged.outcome(), fault) {
             (Outcome::Valid, None) => Ok(()),
             (Outcome::Valid, Some(fault)) => Err(Problem::unknown(fault)),
-            (outcome, _) => Err(Problem {
-                outcome,
-                text: verdict(&*judged),
-            }),
+            (outcome, _) => Err(Problem::new(outcome, verdict(&*judged))),
         }
     }
 
@@ -300,15 +318,15 @@ impl Check {
         usual_runs: u64,
     ) -> Result<Tally, Problem> {
         let runs = given(RUNS)?.or(self.runs).unwrap_or(usual_runs);
-        campaign.seed = given(SEED)?.unwrap_or(campaign.seed);
+        campaign.seed = given(SEED)?.or(self.seed).unwrap_or(campaign.seed);
         campaign.effort = Effort::Planned;
         campaign.jobs = std::thread::available_parallelism().map_or(1, usize::from);
-        for rung in &mut campaign.rungs {
-            rung.planned = runs;
+        for level in &mut campaign.rungs {
+            level.planned = runs;
         }
         let found = campaign.run(&Interrupt::default(), |_, _| {});
         if let Some(first) = found.map_err(Problem::unknown)? {
-            return Err(self.problem(campaign.subject, &first));
+            return Err(self.shrunk_problem(campaign.subject, first));
         }
         // Faults that somebody asked for must have had an effect.
         let is_optional =
@@ -328,45 +346,95 @@ impl Check {
         Err(Problem::unknown(reasons.join("; ")))
     }
 
-    /// Shrinks and saves what was found, and tells it.
-    fn problem<S: Subject>(&self, subject: &S, first: &FirstFailure) -> Problem {
-        let quiet = &mut |_, _| {};
-        let again = reproduce_and_shrink(
+    /// The plan to replay, if one was given.
+    fn saved_plan(&self) -> Result<Option<PlanFile>, Problem> {
+        let read = self.replay.as_deref().map(PlanFile::read).transpose();
+        read.map_err(|error| Problem::unknown(format_args!("the plan to replay: {error}")))
+    }
+
+    /// Runs a saved plan once.
+    fn run_saved<S: Subject>(&self, subject: &S, plan: Plan) -> Result<Tally, Problem> {
+        let observed = subject
+            .run(&plan, Purpose::Repeat)
+            .map_err(Problem::unknown)?;
+        if observed.is_finding() {
+            return Err(self.problem(subject, plan.network.seed, plan, &observed));
+        }
+        let run = &observed.judged;
+        if run.told.outcome() != Outcome::Valid
+            && !plan
+                .violated
+                .is_some_and(|violated| run.has_tested(violated.0))
+        {
+            return Err(Problem::new(Outcome::Unknown, verdict(&*run.told)));
+        }
+        let mut tally = Tally::default();
+        tally.count(&plan, run);
+        Ok(tally)
+    }
+
+    /// Shrinks a failure, and describes the result.
+    fn shrunk_problem<S: Subject>(&self, subject: &S, first: FirstFailure) -> Problem {
+        let shrunk = reproduce_and_shrink(
             subject,
-            first,
+            &first,
             Some(SHRINKING),
             &Interrupt::default(),
-            quiet,
+            &mut |_, _| {},
         );
-        let smallest = again.smallest.map(|(_, observed)| observed);
-        let observed = smallest.as_ref().unwrap_or(&first.observed);
+        let (plan, observed) = shrunk.smallest.unwrap_or((first.plan, first.observed));
+        let problem = self.problem(subject, first.seed, plan, &observed);
+        Problem {
+            text: format!("{}\n  repeat with: {}", problem.text, first.command),
+            seed: Some(first.seed),
+            ..problem
+        }
+    }
+
+    /// Saves and describes a failing run. The number tells its files from those of other runs.
+    fn problem<S: Subject>(
+        &self,
+        subject: &S,
+        number: u64,
+        mut plan: Plan,
+        observed: &Observed,
+    ) -> Problem {
         let mut text = verdict(&*observed.judged.told);
         if let Some(failure) = &observed.failure {
             text = format!("{failure}\n{text}");
         }
-        let saved = match self.save(
-            &test().unwrap_or_else(|| subject.name()),
-            first.seed,
-            observed,
-        ) {
-            Ok(page) => format!("a picture of it is in {}", outside::path(&page)),
+        plan.violated = observed.judged.gravest().map(InvariantName);
+        let mut json = Vec::new();
+        let name = test().unwrap_or_else(|| subject.name());
+        let name = name.replace(|c: char| !c.is_alphanumeric() && c != '_', "-");
+        let folder = self
+            .results
+            .clone()
+            .unwrap_or_else(|| Path::new("target").join("sibcheck"));
+        let [page, file] = ["html", "json"]
+            .map(|extension| folder.join(format!("{name}-seed-{number}.{extension}")));
+        let saved = subject.plan_file(plan).write(&mut json).and_then(|()| {
+            fs::create_dir_all(&folder)?;
+            fs::write(&file, &json)?;
+            fs::write(&page, page::of_run(observed))
+        });
+        let saved = match saved {
+            Ok(()) => format!(
+                "a picture of it is in {}\n  its plan, for Check::replay, is in {}",
+                outside::path(&page),
+                outside::path(&file)
+            ),
             Err(error) => format!("its picture was not saved: {error}"),
         };
         Problem {
-            outcome: Outcome::Violated,
-            text: format!("{text}  {saved}\n  repeat with: {}", first.command),
+            kind: if observed.is_violation() {
+                ProblemKind::Violation
+            } else {
+                ProblemKind::NodeFailure
+            },
+            plan: String::from_utf8(json).ok(),
+            ..Problem::new(Outcome::Violated, format!("{text}  {saved}"))
         }
-    }
-
-    /// Saves the page of a finding, and returns its path.
-    fn save(&self, subject: &str, seed: u64, observed: &Observed) -> io::Result<PathBuf> {
-        let folder = self.results.clone();
-        let folder = folder.unwrap_or_else(|| Path::new("target").join("sibcheck"));
-        fs::create_dir_all(&folder)?;
-        let name = subject.replace(|c: char| !c.is_alphanumeric() && c != '_', "-");
-        let page = folder.join(format!("{name}-seed-{seed}.html"));
-        fs::write(&page, page::of_run(observed))?;
-        Ok(page)
     }
 }
 

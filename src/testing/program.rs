@@ -2,14 +2,12 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use sibcheck_campaign::{CampaignOn, Tally, WantedFaults, fault_levels};
-use sibcheck_programs::{
-    driver::Program,
-    program_under_test::{ProgramUnderTest, settle_time},
-};
-use sibcheck_simulator::plans::Shape;
+use sibcheck_campaign::{CampaignOn, Tally, WantedFaults};
+use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_simulator::plans::{Kinds, Shape};
 
-use super::{Check, Dialect, Problem};
+use super::{Check, Dialect, Outcome, Problem, ProblemKind};
+use crate::settings::{Claimed, Depth, NamedDialect, Options, Prepared, Probes, Profile};
 
 /// The usual number of runs of a program under each kind of fault.
 const USUAL_RUNS_OF_PROGRAMS: u64 = 10;
@@ -32,20 +30,45 @@ impl Check {
         let argv = command_line.into_iter().map(Into::into).collect();
         let own = (std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
         let folder = std::env::temp_dir().join(format!("sibcheck-{}-{}", own.0, own.1));
-        let mut program = Program::new(argv, dialect.clone(), folder);
-        let shape = Shape::of_program(dialect, self.nodes.unwrap_or(1));
-        let mut shape = self.within(shape);
-        let wanted = match &self.faults {
-            Some(faults) => WantedFaults::Named(faults.clone()),
-            None => WantedFaults::Usual,
+        let program = Program::new(argv, dialect.clone(), folder);
+        program.look_up().map_err(|failure| Problem {
+            kind: ProblemKind::NodeFailure,
+            ..Problem::new(Outcome::Violated, failure.to_string())
+        })?;
+        if let Some(file) = self.saved_plan()? {
+            if file.plan.program.as_ref().map(Dialect::name) != Some(dialect.name()) {
+                return Err(Problem::unknown(format_args!(
+                    "the plan to replay was not made for the dialect {dialect}"
+                )));
+            }
+            let subject = ProgramUnderTest::for_replay(program, &file).map_err(Problem::unknown)?;
+            return self.run_saved(&subject, file.plan);
+        }
+        let dialect = NamedDialect::from(dialect);
+        let profile = Profile {
+            command: Some((shell_words::join(&program.argv), "".into())),
+            only_dialect: Some(dialect.clone()),
+            // A test has to do the same on every machine, so only the timers are probed.
+            overrides: Options {
+                nodes: self.nodes.or(Some(1)),
+                clients: self.clients,
+                ops: self.operations.or(Some(Shape::OPERATIONS)),
+                leave_out: Some(Kinds::NONE),
+                faults: self.faults.clone().map(WantedFaults::Named),
+                claim: self
+                    .isolation
+                    .map(Claimed::Level)
+                    .or(self.claim.map(Claimed::Claim)),
+                ..Options::default()
+            },
+            ..Profile::default()
         };
-        shape.faults = wanted.of(&shape.faults);
-        settle_time(&mut program, None, &mut shape).map_err(Problem::unknown)?;
-        let rungs = fault_levels(&wanted, &shape.faults, false);
-        let subject = ProgramUnderTest::new(program);
-        self.campaign(
-            CampaignOn::new(&subject, shape, rungs, 1),
-            USUAL_RUNS_OF_PROGRAMS,
-        )
+        let prepared = Probes::new(&profile, program, Depth::Declared)
+            .and_then(|mut probes| probes.prepare(&dialect, None));
+        let Prepared {
+            subject, settings, ..
+        } = prepared.map_err(Problem::unknown)?;
+        let campaign = CampaignOn::new(&subject, settings.shape.clone(), settings.levels(), 1);
+        self.campaign(campaign, USUAL_RUNS_OF_PROGRAMS)
     }
 }

@@ -49,7 +49,7 @@ pub(super) struct Gossiping<R> {
 
 /// A client's request to a replica.
 #[derive(Debug)]
-pub(super) struct Asked {
+pub(super) struct ReplicaRequest {
     key: Key,
     ask: Ask,
 }
@@ -94,7 +94,7 @@ impl<R: Replica> Gossiping<R> {
 }
 
 impl<R: Replica> StoreNode for Gossiping<R> {
-    type Request = Asked;
+    type Request = ReplicaRequest;
     type Answer = Answer;
     type Message = State<R>;
     type Place = ();
@@ -117,11 +117,11 @@ impl<R: Replica> StoreNode for Gossiping<R> {
     fn request(
         &mut self,
         id: RequestId,
-        request: Asked,
+        request: ReplicaRequest,
         _: &mut dyn FnMut() -> u64,
         effects: &mut EffectsOf<Self>,
     ) {
-        let Asked { key, ask } = request;
+        let ReplicaRequest { key, ask } = request;
         let answer = match ask {
             Ask::Read => {
                 let (values, context) = self.replica.read(key.as_str());
@@ -169,8 +169,8 @@ impl<R: Replica> Serves<Siblings> for Gossiping<R> {
         }
     }
 
-    fn asked(request: Request<Siblings>) -> Asked {
-        Asked {
+    fn asked(request: Request<Siblings>) -> ReplicaRequest {
+        ReplicaRequest {
             key: request.key,
             ask: request.ask,
         }

@@ -7,6 +7,8 @@
 //! delete. [`Replica`] makes either store a node of a fully replicated cluster, a [`StoreNode`]. [`dynamo`]
 //! is a store in which each key has a few owners. `regions` is a transactional store with a [`raft`] group for each key range.
 //! [`Store`] names each of them, and each planted bug: a small change to one of these stores.
+//!
+//! Users reach this crate as `sibcheck::stores`. What its documentation hides is internal.
 
 #![cfg_attr(
     not(feature = "dynamo"),

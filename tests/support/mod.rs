@@ -171,6 +171,28 @@ pub(crate) fn check_test_node(folder: &Path, node: &str, options: &str) -> Said 
     Said::by(&mut sibcheck(folder, &arguments))
 }
 
+/// A new folder with copies of `storage.py` and what it imports.
+pub(crate) fn storage_project(name: &str) -> PathBuf {
+    let folder = empty_folder(name);
+    for file in ["storage.py", "event_loop.py"] {
+        fs::copy(
+            Path::new(env!("CARGO_MANIFEST_DIR"))
+                .join("tests/nodes")
+                .join(file),
+            folder.join(file),
+        )
+        .unwrap();
+    }
+    folder
+}
+
+/// Runs `sibcheck` in a folder, with arguments as a shell would split them.
+pub(crate) fn run_line(folder: &Path, line: &str) -> Said {
+    let words = shell_words::split(line).unwrap();
+    let words: Vec<&str> = words.iter().map(String::as_str).collect();
+    Said::by(&mut sibcheck_as_given(folder, &words))
+}
+
 /// The command that runs `sibcheck` in a folder, with exactly these arguments.
 pub(crate) fn sibcheck_as_given(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_sibcheck"));

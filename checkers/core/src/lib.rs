@@ -3,6 +3,8 @@
 //!
 //! Users depend on `sibcheck-checkers`, which re-exports this crate and adds the importers of foreign formats. The
 //! simulator needs no importer, so it depends on this crate alone.
+//!
+//! This crate is internal: users depend on `sibcheck-checkers`.
 
 mod anomaly;
 #[doc(hidden)]

@@ -12,6 +12,8 @@
 //! that waits for the next request. So output that follows a worker's `sleep(5 ms)`, a timer, or a response from a
 //! socket or from a disk through `io_uring` arrives after [`Idle::Reached`]. Nothing is lost: the next call returns
 //! these lines, and [`Process::wait`] lets real time pass for programs that need it.
+//!
+//! This crate is internal: users depend on `sibcheck`.
 
 mod affinity;
 mod contention;

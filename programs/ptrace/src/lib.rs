@@ -4,6 +4,8 @@
 //! signals that thread libraries use. They also lack `PTRACE_LISTEN` and signals that carry a timer's
 //! data. This crate adds just that, and holds all the `unsafe` code of this repository.
 #![cfg(target_os = "linux")]
+//!
+//! This crate is internal: users depend on `sibcheck`.
 
 use std::io;
 

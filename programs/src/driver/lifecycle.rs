@@ -7,7 +7,7 @@ use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, Unsettled, Wa
 use sibcheck_simulator::{nodes::Output, simulation::Death, workloads::Workload};
 
 use super::{
-    Deviation, External, FailureKind, NodeFailure, Wire, framing::Framer, silence::SilenceCause,
+    Deviation, External, FailureKind, NodeFailure, Packet, framing::Framer, silence::SilenceCause,
 };
 
 /// The maximum amount of a node's stderr that is kept with a finding, from its end.
@@ -51,7 +51,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Shuts a node down cleanly, and kills what is left of it after a grace period.
-    pub(super) fn shut_down(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+    pub(super) fn shut_down(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
         if let Some(mut process) = self.members[node as usize].process.take() {
             let resumed = self.with_network(|network| network.namespaces.set_paused(node, false));
             let mut lines = Vec::new();
@@ -96,7 +96,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Sends a line to a node and routes its output until it is idle again.
-    pub(super) fn send_line(&mut self, node: u32, line: &str, out: &mut Vec<Output<Wire>>) {
+    pub(super) fn send_line(&mut self, node: u32, line: &str, out: &mut Vec<Output<Packet>>) {
         self.push_time(node);
         let member = &mut self.members[node as usize];
         let Some(process) = member.process.as_mut() else {
@@ -128,7 +128,7 @@ impl<W: Workload> External<'_, W> {
         node: u32,
         lines: &[Line],
         result: Result<Idle, ExternalError>,
-        out: &mut Vec<Output<Wire>>,
+        out: &mut Vec<Output<Packet>>,
     ) {
         self.pull_time(node);
         self.route_output(node, lines, result.is_err(), out);
@@ -256,7 +256,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Collects what the nodes have written so far, without waiting.
-    pub(super) fn collect(&mut self, all: &mut Vec<(u32, Output<Wire>)>) {
+    pub(super) fn collect(&mut self, all: &mut Vec<(u32, Output<Packet>)>) {
         let mut lines = Vec::new();
         let mut out = Vec::new();
         for node in 0..u32::try_from(self.members.len()).unwrap_or(0) {
@@ -276,7 +276,7 @@ impl<W: Workload> External<'_, W> {
         &mut self,
         node: u32,
         timeout: Duration,
-        all: &mut Vec<(u32, Output<Wire>)>,
+        all: &mut Vec<(u32, Output<Packet>)>,
     ) -> bool {
         let mut out = Vec::new();
         self.storm.on_timer(node);
@@ -290,7 +290,7 @@ impl<W: Workload> External<'_, W> {
         &mut self,
         node: u32,
         timeout: Duration,
-        out: &mut Vec<Output<Wire>>,
+        out: &mut Vec<Output<Packet>>,
     ) -> WaitOutcome {
         let Some(process) = self.members[node as usize].process.as_mut() else {
             return WaitOutcome::ForEver;

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Instant};
 use sibcheck_process::Process;
 use sibcheck_simulator::{nodes::Output, simulation::Death};
 
-use super::{framing::Framer, wire::Wire};
+use super::{framing::Framer, wire::Packet};
 
 /// A node of a run.
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
@@ -19,7 +19,7 @@ pub(super) struct Member {
     /// Whether it was sent the workload's greeting, such as `topology`, and has not responded yet.
     pub(super) greeting_pending: bool,
     /// Its output during startup.
-    pub(super) outbox: Vec<Output<Wire>>,
+    pub(super) outbox: Vec<Output<Packet>>,
     /// In real time, its startup state from a restart until it is ready.
     pub(super) starting: Option<Starting>,
     /// Responses from services, queued while it is not ready.

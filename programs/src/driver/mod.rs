@@ -39,11 +39,13 @@ pub use conversation::converse;
 pub use deviations::{Deviation, Tolerated};
 pub use names::{BadNames, NodeNames};
 pub use probes::{
-    Followers, Prober, Survey, Uncheckable, Undetected, UnknownRequest, UnsupportedKind, Vocabulary,
+    Followers, Inconclusive, Prober, Survey, Uncheckable, Undetected, UnknownRequest,
+    UnsupportedKind, Vocabulary,
 };
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
 pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
+use wire::Packet;
 pub use wire::Wire;
 
 use std::{
@@ -53,7 +55,6 @@ use std::{
 };
 
 use compact_str::CompactString;
-use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
 use sibcheck_base::time::nanos;
 use sibcheck_campaign::{SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS};
@@ -259,9 +260,9 @@ impl<'p, W: Workload> External<'p, W> {
 }
 
 impl<W: Workload> Nodes<W> for External<'_, W> {
-    type Message = Wire;
+    type Message = Packet;
 
-    fn start(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+    fn start(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
         // Starting the first node starts all of them.
         let first = std::mem::replace(&mut self.unstarted, 0);
         let nodes = if first > 0 { 0..first } else { node..node + 1 };
@@ -274,7 +275,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         out.append(&mut self.members[node as usize].outbox);
     }
 
-    fn request(&mut self, request: Request<W>) -> Wire {
+    fn request(&mut self, request: Request<W>) -> Packet {
         self.stop_if_too_slow();
         let (mut body, context) = self.codec.ask(&request);
         let client = request.identity;
@@ -299,21 +300,22 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             request: request.id,
             line: to_text(&message).into(),
         }
+        .into()
     }
 
-    fn request_id(&self, message: &Wire) -> Option<u32> {
-        match message {
+    fn request_id(&self, message: &Packet) -> Option<u32> {
+        match &message.wire {
             Wire::Request { request, .. } => Some(*request),
             Wire::Line(_) | Wire::Service { .. } | Wire::Answer { .. } => None,
         }
     }
 
-    fn reply(&mut self, client: u32, message: Wire) -> Option<(u32, W::Reply)> {
+    fn reply(&mut self, client: u32, message: Packet) -> Option<(u32, W::Reply)> {
         let Wire::Answer {
             node,
             request,
             body,
-        } = message
+        } = message.wire
         else {
             return None;
         };
@@ -331,10 +333,16 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         }
     }
 
-    fn deliver(&mut self, node: u32, _from: Address, message: Wire, out: &mut Vec<Output<Wire>>) {
-        let line = match message {
+    fn deliver(
+        &mut self,
+        node: u32,
+        _from: Address,
+        message: Packet,
+        out: &mut Vec<Output<Packet>>,
+    ) {
+        let line = match message.wire {
             Wire::Line(line) => {
-                if !self.time.is_real() && self.storm.on_delivery(node, &line) {
+                if !self.time.is_real() && self.storm.on_delivery(node, message.hop) {
                     return self.fail_storm(node);
                 }
                 line
@@ -342,8 +350,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
             Wire::Service { service, body } => {
                 let sender = self.names[node as usize].as_str();
                 let response = self.services.answer(service, sender, &body).into();
-                self.storm.on_non_peer_message(&response);
-                out.push(Output::Send(Address::Node(node), Wire::Line(response)));
+                out.push(Output::Send(
+                    Address::Node(node),
+                    Wire::Line(response).into(),
+                ));
                 return;
             }
             Wire::Request { request, line } => {
@@ -368,7 +378,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         self.members.iter().any(|member| member.needs_settling)
     }
 
-    fn rest(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+    fn rest(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
         if std::mem::take(&mut self.members[node as usize].needs_settling)
             && self.members[node as usize].process.is_some()
         {
@@ -382,7 +392,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         }
     }
 
-    fn timer(&mut self, _: u32, _: u32, _: &mut Vec<Output<Wire>>) {}
+    fn timer(&mut self, _: u32, _: u32, _: &mut Vec<Output<Packet>>) {}
 
     fn die(&mut self, node: u32, death: Death) -> Option<u64> {
         self.kill(node, death)
@@ -400,7 +410,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         std::mem::take(&mut self.crashed)
     }
 
-    fn stop(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+    fn stop(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
         self.shut_down(node, out);
     }
 
@@ -409,7 +419,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         self.set_paused(node, true);
     }
 
-    fn resume(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+    fn resume(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
         self.members[node as usize].paused = false;
         if self.time.is_real() {
             return self.set_paused(node, false);
@@ -423,28 +433,12 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         self.handle_output(node, &lines, result, out);
     }
 
-    fn message_class(&self, message: &Wire) -> u64 {
-        message.class()
+    fn message_class(&self, message: &Packet) -> u64 {
+        message.wire.class()
     }
 
-    fn shown(&self, message: &Wire) -> String {
-        match message {
-            // Unchanged, if it is JSON on one line.
-            Wire::Line(line) | Wire::Request { line, .. } => {
-                match serde_json::from_str::<IgnoredAny>(line) {
-                    Ok(_) => line.trim().to_owned(),
-                    Err(_) => Json::from(line.as_ref()).to_string(),
-                }
-            }
-            Wire::Service { service, body } => to_text(&json!({"dest": service, "body": **body})),
-            Wire::Answer { node, body, .. } => {
-                let from = Json::from(self.names[*node as usize].as_str());
-                format!(
-                    r#"{{"src":{from},"body":{}}}"#,
-                    to_text(&Json::Object((**body).clone()))
-                )
-            }
-        }
+    fn shown(&self, message: &Packet) -> String {
+        message.wire.to_json(&self.names)
     }
 
     fn wall_time(&self) -> Option<Nanos> {
@@ -470,7 +464,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         }
     }
 
-    fn change_members(&mut self, node: u32, change: Change, out: &mut Vec<Output<Wire>>) {
+    fn change_members(&mut self, node: u32, change: Change, out: &mut Vec<Output<Packet>>) {
         let Some(membership) = self.schema.members() else {
             return;
         };
@@ -479,9 +473,8 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         body.insert("msg_id".into(), self.membership_requests.into());
         let message = json!({"src": OPERATOR, "dest": self.names[node as usize], "body": body});
         let line = message.to_string().into();
-        self.storm.on_non_peer_message(&line);
         // The operator is local to the node: there is no network between them.
-        self.deliver(node, Address::Node(node), Wire::Line(line), out);
+        self.deliver(node, Address::Node(node), Wire::Line(line).into(), out);
     }
 
     fn clock_was_used(&mut self, node: u32) -> bool {
@@ -509,7 +502,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         Some((time.since_begin(at), node))
     }
 
-    fn fire(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+    fn fire(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
         self.push_time(node);
         let Some(process) = self.members[node as usize].process.as_mut() else {
             return;
@@ -520,7 +513,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         self.handle_output(node, &lines, settled, out);
     }
 
-    fn listen(&mut self, up_to: Nanos) -> Vec<(u32, Output<Wire>)> {
+    fn listen(&mut self, up_to: Nanos) -> Vec<(u32, Output<Packet>)> {
         let deadline = now() + Duration::from_nanos(up_to.0);
         let mut all = Vec::new();
         loop {
@@ -571,6 +564,10 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         self.services.requests() > 0
     }
 
+    fn have_own_network(&self) -> bool {
+        self.network.is_some()
+    }
+
     fn failed(&self) -> bool {
         self.failure.is_some()
     }
@@ -579,11 +576,11 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         true
     }
 
-    fn await_answer(&mut self, request: u32) -> Vec<(u32, Output<Wire>)> {
+    fn await_answer(&mut self, request: u32) -> Vec<(u32, Output<Packet>)> {
         self.wait_for_response(request)
     }
 
-    fn await_timers(&mut self, changed: bool) -> Option<Grace<Wire>> {
+    fn await_timers(&mut self, changed: bool) -> Option<Grace<Packet>> {
         self.wait_for_gossip(changed)
     }
 }

@@ -94,13 +94,6 @@ impl NodeNames {
         Self::Numbered("n".to_owned(), 0)
     }
 
-    /// The names that a command line gives with [`NodeNames::flag`], if any.
-    pub(crate) fn in_command(command: &str) -> Option<Self> {
-        let words = shell_words::split(command).ok()?;
-        let flag = words.iter().position(|word| word == "--node-names")?;
-        words.get(flag + 1)?.parse().ok()
-    }
-
     /// The name of the node at a position, from 0. Nodes beyond the end of a list get their default
     /// names.
     pub fn of(&self, position: u32) -> Actor {

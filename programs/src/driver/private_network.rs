@@ -16,7 +16,7 @@ use sibcheck_simulator::{
     workloads::Workload,
 };
 
-use super::{External, FailureKind, Program, Wire};
+use super::{External, FailureKind, Packet, Program};
 
 /// How often packets are counted, besides whenever a fault begins or ends.
 const COUNT_INTERVAL: Duration = Duration::from_millis(100);
@@ -67,7 +67,7 @@ pub(super) fn init_body(name: &Actor, names: &[Actor], namespaces: Option<&Names
 
 impl PrivateNetwork {
     /// The time until the next round of final reads; `None` when the nodes have had enough.
-    pub(super) fn next_round(&mut self, is_restarting: bool) -> Option<Grace<Wire>> {
+    pub(super) fn next_round(&mut self, is_restarting: bool) -> Option<Grace<Packet>> {
         if is_restarting {
             self.diverged_at = None;
         }

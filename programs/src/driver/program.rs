@@ -13,7 +13,7 @@ use std::{
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_process::{Launch, locate};
-use sibcheck_simulator::{plans::Plan, workloads::Dialect};
+use sibcheck_simulator::workloads::Dialect;
 
 use super::{NodeFailure, failures, names::NodeNames};
 
@@ -61,19 +61,6 @@ impl Program {
         let program = self.argv.first().map_or("", String::as_str);
         locate(self.names.of(0).as_str(), program).map_err(|error| failures::of_process(&error))?;
         Ok(())
-    }
-
-    /// The same program for a saved plan of this dialect. Unless it has node names of its own, it gets those with which
-    /// the plan was generated.
-    #[must_use]
-    pub fn for_plan(&self, dialect: Dialect, plan: &Plan) -> Self {
-        let recorded =
-            NodeNames::in_command(&plan.origin).filter(|_| self.names == NodeNames::default());
-        Self {
-            dialect,
-            names: recorded.unwrap_or_else(|| self.names.clone()),
-            ..self.clone()
-        }
     }
 
     /// The launch settings for a node of this name, on the real clock.

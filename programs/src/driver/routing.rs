@@ -16,8 +16,8 @@ use super::failures;
 use crate::{big_integers, services::Services};
 
 use super::{
-    Deviation, External, FailureKind, INITIATOR, OPERATOR, Output, STDOUT_IS_FOR_MESSAGES, Wire,
-    deviations,
+    Deviation, External, FailureKind, INITIATOR, OPERATOR, Output, Packet, STDOUT_IS_FOR_MESSAGES,
+    Wire, deviations,
     failures::BadLine,
     framing::{Frame, Malformed},
     parse,
@@ -37,7 +37,7 @@ impl<W: Workload> External<'_, W> {
         node: u32,
         lines: &[Line],
         ended: bool,
-        out: &mut Vec<Output<Wire>>,
+        out: &mut Vec<Output<Packet>>,
     ) {
         let lines = match lines {
             [before @ .., last] if ended && !last.ended && parse::objects(&last.bytes).is_err() => {
@@ -48,7 +48,7 @@ impl<W: Workload> External<'_, W> {
         self.route_all(node, lines, out);
     }
 
-    fn route_all(&mut self, node: u32, lines: &[Line], out: &mut Vec<Output<Wire>>) {
+    fn route_all(&mut self, node: u32, lines: &[Line], out: &mut Vec<Output<Packet>>) {
         for line in lines {
             self.route(node, line, out);
         }
@@ -60,7 +60,7 @@ impl<W: Workload> External<'_, W> {
         &mut self,
         node: u32,
         is_idle: bool,
-        out: &mut Vec<Output<Wire>>,
+        out: &mut Vec<Output<Packet>>,
     ) {
         let member = &mut self.members[node as usize];
         let Some(process) = member.process.as_mut().filter(|_| is_idle) else {
@@ -79,7 +79,7 @@ impl<W: Workload> External<'_, W> {
         }
     }
 
-    fn route(&mut self, node: u32, line: &Line, out: &mut Vec<Output<Wire>>) {
+    fn route(&mut self, node: u32, line: &Line, out: &mut Vec<Output<Packet>>) {
         let mut frame = match self.members[node as usize].framer.push(line) {
             Ok(Some(frame)) => frame,
             Ok(None) => return,
@@ -130,7 +130,7 @@ impl<W: Workload> External<'_, W> {
         node: u32,
         service: &'static str,
         body: Body,
-        out: &mut Vec<Output<Wire>>,
+        out: &mut Vec<Output<Packet>>,
     ) {
         // The message goes to the node itself, as services have no address of their own: no fault between nodes
         // affects it.
@@ -145,7 +145,7 @@ impl<W: Workload> External<'_, W> {
         let body = Arc::new(body);
         out.push(Output::Send(
             Address::Node(node),
-            Wire::Service { service, body },
+            Wire::Service { service, body }.into(),
         ));
     }
 
@@ -155,7 +155,7 @@ impl<W: Workload> External<'_, W> {
         mut object: Body,
         is_whole_line: bool,
         frame: &Frame,
-        out: &mut Vec<Output<Wire>>,
+        out: &mut Vec<Output<Packet>>,
     ) {
         let to = match object.get("dest") {
             Some(Json::String(to)) => to.clone(),
@@ -175,9 +175,9 @@ impl<W: Workload> External<'_, W> {
                 big_integers::to_text(&Json::Object(object)).into()
             };
             let peer = u32::try_from(peer).unwrap_or(u32::MAX);
-            self.storm.on_send(node, &line);
+            let (wire, hop) = (Wire::Line(line), Some(self.storm.on_send(node)));
             self.members[node as usize].sent_to_peer = true;
-            out.push(Output::Send(Address::Node(peer), Wire::Line(line)));
+            out.push(Output::Send(Address::Node(peer), Packet { wire, hop }));
             return;
         }
         let Some(Json::Object(body)) = object.remove("body") else {
@@ -217,7 +217,7 @@ impl<W: Workload> External<'_, W> {
         node: u32,
         mut object: Body,
         frame: &Frame,
-        out: &mut Vec<Output<Wire>>,
+        out: &mut Vec<Output<Packet>>,
     ) {
         let addressed_to_null = object.contains_key("dest");
         let body = match object.remove("body") {
@@ -279,7 +279,7 @@ impl<W: Workload> External<'_, W> {
         client: u32,
         mut body: Body,
         frame: &Frame,
-        out: &mut Vec<Output<Wire>>,
+        out: &mut Vec<Output<Packet>>,
     ) {
         body.values_mut().for_each(big_integers::restore_floats);
         self.check_types(node, &body, frame);
@@ -329,7 +329,7 @@ impl<W: Workload> External<'_, W> {
             request,
             body: Arc::new(body),
         };
-        out.push(Output::Send(Address::Client(client), response));
+        out.push(Output::Send(Address::Client(client), response.into()));
     }
 
     /// The request of a client that has this `msg_id`.

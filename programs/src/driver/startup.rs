@@ -14,7 +14,7 @@ use sibcheck_simulator::{
     workloads::{Schema as _, Workload},
 };
 
-use super::{External, INITIATOR, Member, Starting, Wire, private_network::init_body};
+use super::{External, INITIATOR, Member, Packet, Starting, private_network::init_body};
 
 /// The real time between two checks of a starting node.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -108,7 +108,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Sends a node the workload's greeting, if it has one.
-    fn send_greeting(&mut self, node: u32, out: &mut Vec<Output<Wire>>) {
+    fn send_greeting(&mut self, node: u32, out: &mut Vec<Output<Packet>>) {
         let greeting = self.schema.greeting(&self.names, self.topology);
         if let Some(mut body) = greeting.filter(|_| self.failure.is_none()) {
             body.insert("msg_id".into(), 2.into());
@@ -123,7 +123,7 @@ impl<W: Workload> External<'_, W> {
     fn with_outbox<T>(
         &mut self,
         node: u32,
-        action: impl FnOnce(&mut Self, &mut Vec<Output<Wire>>) -> T,
+        action: impl FnOnce(&mut Self, &mut Vec<Output<Packet>>) -> T,
     ) -> T {
         let mut outbox = std::mem::take(&mut self.members[node as usize].outbox);
         let result = action(self, &mut outbox);
@@ -202,7 +202,7 @@ impl<W: Workload> External<'_, W> {
             return true;
         }
         for from in nodes.clone() {
-            let is_local = |output: &mut Output<Wire>| matches!(output, Output::Send(Address::Node(to), _) if nodes.contains(to));
+            let is_local = |output: &mut Output<Packet>| matches!(output, Output::Send(Address::Node(to), _) if nodes.contains(to));
             let Member { outbox, .. } = &mut self.members[from as usize];
             let local: Vec<_> = outbox.extract_if(.., is_local).collect();
             for output in local {
@@ -236,7 +236,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Sends a starting node its queued responses from services. Returns whether there were any.
-    fn send_service_responses(&mut self, node: u32, out: &mut Vec<Output<Wire>>) -> bool {
+    fn send_service_responses(&mut self, node: u32, out: &mut Vec<Output<Packet>>) -> bool {
         let responses = std::mem::take(&mut self.members[node as usize].service_responses);
         for line in &responses {
             self.send_line(node, line, out);

@@ -11,8 +11,6 @@
 //! Heavy traffic alone proves nothing, since a wasteful program may still be right. So when a limit is exceeded the
 //! clients stop, and only traffic that exceeds it again is a storm.
 
-use std::{collections::BTreeMap, sync::Arc};
-
 use sibcheck_simulator::simulation::Nanos;
 
 /// From this hop on a message counts as relayed. An exchange of digest, values and acknowledgements stays below.
@@ -39,8 +37,6 @@ pub(super) struct StormDetector {
     from_timers: u64,
     /// For each node, the hop of the message that it is handling: 0 for a request, `None` for a timer.
     current_hop: Vec<Option<u32>>,
-    /// The hop of each message by the address of its text, as [`Wire`](super::Wire) has no room for it.
-    hops: BTreeMap<usize, u32>,
     relayed: u64,
     now: Nanos,
     window_start: Nanos,
@@ -81,22 +77,15 @@ impl StormDetector {
         }
     }
 
-    /// Records that a node sends a message to a peer.
-    pub(super) fn on_send(&mut self, node: u32, line: &Arc<str>) {
+    /// Records that a node sends a message to a peer, and returns its hop.
+    pub(super) fn on_send(&mut self, node: u32) -> u32 {
         let cause = self.current_hop[node as usize];
         self.from_timers += u64::from(cause.is_none());
-        let hop = cause.unwrap_or(0).saturating_add(1);
-        self.hops.insert(line.as_ptr().addr(), hop);
-    }
-
-    /// Records a message that no peer has sent, such as the response of a service. It starts a new chain.
-    pub(super) fn on_non_peer_message(&mut self, line: &Arc<str>) {
-        self.hops.remove(&line.as_ptr().addr());
+        cause.unwrap_or(0).saturating_add(1)
     }
 
     /// Records that a node receives a message. Returns true if it is part of a storm.
-    pub(super) fn on_delivery(&mut self, node: u32, line: &Arc<str>) -> bool {
-        let hop = self.hops.get(&line.as_ptr().addr()).copied();
+    pub(super) fn on_delivery(&mut self, node: u32, hop: Option<u32>) -> bool {
         self.current_hop[node as usize] = hop;
         let Some(hop) = hop else {
             return false;

@@ -10,7 +10,7 @@ use sibcheck_simulator::{
     workloads::Workload,
 };
 
-use super::{External, Wire, member, quiescence::Quiescence};
+use super::{External, Packet, member, quiescence::Quiescence};
 
 /// The maximum number of gossip rounds for nodes to converge.
 const MAX_ROUNDS: u32 = 20;
@@ -25,7 +25,7 @@ const MAX_UNANSWERED: u32 = 10;
 impl<W: Workload> External<'_, W> {
     /// In lockstep, waits in real time for a node that has not responded, and returns its output. Once such a wait has
     /// failed and none has helped, the timeout is very short.
-    pub(super) fn wait_for_response(&mut self, request: u32) -> Vec<(u32, Output<Wire>)> {
+    pub(super) fn wait_for_response(&mut self, request: u32) -> Vec<(u32, Output<Packet>)> {
         let mut all = Vec::new();
         if let Some(sent) = self.requests.get_mut(&request)
             && !sent.answered
@@ -54,7 +54,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     /// Lets the nodes' timers run. `changed` tells whether the last round changed the final reads.
-    pub(super) fn wait_for_gossip(&mut self, changed: bool) -> Option<Grace<Wire>> {
+    pub(super) fn wait_for_gossip(&mut self, changed: bool) -> Option<Grace<Packet>> {
         if let Some(time) = self.time.simulated_mut() {
             let mut processes = member::processes(&self.members);
             let has_timers = processes.any(|process| process.due().is_some());

@@ -2,7 +2,11 @@
 
 use std::sync::Arc;
 
-use serde_json::{Map, Value as Json};
+use serde::de::IgnoredAny;
+use serde_json::{Map, Value as Json, json};
+use sibcheck_clocks::Actor;
+
+use crate::big_integers::to_text;
 
 /// A message between clients and programs.
 #[derive(Clone, Debug)]
@@ -32,4 +36,41 @@ pub enum Wire {
         /// The body of the message.
         body: Arc<Map<String, Json>>,
     },
+}
+
+impl Wire {
+    /// The message as one line of JSON for the trace, given the names of the nodes.
+    pub(super) fn to_json(&self, names: &[Actor]) -> String {
+        match self {
+            // Unchanged, if it is JSON on one line.
+            Wire::Line(line) | Wire::Request { line, .. } => {
+                match serde_json::from_str::<IgnoredAny>(line) {
+                    Ok(_) => line.trim().to_owned(),
+                    Err(_) => Json::from(line.as_ref()).to_string(),
+                }
+            }
+            Wire::Service { service, body } => to_text(&json!({"dest": service, "body": **body})),
+            Wire::Answer { node, body, .. } => {
+                let from = Json::from(names[*node as usize].as_str());
+                format!(
+                    r#"{{"src":{from},"body":{}}}"#,
+                    to_text(&Json::Object((**body).clone()))
+                )
+            }
+        }
+    }
+}
+
+/// A message in the simulated network.
+#[derive(Clone, Debug)]
+pub struct Packet {
+    pub(super) wire: Wire,
+    /// For a message from a peer, its distance from the request or timer that started its chain.
+    pub(super) hop: Option<u32>,
+}
+
+impl From<Wire> for Packet {
+    fn from(wire: Wire) -> Self {
+        Self { wire, hop: None }
+    }
 }

@@ -1,8 +1,8 @@
-//! Small runs that show what a program is built for. They are not counted, and never give a finding.
+//! Experiments that suggest what a program is built for. Their runs are not counted, and never give a finding.
 
-use std::{sync::atomic::Ordering, time::Duration};
+use std::time::Duration;
 
-use sibcheck_campaign::{CheckedRun, Observed, RunError, Subject};
+use sibcheck_campaign::{CheckedRun, RunError, Subject};
 use sibcheck_checkers_core::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, generate},
@@ -11,6 +11,97 @@ use sibcheck_simulator::{
 };
 
 use super::{ProgramUnderTest, Purpose};
+use crate::driver::{Inconclusive, Prober};
+
+/// A question about a program that a few requests answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Experiment {
+    /// Does a write survive a clean restart of all nodes, long after its acknowledgement?
+    LateRestart,
+    /// Does it survive one at once?
+    Restart,
+    /// Does it survive a kill of all nodes at once?
+    Kill,
+    /// Does it survive a power loss of all nodes, long after its acknowledgement?
+    LatePowerLoss,
+    /// Does it survive one at once?
+    PowerLoss,
+    /// Does it survive the loss of every disk, if the cluster settles after each?
+    DiskLosses,
+    /// Does a node write files during an election and a write, and sync all of them? Logs for debugging are not synced.
+    SyncsFiles,
+    /// Does a node read its wall clock while it handles a write?
+    ReadsClock,
+    /// Does a member accept the request to join?
+    Join,
+    /// Does the claim `quorum` hold without faults, although clients outrun replication?
+    Quorum,
+    /// Does it hold while both halves of a partition get requests?
+    QuorumInPartition,
+}
+
+impl Experiment {
+    /// What it is about, for messages.
+    pub const fn topic(self) -> &'static str {
+        match self {
+            Self::LateRestart | Self::Restart | Self::Kill => "persistence",
+            Self::LatePowerLoss | Self::PowerLoss | Self::SyncsFiles => "syncing",
+            Self::DiskLosses => "disk repair",
+            Self::ReadsClock => "clock use",
+            Self::Join => "membership support",
+            Self::Quorum | Self::QuorumInPartition => "quorum overlap",
+        }
+    }
+
+    /// Whether its result holds for all dialects of a program.
+    pub const fn is_about_storage(self) -> bool {
+        !matches!(
+            self,
+            Self::ReadsClock | Self::Join | Self::Quorum | Self::QuorumInPartition
+        )
+    }
+
+    /// Runs the experiment on new nodes.
+    ///
+    /// # Errors
+    ///
+    /// When it did not get as far as an answer.
+    pub fn run(self, subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
+        let stop = |node| FaultKind::Stop { node };
+        let probe = |probe: fn(&mut Prober) -> bool| {
+            let mut prober = Prober::new(&subject.program, shape.nodes);
+            let answer = probe(&mut prober);
+            prober
+                .take_inconclusive()
+                .filter(|_| !answer)
+                .map_or(Ok(answer), Err)
+        };
+        let quorum = Shape {
+            claim: Claim::Quorum,
+            ..shape.clone()
+        };
+        match self {
+            Self::LateRestart => survives(subject, shape, stop, |_| 1),
+            Self::Restart => survives(subject, shape, stop, |_| 0),
+            Self::Kill => probe(Prober::survives_crashes),
+            Self::LatePowerLoss => survives(subject, shape, power_loss, |_| 1),
+            Self::PowerLoss => survives(subject, shape, power_loss, |_| 0),
+            Self::DiskLosses => survives(
+                subject,
+                shape,
+                |node| FaultKind::DiskLoss { node },
+                |node| node + 1,
+            ),
+            Self::SyncsFiles => syncs_files(subject, shape),
+            Self::ReadsClock => reads_clock(subject, shape),
+            Self::Join => probe(Prober::accepts_membership_changes),
+            Self::Quorum => (0..CLAIM_RUNS).try_fold(true, |held, seed| {
+                Ok(held && holds(subject, &outrunning_plan(&quorum, seed))?)
+            }),
+            Self::QuorumInPartition => holds(subject, &split_plan(&quorum)),
+        }
+    }
+}
 
 /// The length of a fault that only has to happen.
 const BRIEF: Nanos = Nanos::from_millis(1);
@@ -40,133 +131,130 @@ fn quiet_plan(shape: &Shape, seed: u64) -> Plan {
     generate(&shape, &mut SeededChoices::new(seed), String::new())
 }
 
-/// Runs a plan. `None` if that takes too long, as with nodes that start ever more threads.
-fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Option<Observed> {
-    let program = &subject.program;
-    let run = || subject.attempt(plan, Purpose::Shrink, 0, &subject.known());
-    let attempt = program
-        .interrupt
-        .within(program.start_patience + TIME_LIMIT, run);
-    if matches!(attempt, Err(RunError::Interrupted)) && program.interrupt.signal().is_none() {
-        subject
-            .abandoned_experiments
-            .fetch_add(1, Ordering::Relaxed);
+const fn power_loss(node: u32) -> FaultKind {
+    FaultKind::PowerLoss {
+        node,
+        nth: None,
+        keeps_names: true,
     }
-    Some(attempt.ok()?.0)
 }
 
-/// Whether an experiment was abandoned at its time limit. It counts as failed, although the program may have passed it.
-pub fn timed_out(subject: &ProgramUnderTest) -> bool {
-    subject.abandoned_experiments.load(Ordering::Relaxed) > 0
+/// Runs a plan within a time limit, since nodes may start ever more threads.
+fn run(subject: &ProgramUnderTest, plan: &Plan) -> Result<CheckedRun, Inconclusive> {
+    let program = &subject.program;
+    let attempt = || subject.attempt(plan, Purpose::Shrink, 0, &subject.known());
+    match program
+        .interrupt
+        .within(program.start_patience + TIME_LIMIT, attempt)
+    {
+        Ok((observed, _)) if observed.judged.run.machine_was_busy => Err(Inconclusive::Timeout),
+        Ok((observed, _)) if observed.failure.is_none() => Ok(observed.judged),
+        Err(RunError::Interrupted) => Err(Inconclusive::Timeout),
+        _ => Err(Inconclusive::NodeFailure),
+    }
 }
 
-/// Runs a plan. `None` if a node fails or the claim is violated.
-fn passed(subject: &ProgramUnderTest, plan: &Plan) -> Option<CheckedRun> {
-    let observed = observe(subject, plan)?;
-    (observed.failure.is_none() && !observed.is_violation()).then_some(observed.judged)
+/// Whether a plan's claim holds.
+fn holds(subject: &ProgramUnderTest, plan: &Plan) -> Result<bool, Inconclusive> {
+    match run(subject, plan)?.told.outcome() {
+        Outcome::Unknown => Err(Inconclusive::Unavailable),
+        outcome => Ok(outcome == Outcome::Valid),
+    }
 }
 
 /// A plan with a single write.
-fn one_write(shape: &Shape) -> Option<Plan> {
+fn one_write(shape: &Shape) -> Result<Plan, Inconclusive> {
     let mut plan = quiet_plan(shape, 0);
     let is_write = |step: &&Step| step.act.values().len() == 1 && step.act.operations() == 1;
-    let first = plan.clients.first()?.first()?;
-    let write = Step {
+    let steps = || plan.clients.iter().flatten();
+    let (first, write) = steps()
+        .next()
+        .zip(steps().find(is_write))
+        .ok_or(Inconclusive::Unavailable)?;
+    plan.clients = vec![vec![Step {
         think_ns: first.think_ns,
-        ..plan.clients.iter().flatten().find(is_write)?.clone()
-    };
-    plan.clients = vec![vec![write]];
+        ..write.clone()
+    }]];
     plan.claim = shape.usual_claim();
-    Some(plan)
+    Ok(plan)
 }
 
-/// Whether a write, long after it was acknowledged, survives a fault of all nodes at once.
-pub fn survives(
+/// Adds a brief fault to a plan.
+fn add_fault(plan: &mut Plan, what: FaultKind, begin_ns: Nanos) {
+    plan.faults.push(Fault {
+        what,
+        begin_ns,
+        end_ns: begin_ns + BRIEF,
+    });
+}
+
+/// Adds a read some time after the last fault, since faults end with the last operation.
+fn add_read(plan: &mut Plan, delay: Nanos) {
+    let mut read = plan.clients[0][0].clone();
+    read.think_ns = plan.faults.last().map_or(Nanos::ZERO, |fault| fault.end_ns) + delay;
+    read.act = match read.act {
+        Act::Siblings(_) => siblings::Act::Read.into(),
+        Act::Registers(_) => registers::Act::Read.into(),
+        call @ Act::Calls(_) => call,
+    };
+    plan.clients.push(vec![read]);
+}
+
+/// Whether a write survives a fault of each node, which comes `delay` settling times after the acknowledgement.
+fn survives(
     subject: &ProgramUnderTest,
     shape: &Shape,
-    fault: impl Fn(u32) -> FaultKind,
-) -> bool {
-    survives_at_intervals(subject, shape, fault, 0)
-}
-
-/// Whether a write survives the loss of every disk, if the cluster settles after each: a node with an empty disk is repaired.
-pub fn repairs_lost_disks(subject: &ProgramUnderTest, shape: &Shape) -> bool {
-    survives_at_intervals(subject, shape, |node| FaultKind::DiskLoss { node }, 1)
-}
-
-/// Whether a write survives a fault of each node, with `interval` settling times from one node to the next.
-fn survives_at_intervals(
-    subject: &ProgramUnderTest,
-    shape: &Shape,
-    fault: impl Fn(u32) -> FaultKind,
-    interval: u64,
-) -> bool {
-    let experiment = || {
-        let mut plan = one_write(shape)?;
-        let written = passed(subject, &plan)?.run.healed;
-        let faults = (0..plan.nodes).map(|node| {
-            let begin_ns = written + plan.settle_ns.times(1 + interval * u64::from(node));
-            Fault {
-                what: fault(node),
-                begin_ns,
-                end_ns: begin_ns + BRIEF,
-            }
-        });
-        plan.faults = faults.collect();
-        // Faults end with the last operation.
-        let mut read = plan.clients[0][0].clone();
-        read.think_ns = plan.faults.last()?.end_ns + plan.settle_ns;
-        read.act = match read.act {
-            Act::Siblings(_) => siblings::Act::Read.into(),
-            Act::Registers(_) => registers::Act::Read.into(),
-            Act::Calls(_) => return None,
-        };
-        plan.clients.push(vec![read]);
-        let checked = passed(subject, &plan)?;
-        let succeeded: Vec<bool> = checked
+    fault: fn(u32) -> FaultKind,
+    delay: fn(u32) -> u32,
+) -> Result<bool, Inconclusive> {
+    let mut plan = one_write(shape)?;
+    let (written, settle) = (run(subject, &plan)?.run.healed, plan.settle_ns);
+    for node in 0..plan.nodes {
+        add_fault(
+            &mut plan,
+            fault(node),
+            written + settle.times(delay(node).into()),
+        );
+    }
+    add_read(&mut plan, settle);
+    let checked = run(subject, &plan)?;
+    let succeeded = || {
+        checked
             .operations()
             .map(|operation| operation.status == Status::Ok)
-            .collect();
-        Some(
-            *succeeded.first()?
-                && succeeded
-                    .get(checked.run.first_final_read..)?
-                    .contains(&true),
-        )
     };
-    experiment().unwrap_or(false)
+    if checked.violates(None) {
+        Ok(false)
+    } else if succeeded().next() == Some(true)
+        && succeeded().skip(checked.run.first_final_read).any(|ok| ok)
+    {
+        Ok(true)
+    } else {
+        Err(Inconclusive::Unavailable)
+    }
 }
 
-/// Whether a node of a store of registers writes files during an election and a write, and syncs all of them. Logs for debugging are not synced.
-pub fn syncs_files(subject: &ProgramUnderTest, shape: &Shape) -> bool {
-    let files_lost = |fault: fn(Nanos) -> FaultKind| {
-        let mut plan = one_write(shape)?;
-        let begin_ns = plan.clients[0][0].think_ns + plan.timeout_ns;
-        // Faults end with the last operation.
-        let mut again = plan.clients[0][0].clone();
-        (again.think_ns, again.act) = (begin_ns + plan.timeout_ns, registers::Act::Read.into());
-        plan.clients.push(vec![again]);
-        plan.faults = vec![Fault {
-            what: fault(begin_ns),
-            begin_ns,
-            end_ns: begin_ns + BRIEF,
-        }];
-        observe(subject, &plan)?.judged.run.faults.first()?.unsynced
+fn syncs_files(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
+    let plan = one_write(shape)?;
+    let age_ns = plan.clients[0][0].think_ns + plan.timeout_ns;
+    let files_lost = |fault| {
+        let mut faulty = plan.clone();
+        add_fault(&mut faulty, fault, age_ns);
+        add_read(&mut faulty, plan.timeout_ns);
+        Ok(run(subject, &faulty)?
+            .run
+            .faults
+            .first()
+            .and_then(|fault| fault.unsynced))
     };
-    let first_disk = |age_ns| FaultKind::OldDisk { node: 0, age_ns };
-    let power_loss = |_| FaultKind::PowerLoss {
-        node: 0,
-        nth: None,
-        keeps_names: true,
-    };
-    files_lost(first_disk).is_some_and(|files| files > 0) && files_lost(power_loss) == Some(0)
+    Ok(
+        files_lost(FaultKind::OldDisk { node: 0, age_ns })? > Some(0)
+            && files_lost(power_loss(0))? == Some(0),
+    )
 }
 
-/// Whether a node reads its wall clock while it handles a write.
-pub fn reads_clock(subject: &ProgramUnderTest, shape: &Shape) -> bool {
-    let Some(mut plan) = one_write(shape) else {
-        return false;
-    };
+fn reads_clock(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
+    let mut plan = one_write(shape)?;
     let Step { node, think_ns, .. } = plan.clients[0][0];
     plan.faults = vec![Fault {
         what: FaultKind::Clock {
@@ -177,44 +265,36 @@ pub fn reads_clock(subject: &ProgramUnderTest, shape: &Shape) -> bool {
         begin_ns: think_ns,
         end_ns: think_ns + plan.timeout_ns,
     }];
-    passed(subject, &plan)
-        .is_some_and(|checked| checked.run.faults.iter().any(|fault| fault.affected() > 0))
+    Ok(run(subject, &plan)?
+        .run
+        .faults
+        .iter()
+        .any(|fault| fault.affected() > 0))
 }
 
-/// Whether a claim holds without faults, although clients are much faster than the messages between nodes.
-pub fn keeps(subject: &ProgramUnderTest, shape: &Shape, claim: Claim) -> bool {
-    let shape = Shape {
-        claim,
-        ..shape.clone()
+/// A plan without faults whose clients are much faster than the messages between nodes.
+fn outrunning_plan(shape: &Shape, seed: u64) -> Plan {
+    let mut plan = quiet_plan(shape, seed);
+    for step in plan
+        .clients
+        .iter_mut()
+        .flat_map(|steps| steps.iter_mut().skip(1))
+    {
+        step.think_ns = Nanos::ZERO;
+    }
+    plan.network.client_latency = Latency::Constant {
+        ns: Nanos::from_micros(50),
     };
-    (0..CLAIM_RUNS).all(|seed| {
-        let mut plan = quiet_plan(&shape, seed);
-        for step in plan
-            .clients
-            .iter_mut()
-            .flat_map(|steps| steps.iter_mut().skip(1))
-        {
-            step.think_ns = Nanos::ZERO;
-        }
-        plan.network.client_latency = Latency::Constant {
-            ns: Nanos::from_micros(50),
-        };
-        plan.network.node_latency = Latency::Uniform {
-            min_ns: BRIEF,
-            max_ns: BRIEF.times(4),
-        };
-        passed(subject, &plan).is_some_and(|checked| checked.told.outcome() == Outcome::Valid)
-    })
+    plan.network.node_latency = Latency::Uniform {
+        min_ns: BRIEF,
+        max_ns: BRIEF.times(4),
+    };
+    plan
 }
 
-/// Whether a claim holds while the nodes are split into two halves that both get requests. A store that prefers
-/// availability does not keep the quorum claim then.
-pub fn keeps_when_split(subject: &ProgramUnderTest, shape: &Shape, claim: Claim) -> bool {
-    let shape = Shape {
-        claim,
-        ..shape.clone()
-    };
-    let mut plan = quiet_plan(&shape, 0);
+/// A plan whose nodes are split into two halves that both get requests.
+fn split_plan(shape: &Shape) -> Plan {
+    let mut plan = quiet_plan(shape, 0);
     let nodes = plan.nodes;
     let steps = plan.clients.iter_mut().flatten();
     for (step, node) in steps.zip((0..nodes).cycle()) {
@@ -231,5 +311,5 @@ pub fn keeps_when_split(subject: &ProgramUnderTest, shape: &Shape, claim: Claim)
         // Faults end with the last operation.
         end_ns: Nanos::from_millis(3_600_000),
     }];
-    passed(subject, &plan).is_some_and(|checked| checked.told.outcome() == Outcome::Valid)
+    plan
 }

@@ -1,12 +1,13 @@
 //! An external program under test: single runs, each with new processes in their own folders; campaigns over fault
 //! levels; and the reproduction and shrinking of findings.
 
-pub mod experiments;
+mod experiments;
 mod logging;
 mod quiet_reads;
 mod run_size;
 mod time;
 
+pub use experiments::Experiment;
 pub use logging::Logging;
 pub use run_size::size_runs;
 pub use sibcheck_campaign::{
@@ -29,18 +30,20 @@ use sibcheck_base::{
     files::{create_folder, remove_folder},
     outside,
 };
-use sibcheck_campaign::{CampaignOn, RunError, Subject, add_counts, judged};
+use sibcheck_campaign::{CampaignOn, RunError, Subject, add_counts, check_run};
 use sibcheck_checkers_core::Outcome;
 use sibcheck_process::{self as process, CpuPin, Leaks};
 use sibcheck_simulator::{
-    plans::{NetworkKind, Plan, Schedule, SeededChoices, Shape, Time},
+    plans::{NetworkKind, Plan, PlanFile, Schedule, SeededChoices, Shape, Time},
     runner::{self, Behaviours},
     simulation::Nanos,
     with_words,
     workloads::{Dialect, Schema as _, Workload},
 };
 
-use crate::driver::{Deviation, External, FailureKind, NodeFailure, Program, Tolerated};
+use crate::driver::{
+    BadNames, Deviation, External, FailureKind, NodeFailure, NodeNames, Program, Tolerated,
+};
 
 /// A program under test and the observations from its runs.
 #[derive(Debug)]
@@ -52,8 +55,8 @@ pub struct ProgramUnderTest {
     dialect_name: String,
     /// The number of the next run.
     next_run: AtomicU64,
-    /// The number of experiments that were abandoned at their time limit.
-    abandoned_experiments: AtomicU64,
+    /// Whether its plans are saved ones, which run to their end.
+    is_replay: bool,
     stats: Mutex<Shown>,
     schedule: Schedule,
     logging: Option<Logging>,
@@ -121,7 +124,7 @@ impl ProgramUnderTest {
             command_line,
             dialect_name: dialect,
             next_run: AtomicU64::new(1),
-            abandoned_experiments: AtomicU64::new(0),
+            is_replay: false,
             stats: Mutex::new(Shown {
                 real_time_because,
                 ..Shown::default()
@@ -129,6 +132,23 @@ impl ProgramUnderTest {
             schedule: Schedule::default(),
             logging: None,
         }
+    }
+
+    /// A program with the dialect, the node names and the network of a saved plan. Names other than the default ones stay.
+    ///
+    /// # Errors
+    ///
+    /// When the plan's node names are invalid.
+    pub fn for_replay(mut program: Program, file: &PlanFile) -> Result<Self, BadNames> {
+        if let Some(names) = &file.setup.node_names
+            && program.names == NodeNames::default()
+        {
+            program.names = names.parse()?;
+        }
+        program.dialect = file.plan.program.clone().unwrap_or(program.dialect);
+        let mut subject = Self::new(program);
+        (subject.schedule.network, subject.is_replay) = (file.setup.network, true);
+        Ok(subject)
     }
 
     /// Sets how the plans of its campaigns are generated, and what is printed of their runs.
@@ -305,16 +325,16 @@ impl ProgramUnderTest {
             plan,
             folder.clone(),
         );
-        if plan.network_kind() == NetworkKind::Namespaces {
+        if self.schedule.network == NetworkKind::Namespaces {
             let namespaces = self.program.create_namespaces(plan.nodes, &folder);
             let namespaces = namespaces.map_err(|error| RunError::Machine(error.to_string()))?;
             nodes.use_namespaces(namespaces, plan);
         }
         nodes.quiet_period = quiet_period;
         match purpose {
-            Purpose::Search => nodes.time_limit = self.schedule.time_limit(plan),
+            Purpose::Search if !self.is_replay => nodes.time_limit = self.schedule.time_limit(plan),
             Purpose::Shrink => nodes.hurry(),
-            Purpose::Repeat => {}
+            Purpose::Search | Purpose::Repeat => {}
         }
         let pin = (plan.time == Time::Virtual).then(|| CpuPin::new(None));
         let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
@@ -343,7 +363,7 @@ impl ProgramUnderTest {
             recorded.history.clients.clone(),
             recorded.history.nodes.clone(),
         );
-        let checked = judged(plan, recorded)?;
+        let checked = check_run::<W>(plan, recorded)?;
         let found = checked.told.outcome() == Outcome::Violated || kind.is_some();
         let logging = self.logging.filter(|_| purpose == Purpose::Search);
         let kept = found || purpose == Purpose::Repeat || logging.is_some();
@@ -401,8 +421,15 @@ impl Subject for ProgramUnderTest {
             .generate(shape, &mut SeededChoices::new(seed), origin)
     }
 
-    fn has_long_runs(&self) -> bool {
-        self.schedule.network == NetworkKind::Namespaces
+    fn plan_file(&self, plan: Plan) -> PlanFile {
+        let mut file = PlanFile::new(plan, None);
+        file.setup.network = self.schedule.network;
+        file.setup.node_names = Some(self.program.names.to_string());
+        file
+    }
+
+    fn network(&self) -> NetworkKind {
+        self.schedule.network
     }
 
     fn next_run(&self) -> u64 {

@@ -94,9 +94,9 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
         groups(start, usual.saturating_sub(start))
     };
     // Elections make the times vary by more than the operations take, so a large estimate is most likely noise.
-    let groups = if shape.recovery.is_some() {
+    let groups = if shape.has_leader() {
         groups.min(GROUPS[1])
-    } else if shape.period.is_none() && shape.time != Time::Real {
+    } else if may_contend {
         // Without timers a group is cheap, so the machine's load must not decide against it.
         groups.max(GROUPS[1])
     } else {
@@ -121,7 +121,7 @@ pub fn size_runs(subject: &ProgramUnderTest, shape: &mut Shape) {
     };
     if groups > 1
         && shape.nodes > 1
-        && shape.recovery.is_none()
+        && !shape.has_leader()
         && may_follow_leader(subject.dialect())
         && starves(subject, &larger)
     {

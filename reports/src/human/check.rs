@@ -104,6 +104,9 @@ pub(super) fn write_headline(
         },
         checked.claim_name()
     )?;
+    if checked.basis.is_conditional() {
+        write!(out, ", fails only under an undeclared promise")?;
+    }
     let inconclusive = checked.tally.runs(Outcome::Unknown);
     if inconclusive > 0 {
         let runs = count(checked.tally.outcomes.values().sum(), "run");
@@ -172,7 +175,8 @@ fn write_checked(
         Some(proof) => {
             writeln!(out)?;
             write_picture(out, &*proof.judged.told, &proof.trace, canvas)?;
-            write_proof(out, proof, checked.program.as_ref(), room, width)
+            let room = room.filter(|_| !checked.basis.is_conditional());
+            write_proof(out, proof, checked, room, width)
         }
         None => Ok(()),
     }
@@ -254,9 +258,8 @@ fn write_program(
     // If a node fails on every request, all kinds of values seem not to be accepted, and only the failure is
     // worth reporting.
     let tried_in_vain = program.not_taken.len() == Kind::ALL.len() && checked.failed();
-    if !program.not_taken.is_empty() && !tried_in_vain {
-        let not_taken = kinds_not_taken(&program.not_taken);
-        writeln!(out, "{}", row("unsupported", &not_taken, width))?;
+    for (label, kinds) in kinds_left_out(program).filter(|_| !tried_in_vain) {
+        writeln!(out, "{}", row(label, &kinds_not_taken(&kinds), width))?;
     }
     if !verbose {
         let left_out = program.not_exercised.iter();
@@ -374,6 +377,20 @@ fn first_failure(rungs: &[FaultLevel], faultless: bool) -> Option<String> {
         (_, true) => format!("found with {name}, but the shrunk plan fails without any fault"),
         (below, false) => format!("first failed with {name}; passed with {below}"),
     })
+}
+
+/// The kinds that the program rejected, and those that the probe did not reach, each with a label.
+pub(super) fn kinds_left_out(
+    program: &ProgramFigures,
+) -> impl Iterator<Item = (&'static str, Vec<UnsupportedKind>)> {
+    let (tried, untried): (Vec<_>, Vec<_>) = program
+        .not_taken
+        .iter()
+        .cloned()
+        .partition(UnsupportedKind::was_tried);
+    [("unsupported", tried), ("unknown", untried)]
+        .into_iter()
+        .filter(|(_, kinds)| !kinds.is_empty())
 }
 
 /// Each kind with the program's reaction. Kinds with the same reaction are listed together.

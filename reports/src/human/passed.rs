@@ -6,7 +6,7 @@ use sibcheck_checkers::outside::Outside;
 use sibcheck_simulator::{plans::Time, simulation::FaultName};
 
 use super::{
-    check::{notes_on_time, write_headline},
+    check::{kinds_left_out, notes_on_time, write_headline},
     figures::{write_efficiency, write_saved_first},
     text::{count, first_lines, height, row},
 };
@@ -109,13 +109,9 @@ fn program_warnings(program: &ProgramFigures) -> Vec<String> {
             .iter()
             .map(|unknown| format!("unsupported request: {}", Outside(&unknown.request))),
     );
-    if !program.not_taken.is_empty() {
-        let kinds: Vec<String> = program
-            .not_taken
-            .iter()
-            .map(|unsupported| unsupported.kind.to_string())
-            .collect();
-        warnings.push(format!("unsupported: {}", kinds.join(", ")));
+    for (label, kinds) in kinds_left_out(program) {
+        let kinds: Vec<&str> = kinds.iter().map(|each| each.kind.name()).collect();
+        warnings.push(format!("{label}: {}", kinds.join(", ")));
     }
     warnings.extend(
         program

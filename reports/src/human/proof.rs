@@ -9,7 +9,7 @@ use sibcheck_checkers::{
 use sibcheck_programs::program_under_test::Repeats;
 use sibcheck_simulator::plans::Time;
 
-use crate::{ProgramFigures, Proof};
+use crate::{Checked, Proof};
 
 use super::judged::{Others, lead_and_others, paragraphs};
 use super::text::{count, first_lines, height, indented, row, wrapped};
@@ -20,13 +20,13 @@ use super::text::{count, first_lines, height, indented, row, wrapped};
 pub(super) fn write_proof(
     out: &mut String,
     proof: &Proof,
-    program: Option<&ProgramFigures>,
+    checked: &Checked,
     room: Option<usize>,
     width: usize,
 ) -> fmt::Result {
     let Some((lead, others)) = lead_and_others(&*proof.judged.told) else {
         write_failure(out, proof, width)?;
-        return write_origin(out, proof, program, width);
+        return write_origin(out, proof, checked, width);
     };
     let paragraphs = paragraphs(&lead, "", width);
     let mut end = String::new();
@@ -43,7 +43,7 @@ pub(super) fn write_proof(
             indented(&format!("then {}", OutsideLines(failure)), "  ")
         )?;
     }
-    write_origin(&mut end, proof, program, width)?;
+    write_origin(&mut end, proof, checked, width)?;
     let height_of = |text: &str| height(text, width);
     let fits = |lines: usize, room: usize| {
         let heights = paragraphs
@@ -93,12 +93,7 @@ fn write_failure(out: &mut String, proof: &Proof, width: usize) -> fmt::Result {
 }
 
 /// Writes what the proof was shrunk from, and where it is saved.
-fn write_origin(
-    out: &mut String,
-    proof: &Proof,
-    program: Option<&ProgramFigures>,
-    width: usize,
-) -> fmt::Result {
+fn write_origin(out: &mut String, proof: &Proof, checked: &Checked, width: usize) -> fmt::Result {
     for note in &proof.notes {
         let note = OutsideLines(note).to_string();
         let told = if note.contains('\n') {
@@ -118,7 +113,7 @@ fn write_origin(
         )?;
     }
     if let Some(Repeats { failed, runs }) = proof.repeats {
-        let why = match program.map(|program| program.time) {
+        let why = match checked.program.as_ref().map(|program| program.time) {
             Some(Time::Real) => "runs in real time differ",
             _ if failed == runs => "their messages or timing differed",
             _ => "the program is not deterministic",
@@ -130,9 +125,20 @@ fn write_origin(
         Ok(folder) => {
             let saved = outside::path(folder);
             writeln!(out, "  report      {saved}/report.html")?;
-            let command = proof.replay_command(program).unwrap_or_default();
-            writeln!(out, "  replay      {}", Outside(command))
+            let command = proof.replay_command(checked).unwrap_or_default();
+            writeln!(out, "  replay      {}", Outside(command))?;
+            if let Some(command) = proof.keep_command(checked) {
+                writeln!(out, "  keep        {}", Outside(command))?;
+            }
         }
-        Err(why) => writeln!(out, "  not saved: {}", Outside(why)),
+        Err(why) => writeln!(out, "  not saved: {}", Outside(why))?,
     }
+    for (at, (label, text)) in checked.basis.rows().enumerate() {
+        // The settings after each sentence are to be copied, so they are not wrapped.
+        match at % 3 {
+            0 => writeln!(out, "{}", row(label, &text, width))?,
+            _ => writeln!(out, "  {label:<12}{text}")?,
+        }
+    }
+    Ok(())
 }

@@ -27,7 +27,7 @@ pub(super) fn checked(checked: &Checked, outcome: Outcome, at: usize) -> Part {
     let proof = checked.proof.as_ref();
     let sentence = proof.and_then(|proof| title(&*proof.judged.told));
     let title = sentence.unwrap_or_else(|| match outcome {
-        _ if checked.failed() => format!("{subject}: a node failed"),
+        _ if checked.failed() || proof.is_some() => format!("{subject}: a node failed"),
         Outcome::Valid => format!(
             "{subject} holds: no violation of {} was found",
             checked.claim_name()
@@ -50,6 +50,7 @@ pub(super) fn checked(checked: &Checked, outcome: Outcome, at: usize) -> Part {
 
 fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
     html! {
+        @if checked.basis.is_conditional() { (text(&checked.basis.text())) }
         @if let Some(failure) = &proof.failure { (text(&failure.to_string())) }
         (proof::judged(&*proof.judged.told, &proof.trace, at))
         h2 { "Reproduce it" }
@@ -58,7 +59,7 @@ fn found(checked: &Checked, proof: &Proof, at: usize) -> Markup {
             (count(proof.shrunk.tries, "run")) "."
             @if let Some(repeats) = proof.repeats { " Reproduced in " (repeats.failed) " of " (repeats.runs) " replays." }
         }
-        @if let Some(replay) = proof.replay_command(checked.program.as_ref()) {
+        @if let Some(replay) = proof.replay_command(checked) {
             p { "Run the shrunk plan:" }
             p.command { code { (Outside(replay)) } }
         }

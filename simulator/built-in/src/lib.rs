@@ -1,4 +1,6 @@
 //! Runs plans on the built-in stores.
+//!
+//! This crate is internal: users depend on `sibcheck`.
 
 mod region_cluster;
 mod transaction_store;

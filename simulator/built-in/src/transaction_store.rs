@@ -17,7 +17,10 @@ use sibcheck_simulator::{
     nodes::Serves,
     plans::Plan,
     simulation::Nanos,
-    workloads::{Calls, Request, calls::Reply},
+    workloads::{
+        Calls, Request,
+        calls::{Reply, TransactionOptions},
+    },
 };
 use sibcheck_stores::{Effect, EffectsOf, Isolation, Key, RequestId, Setting, Store, StoreNode};
 
@@ -202,9 +205,8 @@ impl Serves<Calls> for TransactionStore {
     type Recorder = bool;
 
     fn recorder(plan: &Plan) -> bool {
-        plan.program
-            .as_ref()
-            .is_some_and(|dialect| dialect.name() == "txn-list-append")
+        plan.transactions()
+            .is_some_and(TransactionOptions::appends_to_lists)
     }
 
     fn behaviour(_: u32) -> Model {

@@ -8,8 +8,8 @@ use std::{
 };
 
 use sibcheck_checkers_core::{
-    AnyJudged, Invariant, Judged, Object, Outcome, Verdict,
-    history::{History, OpId},
+    AnyJudged, Invariant, Judged, Object, Outcome, Verdict, calls,
+    history::{Action, History, OpId, Status},
     judged::Operation,
     transactions,
     verdict::{Reason, Unknown},
@@ -18,6 +18,7 @@ use sibcheck_simulator::{
     plans::{Plan, Position, ShrinkHints},
     runner::{Recorded, Run},
     simulation::Nanos,
+    workloads::Workload,
 };
 
 /// A run and the verdict on its history, for any workload.
@@ -45,11 +46,30 @@ pub enum RunError {
 /// # Errors
 ///
 /// When the history contradicts itself, which is a bug of sibcheck.
+pub fn check_run<W: Workload>(
+    plan: &Plan,
+    recorded: Recorded<W::Object>,
+) -> Result<CheckedRun, RunError> {
+    check_with(plan, recorded, W::as_calls)
+}
+
+/// The released form of [`check_run`], which does not know the workload.
+///
+/// # Errors
+///
+/// As [`check_run`].
 pub fn judged<A: Object>(plan: &Plan, recorded: Recorded<A>) -> Result<CheckedRun, RunError> {
-    let Recorded { history, run } = recorded;
-    if let (Some(options), Some(calls)) =
-        (plan.transactions(), (&history as &dyn Any).downcast_ref())
-    {
+    check_with(plan, recorded, |history| {
+        (history as &dyn Any).downcast_ref()
+    })
+}
+
+fn check_with<A: Object>(
+    plan: &Plan,
+    Recorded { history, run }: Recorded<A>,
+    as_calls: fn(&History<A>) -> Option<&History<calls::Action>>,
+) -> Result<CheckedRun, RunError> {
+    if let (Some(options), Some(calls)) = (plan.transactions(), as_calls(&history)) {
         let history = transactions::from_calls(calls, options.level(), options.is_store_task())
             .map_err(senseless)?;
         return judged_as(plan, history, run);
@@ -91,6 +111,22 @@ fn unknown_if_cut_short<A: Object>(mut verdict: Verdict<A>, run: &Run) -> Verdic
 }
 
 impl CheckedRun {
+    /// The history, if it is one of siblings.
+    pub(super) fn siblings(&self) -> Option<&History> {
+        Some(
+            &(&*self.told as &dyn Any)
+                .downcast_ref::<Judged<Action>>()?
+                .history,
+        )
+    }
+
+    /// Checks a run of siblings again, against the claim of another plan.
+    pub(super) fn against(&self, plan: &Plan) -> Option<Self> {
+        let mut history = self.siblings()?.clone();
+        history.header.claim = Some(plan.claim);
+        judged_as(plan, history, self.run.clone()).ok()
+    }
+
     /// The violated invariant that shrinking must preserve. Invariants about values come before
     /// those about clocks, so that the proof shows the damage to clients as well as its cause.
     pub fn gravest(&self) -> Option<Invariant> {
@@ -107,6 +143,24 @@ impl CheckedRun {
         let violations = self.told.violations();
         let mut violated = violations.iter().map(|violation| violation.invariant);
         violated.any(|violated| invariant.is_none_or(|wanted| violated == wanted))
+    }
+
+    /// Whether a run tested an invariant and found no violation, and lacks nothing but more operations for
+    /// a verdict. All requests must have succeeded: a store that refuses some may hide the bug.
+    pub fn has_tested(&self, invariant: Invariant) -> bool {
+        let tested = |(each, times): (Invariant, u64)| each == invariant && times > 0;
+        let lacks_operations = |unknown: &Unknown| {
+            matches!(
+                unknown.reason,
+                Reason::NothingTested | Reason::NotExercised { .. }
+            )
+        };
+        self.told.outcome() == Outcome::Unknown
+            && self.told.exercised().into_iter().any(tested)
+            && self.told.unknown().iter().all(lacks_operations)
+            && self
+                .operations()
+                .all(|operation| operation.status == Status::Ok)
     }
 
     /// The operations of the history, final reads included.

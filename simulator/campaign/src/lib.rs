@@ -4,7 +4,10 @@
 //! [`reproduce_and_shrink`] replays and shrinks what it finds. Run `k` of a level has the seed `seed + k`, so any
 //! single run is reproduced by a campaign of one run. Memory does not grow with the number of runs: each is checked,
 //! counted and dropped, and only the first finding is kept. The result does not depend on the number of threads.
+//!
+//! This crate is internal: users depend on `sibcheck`.
 
+mod assumptions;
 mod budget;
 mod checked_run;
 #[cfg(feature = "stores")]
@@ -18,14 +21,16 @@ mod load_meter;
 mod of_store;
 mod reproduce;
 mod rounds;
+mod scheduler;
 mod search;
 mod shard;
 mod shrink_limit;
 mod subject;
 mod tally;
 
+pub use assumptions::Assumptions;
 pub use budget::TimeBudget;
-pub use checked_run::{CheckedRun, RunError, judged};
+pub use checked_run::{CheckedRun, RunError, check_run, judged};
 #[cfg(feature = "stores")]
 pub use compat::{Campaign, Failure, run_and_judge, run_and_judge_traced, shrink_failure};
 pub use coverage::{Coverage, Gap};

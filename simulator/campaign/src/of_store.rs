@@ -4,10 +4,11 @@ use sibcheck_built_in::{AnyRecorded, explore, run_store};
 use sibcheck_simulator::{
     plans::{Plan, Shape},
     runner::Behaviours,
+    workloads::{Calls, Registers, Siblings},
 };
 use sibcheck_stores::Store;
 
-use super::{CheckedRun, Observed, Purpose, RunError, Subject, judged};
+use super::{CheckedRun, Observed, Purpose, RunError, Subject, check_run};
 
 /// Runs a plan on a store and checks the history. The trace is empty unless `traced`.
 pub(crate) fn run_and_check(
@@ -21,9 +22,9 @@ pub(crate) fn run_and_check(
 
 fn check(plan: &Plan, recorded: AnyRecorded) -> Result<CheckedRun, RunError> {
     match recorded {
-        AnyRecorded::Siblings(recorded) => judged(plan, recorded),
-        AnyRecorded::Registers(recorded) => judged(plan, recorded),
-        AnyRecorded::Transactions(recorded) => judged(plan, recorded),
+        AnyRecorded::Siblings(recorded) => check_run::<Siblings>(plan, recorded),
+        AnyRecorded::Registers(recorded) => check_run::<Registers>(plan, recorded),
+        AnyRecorded::Transactions(recorded) => check_run::<Calls>(plan, recorded),
     }
 }
 

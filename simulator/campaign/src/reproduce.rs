@@ -164,7 +164,7 @@ pub fn reproduce_and_shrink<S: Subject>(
             ..Reproduction::default()
         };
     }
-    if plan.network_kind() == NetworkKind::Namespaces {
+    if subject.network() == NetworkKind::Namespaces {
         return reproducer.on_servers(first, shrink_for.unwrap_or(SERVER_TIME), progress);
     }
     // No run may take longer than the time left for its phase.
@@ -379,7 +379,8 @@ pub(super) fn shrink<S: Subject>(
 ) -> (Shrunk, Option<(Plan, Observed)>) {
     let min_operations = Cell::new(plan.operations());
     let mut smallest: Option<(Plan, Observed)> = None;
-    let shrunk = plans::shrink(
+    let shrunk = plans::shrink_on(
+        subject.network(),
         plan,
         first,
         |smaller| {

@@ -244,7 +244,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     /// Whether nodes follow a leader and none of the level's faults can target it. Such a level gets few runs.
     fn has_no_leader_faults(&self, level: &FaultLevel) -> bool {
         let mut faults = level.faults.iter();
-        self.shape.recovery.is_some() && !faults.any(|fault| fault.is_of_leaders())
+        self.shape.has_leader() && !faults.any(|fault| fault.is_of_leaders())
     }
 
     /// The default time for all runs.

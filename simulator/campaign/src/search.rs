@@ -4,21 +4,19 @@
 //! faster nor on where a batch ended, and a slow run does not hold up the other threads. Memory is flat: behaviours have a
 //! fixed range, and the pool of kept plans is bounded.
 
-use std::{any::Any, collections::VecDeque, sync::Mutex};
+use std::{collections::VecDeque, sync::Mutex};
 
 use sibcheck_base::random::{mixed, stable_hash};
-use sibcheck_checkers_core::{Judged, history::Action};
+use sibcheck_checkers_core::history::Action;
 use sibcheck_simulator::{
-    plans::{
-        Plan, Time, condense, delay_retries, hold_messages, mutate, replace_disk, schedule_leaders,
-        stall_commits,
-    },
+    plans::{Plan, Time, mutate},
     runner::Behaviours,
-    simulation::{FaultName, Purpose, Random},
+    simulation::{Purpose, Random},
 };
 
 use super::{
     CampaignOn, CheckedRun, FirstFailure, Observed, RunError, Subject, rounds::in_real_time,
+    scheduler::Scheduler,
 };
 
 /// The most plans that are kept in memory.
@@ -90,6 +88,13 @@ impl<'a, S: Subject> Search<'a, S> {
             started: VecDeque::new(),
             queued: VecDeque::new(),
         }
+    }
+
+    /// Discards the plans that were drawn or kept, after the bounds have changed.
+    pub fn discard_plans(&mut self) {
+        self.started.clear();
+        self.queued.clear();
+        self.pool.clear();
     }
 
     /// The number of finished runs.
@@ -227,31 +232,14 @@ impl<'a, S: Subject> Search<'a, S> {
             mutate(&mut plan, seed);
             return plan;
         }
-        // Swarm testing: faults hide each other. The plans of built-in stores have mixes of their own.
         let bounds = self.campaign.level_shape(self.level());
-        let mut shape = bounds.clone();
-        if shape.store.is_none() && (run == 0 || random.below(2) == 0) {
-            shape.faults.retain(|_| run > 0 && random.below(2) == 0);
-        }
-        // The kinds of plans take turns. Their number is coprime to those of the generator's strata and variants.
-        let kind = seed % 7;
-        let has_leader = shape.recovery.is_some();
-        if kind == 6 && run > 0 && self.replaces_disks && has_leader {
-            // Another disk has each acknowledged write only as long as all nodes are members.
-            shape.faults = vec![FaultName::Partition, FaultName::DiskLoss];
-        }
-        let mut plan = self.campaign.subject.plan(seed, &shape);
-        match kind {
-            _ if run == 0 => condense(&mut plan, &bounds),
-            3 | 5 if plan.transactions().is_some() => stall_commits(&mut plan, &bounds, random),
-            1 | 4 if plan.transactions().is_some() => condense(&mut plan, &bounds),
-            0 | 4 if self.replaces_disks && !has_leader => replace_disk(&mut plan, random),
-            0 => hold_messages(&mut plan, &bounds, random),
-            1 | 3 | 5 => schedule_leaders(&mut plan, &bounds, seed / 7 * 3 + kind / 2, random),
-            4 => delay_retries(&mut plan, &bounds, random),
-            _ => {}
-        }
-        plan
+        Scheduler::new(&bounds, self.replaces_disks).draw(
+            self.campaign.subject,
+            &bounds,
+            seed,
+            run == 0,
+            random,
+        )
     }
 
     /// The position of the highest fault level, at which all runs are counted.
@@ -326,8 +314,8 @@ fn index(random: &mut Random, length: usize) -> usize {
 /// Adds what clients saw: the shapes of sibling sets, and the magnitude of each situation's count.
 fn add_outcomes(behaviours: &mut Behaviours, checked: &CheckedRun) {
     let magnitude = |count: u64| count.checked_ilog2().map_or(0, |bits| u64::from(bits) + 1);
-    if let Some(judged) = (&*checked.told as &dyn Any).downcast_ref::<Judged<Action>>() {
-        for operation in &judged.history.operations {
+    if let Some(history) = checked.siblings() {
+        for operation in &history.operations {
             if let Action::Read(read) = &operation.action {
                 let tombstones = read
                     .siblings

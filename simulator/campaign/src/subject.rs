@@ -2,7 +2,7 @@
 
 use sibcheck_checkers_core::Outcome;
 use sibcheck_simulator::{
-    plans::{Plan, SeededChoices, Shape, generate},
+    plans::{NetworkKind, Plan, PlanFile, SeededChoices, Shape, generate},
     runner::Behaviours,
 };
 
@@ -41,9 +41,19 @@ pub trait Subject: Sync {
         )
     }
 
+    /// A plan with all else that a replay on this subject needs.
+    fn plan_file(&self, plan: Plan) -> PlanFile {
+        PlanFile::new(plan, self.built_in())
+    }
+
+    /// How the messages between its nodes travel.
+    fn network(&self) -> NetworkKind {
+        NetworkKind::Simulated
+    }
+
     /// Whether each run takes many seconds, as for real servers.
     fn has_long_runs(&self) -> bool {
-        false
+        self.network() == NetworkKind::Namespaces
     }
 
     /// The number of the next run, for subjects that keep files of a run.
@@ -171,7 +181,7 @@ impl Observed {
     }
 
     /// Whether the claim was violated or a node failed.
-    pub(super) fn is_finding(&self) -> bool {
+    pub fn is_finding(&self) -> bool {
         self.is_violation() || self.failure.is_some()
     }
 }

@@ -171,7 +171,8 @@ impl Tally {
         }
     }
 
-    pub(crate) fn count(&mut self, plan: &Plan, checked: &CheckedRun) {
+    #[doc(hidden)]
+    pub fn count(&mut self, plan: &Plan, checked: &CheckedRun) {
         let CheckedRun { run, told: history } = checked;
         *self.outcomes.entry(history.outcome()).or_default() += 1;
         self.operations += run.planned as u64;

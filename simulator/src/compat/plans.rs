@@ -11,7 +11,7 @@ pub use crate::plans::ShrinkHints as Sighting;
 ///
 /// As [`PlanFile::read`], and for the plan of any other store.
 pub fn read_plan(text: &str) -> Result<Plan, PlanError> {
-    let PlanFile { plan, store } = PlanFile::read(text)?;
+    let PlanFile { plan, store, .. } = PlanFile::read(text)?;
     match store.filter(|store| store.released().is_none()) {
         None => Ok(plan),
         Some(store) => Err(PlanError::Table {

@@ -308,6 +308,12 @@ pub trait Nodes<W: Workload = Siblings> {
         false
     }
 
+    /// Whether nodes can reach each other outside the simulated network.
+    #[doc(hidden)]
+    fn have_own_network(&self) -> bool {
+        false
+    }
+
     /// The time after which clients begin no further step of the plan, if there is one.
     fn time_limit(&self) -> Option<Nanos> {
         None

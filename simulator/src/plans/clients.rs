@@ -5,7 +5,7 @@ use sibcheck_checkers_core::Claim;
 use super::{Shape, Step, Stratum};
 use crate::{
     choices::{Choices, narrow},
-    simulation::{Nanos, Purpose},
+    simulation::{FaultName, Nanos, Purpose},
     workloads::{Act, Acts, Dialect, Drawing, Values, Workload, calls::TransactionOptions},
 };
 
@@ -123,6 +123,16 @@ impl<W: Workload> Group<W> {
             (Some(recovery), _) => ways.keep_on(recovery),
             (None, Some(period)) => ways.stretch(period),
             (None, None) => {}
+        }
+        // Without failovers to outlast, long pauses only cost a program many timer events.
+        if shape.store.is_none()
+            && shape.has_leader()
+            && shape
+                .faults
+                .iter()
+                .all(|fault| *fault == FaultName::Reorder)
+        {
+            ways.think_ns /= 4;
         }
         if let Some(rate) = shape.conditions.rate {
             // Each client pauses for half of this on average.

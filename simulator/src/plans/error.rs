@@ -4,7 +4,7 @@ use std::io;
 
 use sibcheck_checkers_core::Claim;
 
-use super::RETRIES_VERSION;
+use super::FILE_VERSION;
 
 /// Why a file is not a plan.
 #[derive(Debug, thiserror::Error)]
@@ -24,7 +24,7 @@ pub enum PlanError {
     },
     /// The plan has an unsupported version.
     #[error(
-        "it has plan version {found}, and this build reads versions 1 to {RETRIES_VERSION}: use a build of sibcheck that wrote version {found}, or save the plan anew"
+        "it has plan version {found}, and this build reads versions 1 to {FILE_VERSION}: use a build of sibcheck that wrote version {found}, or save the plan anew"
     )]
     Version {
         /// The version in the file.

@@ -21,12 +21,12 @@ pub(super) fn faults(
     let mut faults = Vec::new();
     for &name in &shape.faults {
         // For clusters that follow a leader, some are drawn elsewhere.
-        let elsewhere = shape.recovery.is_some() && name.is_of_leaders();
+        let elsewhere = shape.has_leader() && name.is_of_leaders();
         if name.needs_peers() && nodes < 2 || elsewhere {
             continue;
         }
         // In clusters that follow a leader, `leaders.rs` chooses when a disk is lost.
-        let forgets = name.loses_disks() && shape.recovery.is_none();
+        let forgets = name.loses_disks() && !shape.has_leader();
         // Swarm testing: each plan has about half of the kinds, some of them several times. Rare events, such
         // as those by timers, need more faults and longer ones.
         let (latest, shortest) = match shape.period {

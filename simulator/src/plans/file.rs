@@ -7,8 +7,9 @@ use sibcheck_base::outside;
 use sibcheck_stores::{Store, StoreName};
 
 use super::{
-    PLAN_VERSION, Plan, RETRIES_VERSION, Step, TRANSACTIONS_VERSION,
+    FILE_VERSION, NetworkKind, Plan, Setup, Step, TRANSACTIONS_VERSION, Time,
     error::PlanError,
+    setup::WithoutSetup,
     validation::{MOST_KEYS, check},
     version_1, workload_of,
 };
@@ -22,13 +23,19 @@ pub struct PlanFile {
     pub plan: Plan,
     /// The store in this process that it was made for, if any.
     pub store: Option<Store>,
+    /// How its nodes and clients are set up.
+    pub setup: Setup,
 }
 
 impl PlanFile {
     /// A plan for a store, or else for the subject that the plan names itself.
     pub fn new(plan: Plan, store: Option<Store>) -> Self {
         let store = store.or(plan.store.map(Store::from));
-        Self { plan, store }
+        let setup = Setup {
+            client_retries: plan.has_retries(),
+            ..Setup::default()
+        };
+        Self { plan, store, setup }
     }
 
     /// Reads and validates a plan.
@@ -47,6 +54,7 @@ impl PlanFile {
             store: Option<Store>,
             #[serde(default)]
             program: Option<Dialect>,
+            setup: Option<Setup>,
         }
         // The version is read first, since a later format may have unknown fields. Then the store or the program is
         // read, which determines the workload of the steps.
@@ -56,36 +64,40 @@ impl PlanFile {
             what: outside::said(&error),
         };
         let version: Version = serde_json::from_str(text).map_err(syntax)?;
-        let (mut plan, store) = match version.sibcheck_plan {
+        let (mut plan, store, setup) = match version.sibcheck_plan {
             1 => {
                 let old: version_1::OldPlan = serde_json::from_str(text).map_err(syntax)?;
                 check("keys".into(), old.keys.into(), 1, MOST_KEYS.into())?;
                 let plan = version_1::upgraded(old);
                 let store = plan.store.map(Store::from);
-                (plan, store)
+                (plan, store, None)
             }
-            found
-                if [PLAN_VERSION, TRANSACTIONS_VERSION, RETRIES_VERSION]
-                    .map(u64::from)
-                    .contains(&found) =>
-            {
-                let Nodes { store, program } = serde_json::from_str(text).map_err(syntax)?;
+            found if (2..=FILE_VERSION.into()).contains(&found) => {
+                let Nodes {
+                    store,
+                    program,
+                    setup,
+                } = serde_json::from_str(text).map_err(syntax)?;
                 with_workload!(workload_of(store.map(Store::profile), program.as_ref()), W => {
-                    let plan: Plan<<W as Workload>::Act> = serde_json::from_str(text).map_err(syntax)?;
-                    (of_any(plan), store)
+                    let WithoutSetup::<Plan<<W as Workload>::Act>>(plan) = serde_json::from_str(text).map_err(syntax)?;
+                    (of_any(plan), store, setup)
                 })
             }
             found => return Err(PlanError::Version { found }),
         };
-        if plan.store.is_some_and(StoreName::clients_retry) {
-            // See `write_plan`.
-            plan.sibcheck_plan = match plan.sibcheck_plan {
-                TRANSACTIONS_VERSION => PLAN_VERSION,
-                _ => RETRIES_VERSION,
-            };
-        }
+        let setup = match setup {
+            None if plan.sibcheck_plan < FILE_VERSION => implied_setup(&plan),
+            setup => setup.unwrap_or_default(),
+        };
+        plan.set_retries(setup.client_retries);
         plan.validated()?;
-        Ok(Self { plan, store })
+        if setup.network == NetworkKind::Namespaces && !allows_namespaces(&plan) {
+            return Err(PlanError::Table {
+                place: "setup.network".to_owned(),
+                what: "is namespaces, which needs a program in real time: use simulated".to_owned(),
+            });
+        }
+        Ok(Self { plan, store, setup })
     }
 
     /// Writes the text that [`PlanFile::read`] reads.
@@ -95,21 +107,52 @@ impl PlanFile {
     /// When the writer fails.
     pub fn write(&self, mut writer: impl io::Write) -> io::Result<()> {
         #[derive(Serialize)]
-        struct Named {
-            store: String,
+        struct File<'a> {
+            #[serde(skip_serializing_if = "Option::is_none")]
+            store: Option<String>,
+            setup: &'a Setup,
             #[serde(flatten)]
             plan: Plan,
         }
-        let Some(store) = self.store.filter(|store| store.released().is_none()) else {
-            return write_plan(&self.plan, writer);
+        let file = File {
+            store: self.store.map(|store| store.to_string()),
+            setup: &self.setup,
+            plan: Plan {
+                sibcheck_plan: FILE_VERSION,
+                store: None,
+                ..self.plan.clone()
+            },
         };
-        let mut named = Named {
-            store: store.to_string(),
-            plan: self.plan.clone(),
-        };
-        named.plan.store = None;
-        serde_json::to_writer_pretty(&mut writer, &named)?;
+        serde_json::to_writer_pretty(&mut writer, &file)?;
         writer.write_all(b"\n")
+    }
+}
+
+fn allows_namespaces(plan: &Plan) -> bool {
+    plan.program.is_some() && plan.time == Time::Real
+}
+
+/// Decodes the setup of a plan of version 1 to 4 from its version and its origin.
+fn implied_setup(plan: &Plan) -> Setup {
+    #[cfg(feature = "programs")]
+    let words = shell_words::split(&plan.origin).unwrap_or_default();
+    #[cfg(not(feature = "programs"))]
+    let words = Vec::<String>::new();
+    let value = |flag: &str| words.iter().skip_while(|word| *word != flag).nth(1);
+    let has_namespaces = plan.origin.ends_with(super::servers::FLAG)
+        || value("--network").is_some_and(|kind| kind == "namespaces");
+    Setup {
+        network: if has_namespaces && allows_namespaces(plan) {
+            NetworkKind::Namespaces
+        } else {
+            NetworkKind::Simulated
+        },
+        node_names: value("--node-names").cloned(),
+        // See `write_plan`.
+        client_retries: plan.has_retries()
+            || plan.store.is_some_and(StoreName::clients_retry)
+                && plan.sibcheck_plan != TRANSACTIONS_VERSION,
+        ..Setup::default()
     }
 }
 
@@ -146,7 +189,7 @@ fn of_any<A: Into<Act>>(plan: Plan<A>) -> Plan {
     }
 }
 
-/// Writes the plan as text that [`PlanFile::read`] reads.
+/// Writes a bare plan, in a version that has no [`Setup`].
 ///
 /// # Errors
 ///
@@ -184,6 +227,25 @@ mod tests {
 
     fn message(text: &str) -> String {
         read_plan(text).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn only_old_plans_take_their_setup_from_the_origin() {
+        let origin = "sibcheck check --network namespaces --node-names 'a,b,c'";
+        let shape = Shape::of_program(Dialect::LinKv, 3);
+        let plan = generate(&shape, &mut SeededChoices::new(5), origin.into()).in_real_time();
+        let read = |bytes: &[u8]| PlanFile::read(std::str::from_utf8(bytes).unwrap()).unwrap();
+        let mut bytes = Vec::new();
+        write_plan(&plan, &mut bytes).unwrap();
+        let mut old = read(&bytes);
+        assert_eq!(old.setup.network, NetworkKind::Namespaces);
+        assert_eq!(old.setup.node_names.as_deref(), Some("a,b,c"));
+        old.plan.origin.clear();
+        for file in [old, PlanFile::new(plan, None)] {
+            let mut bytes = Vec::new();
+            file.write(&mut bytes).unwrap();
+            assert_eq!(read(&bytes), file);
+        }
     }
 
     #[test]

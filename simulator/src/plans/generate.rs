@@ -152,7 +152,7 @@ fn add_faults<W: Workload>(
     // Nodes with a leader get a single run at the level of reordering.
     let is_only_chance = shape.store.is_none() && shape.faults == [FaultName::Reorder];
     if shape.program.is_some()
-        && (shape.recovery.is_none() || is_only_chance)
+        && (!shape.has_leader() || is_only_chance)
         && shape.conditions.latency.is_none()
         && faults.iter().any(|fault| fault.what == FaultKind::Reorder)
     {
@@ -300,8 +300,7 @@ fn strata(groups: u32, shape: &Shape, choices: &impl Choices) -> Vec<Stratum> {
 /// Latencies of up to four periods, with which messages of one period overtake those of an earlier one. If nodes
 /// exchange messages before they answer, latencies stay below a quarter of a period, so that they can still answer.
 fn overtaking<W: Workload>(shape: &Shape, period: Nanos) -> Latency {
-    let agrees =
-        W::AGREES_FIRST && (shape.claim == Claim::Linearizable || shape.recovery.is_some());
+    let agrees = W::AGREES_FIRST && (shape.claim == Claim::Linearizable || shape.has_leader());
     Latency::Uniform {
         min_ns: Nanos::ZERO,
         max_ns: if shape.agrees_first || agrees {

@@ -82,7 +82,7 @@ pub(super) fn partition(
 ) {
     // Stores that are linearizable or follow a leader replicate a write before they acknowledge it.
     if shape.program.is_none()
-        || shape.recovery.is_some()
+        || shape.has_leader()
         || shape.claim == Claim::Linearizable
         || shape.nodes < 2
         || !shape.faults.contains(&FaultName::Partition)

@@ -24,6 +24,7 @@ mod rotation;
 mod scenarios;
 mod schedule;
 mod servers;
+mod setup;
 mod shape;
 mod shrink;
 mod strata;
@@ -49,9 +50,10 @@ pub use leader_schedule::schedule_leaders;
 pub use mutation::mutate;
 pub use scenarios::{condense, delay_retries, hold_messages, replace_disk, stall_commits};
 pub use schedule::Schedule;
-pub use servers::NetworkKind;
+pub use servers::{NetworkKind, UnknownNetwork};
+pub use setup::{Guarantee, Setup};
 pub use shape::{Conditions, Shape};
-pub use shrink::{Position, ShrinkHints, Shrinker, Shrunk, shrink};
+pub use shrink::{Position, ShrinkHints, Shrinker, Shrunk, shrink, shrink_on};
 pub use strata::{STRATA, Stratum, fewest_runs};
 #[cfg(feature = "fuzzing")]
 pub use strategy::{PlanStrategy, plans};
@@ -74,7 +76,10 @@ use crate::{
     },
 };
 
-/// The version of the plan format that this build writes, except for transactions and retries. It reads version 1, too.
+/// The version of the files that [`PlanFile`] writes. It reads all earlier ones, too.
+const FILE_VERSION: u32 = 5;
+
+/// The version of a bare [`Plan`], except for transactions and retries.
 pub const PLAN_VERSION: u32 = 2;
 
 /// The version of plans that hold the micro-operations of transactions.
@@ -90,7 +95,7 @@ const RETRIES_VERSION: u32 = 4;
 pub struct Plan<A = Act> {
     /// The format's version.
     pub sibcheck_plan: u32,
-    /// Where the plan came from: mostly the command that drew it. A replay takes the names of the nodes from there.
+    /// Where the plan came from: mostly the command that drew it. It has no effect on a run.
     pub origin: String,
     /// The profile of the store in this process that the plan was made for, if any. [`PlanFile`] has the store itself.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "as_profile")]
@@ -178,13 +183,23 @@ impl Plan {
 
     /// The dialect and the isolation level of its transactions, if it holds their micro-operations.
     pub fn transactions(&self) -> Option<TransactionOptions> {
+        let mut steps = self.clients.iter().flatten();
         transactions_of(self.store, self.program.as_ref())
-            .filter(|_| self.sibcheck_plan == TRANSACTIONS_VERSION)
+            .filter(|_| steps.next().is_none_or(Step::is_transaction))
     }
 
     /// Whether the clients of a built-in store retry a request at another node after a timeout.
     pub(crate) fn has_retries(&self) -> bool {
         self.sibcheck_plan == RETRIES_VERSION
+    }
+
+    /// Sets whether they do.
+    fn set_retries(&mut self, retries: bool) {
+        self.sibcheck_plan = match self.transactions() {
+            _ if retries => RETRIES_VERSION,
+            Some(_) => TRANSACTIONS_VERSION,
+            None => PLAN_VERSION,
+        };
     }
 
     /// The same plan in real time, with a longer timeout.

@@ -2,7 +2,7 @@
 //!
 //! Each scenario has only faults that the bounds allow, or that its caller has inferred.
 
-use super::{Plan, RETRIES_VERSION, Shape, Step, Time, leaders::RECOVERIES_TO_START};
+use super::{Plan, Shape, Step, Time, leaders::RECOVERIES_TO_START};
 use crate::{
     choices::narrow,
     simulation::{Fault, FaultKind, FaultName, Latency, LeaderFault, Link, Nanos, Random},
@@ -112,10 +112,10 @@ pub fn stall_commits(plan: &mut Plan, shape: &Shape, random: &mut Random) {
 pub fn delay_retries(plan: &mut Plan, shape: &Shape, random: &mut Random) {
     let allows = |fault| shape.faults.contains(&fault);
     let has_own_timing = plan.time != Time::Real && shape.conditions.latency.is_none();
-    let retries = plan.program.as_ref().map_or(
-        plan.sibcheck_plan == RETRIES_VERSION,
-        Dialect::retries_writes,
-    );
+    let retries = plan
+        .program
+        .as_ref()
+        .map_or(plan.has_retries(), Dialect::retries_writes);
     let Some(recovery) = shape
         .recovery
         .filter(|_| retries && has_own_timing && allows(FaultName::ClientLoss))

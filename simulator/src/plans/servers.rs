@@ -3,8 +3,9 @@
 //! A cluster takes seconds to start and to fail over. So a run is long, its keys are replaced as they are written, and its
 //! faults come one after the other, each long enough for a failover.
 
-use std::str::FromStr;
+use std::{fmt, str::FromStr};
 
+use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
 use super::{
@@ -19,7 +20,8 @@ use crate::{
 };
 
 /// How the messages between nodes travel.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum NetworkKind {
     /// Through the stdout and stdin of the nodes, and the simulation between them.
@@ -29,7 +31,7 @@ pub enum NetworkKind {
     Namespaces,
 }
 
-/// The flag for [`NetworkKind::Namespaces`]. A plan uses namespaces if its origin ends in it.
+/// The flag for [`NetworkKind::Namespaces`].
 pub(super) const FLAG: &str = " --network namespaces";
 
 /// How long a client waits for a response while faults occur. It is short, so that clients go on during a fault.
@@ -52,47 +54,33 @@ impl NetworkKind {
     }
 }
 
+impl fmt::Display for NetworkKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.serialize(f)
+    }
+}
+
+/// An unknown name of a network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("it is simulated or namespaces")]
+pub struct UnknownNetwork;
+
 impl FromStr for NetworkKind {
-    type Err = &'static str;
+    type Err = UnknownNetwork;
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
         match name {
             "simulated" => Ok(Self::Simulated),
             "namespaces" => Ok(Self::Namespaces),
-            _ => Err("it is simulated or namespaces"),
+            _ => Err(UnknownNetwork),
         }
     }
 }
 
 impl Plan {
-    /// The network that the plan runs on.
-    pub fn network_kind(&self) -> NetworkKind {
-        if self.program.is_some() && self.time == Time::Real && self.origin.ends_with(FLAG) {
-            NetworkKind::Namespaces
-        } else {
-            NetworkKind::Simulated
-        }
-    }
-
     /// When its last fault is planned to end.
     pub(super) fn end_of_faults(&self) -> Option<Nanos> {
         self.faults.iter().map(|fault| fault.end_ns).max()
-    }
-
-    /// The same plan on this network.
-    #[must_use]
-    pub fn on_network(&self, kind: NetworkKind) -> Self {
-        let origin = self.origin.trim_end_matches(FLAG).to_owned();
-        match kind {
-            NetworkKind::Namespaces if self.program.is_some() => Self {
-                origin: origin + FLAG,
-                ..self.in_real_time()
-            },
-            _ => Self {
-                origin,
-                ..self.clone()
-            },
-        }
     }
 }
 
@@ -138,7 +126,7 @@ pub(super) fn draw(
         let in_use = narrow(plan.keys.len() as u64);
         rotation::rotate_keys(&mut plan, (in_use, writes_per_key), |key| key);
     }
-    plan.on_network(NetworkKind::Namespaces)
+    plan
 }
 
 /// Draws faults for at least `length`, and until each kind has occurred. There are too few to leave their targets to chance:
@@ -213,7 +201,7 @@ fn spread(plan: &mut Plan, (length, groups): (Nanos, u32), choices: &mut impl Ch
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plans::{PlanFile, SeededChoices, write_plan};
+    use crate::plans::{PlanFile, SeededChoices};
 
     fn plan(dialect: &Dialect, faults: &[FaultName], seed: u64) -> Plan {
         let shape = Shape {
@@ -235,12 +223,12 @@ mod tests {
             for seed in 0..8 {
                 let plan = plan(dialect, &[FaultName::Partition, FaultName::Crash], seed);
                 let mut text = Vec::new();
-                write_plan(&plan, &mut text).unwrap();
+                let mut file = PlanFile::new(plan, None);
+                file.setup.network = NetworkKind::Namespaces;
+                file.write(&mut text).unwrap();
                 let read = PlanFile::read(std::str::from_utf8(&text).unwrap());
                 let read = read.unwrap_or_else(|error| panic!("{dialect} {seed}: {error}"));
-                assert_eq!(read.plan.network_kind(), NetworkKind::Namespaces);
-                let simulated = plan.on_network(NetworkKind::Simulated);
-                assert_eq!(simulated.network_kind(), NetworkKind::Simulated);
+                assert_eq!(read, file);
             }
         }
     }

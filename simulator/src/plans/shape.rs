@@ -180,6 +180,16 @@ impl Shape {
         self.store.is_some() && defaults.iter().all(|fault| self.faults.contains(fault))
     }
 
+    /// Whether the nodes follow a leader.
+    pub const fn has_leader(&self) -> bool {
+        self.recovery.is_some()
+    }
+
+    /// Whether clients send transactions.
+    pub fn has_transactions(&self) -> bool {
+        super::transactions_of(self.store, self.program.as_ref()).is_some()
+    }
+
     /// Whether clients split regions.
     pub(super) fn has_splits(&self) -> bool {
         let options = self.program.as_ref().and_then(Dialect::transactions);

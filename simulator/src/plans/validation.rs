@@ -139,8 +139,8 @@ fn validate(plan: &Plan) -> Result<(), PlanError> {
     if plan.has_retries() && (plan.program.is_some() || plan.workload() != WorkloadName::Registers)
     {
         return Err(PlanError::Table {
-            place: "sibcheck_plan".to_owned(),
-            what: "is 4, which is for built-in stores of registers whose clients retry: use 2, or 3 for transactions".to_owned(),
+            place: "setup.client_retries, or version 4,".to_owned(),
+            what: "is for built-in stores of registers: remove it, or use version 5".to_owned(),
         });
     }
     check_claim(plan)?;
@@ -183,7 +183,7 @@ fn check_steps(plan: &Plan, last_node: u64) -> Result<(), PlanError> {
                 check(place("key"), key.into(), 0, last_key)?;
             }
             if step.is_transaction() != plan.transactions().is_some() || is_outdated {
-                let what = "does not fit the plan's version: transactions have their micro-operations as \"txn\" in version 3, and only there";
+                let what = "does not fit the plan's dialect: every transaction has its micro-operations as \"txn\", and no other step has";
                 return Err(PlanError::Table {
                     place: place("act"),
                     what: what.to_owned(),

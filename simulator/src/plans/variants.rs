@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use sibcheck_checkers_core::Claim;
 
-use super::{Plan, RETRIES_VERSION, Shape};
+use super::{Plan, Shape};
 use crate::{
     choices::Choices,
     simulation::{FaultName, Purpose},
@@ -66,7 +66,7 @@ impl Variant {
             return;
         };
         if self == Self::Retries && shape.workload() == WorkloadName::Registers {
-            plan.sibcheck_plan = RETRIES_VERSION;
+            plan.set_retries(true);
         }
         let loses_disks = plan
             .faults

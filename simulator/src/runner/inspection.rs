@@ -9,7 +9,7 @@ use sibcheck_checkers_core::history::{OpId, Status};
 use super::{Alarm, Runner, SimulatedKnowledge, Work, index};
 use crate::{
     nodes::{Nodes, Output},
-    plans::{NetworkKind, Step, Time},
+    plans::{Step, Time},
     simulation::{Address, Nanos},
     workloads::{Channels, Clients, Inspection, Workload},
 };
@@ -150,7 +150,7 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// How the nodes have shared their state.
     pub(super) fn channels(&self) -> Channels {
-        if self.plan.network_kind() == NetworkKind::Namespaces {
+        if self.nodes.have_own_network() {
             Channels::Unknown
         } else if self.nodes.used_services() {
             Channels::Services

@@ -164,6 +164,14 @@ impl Dialect {
         Self::Custom(Arc::new(transactions(options)))
     }
 
+    /// `dvv` with deletes and membership changes.
+    #[doc(hidden)]
+    pub fn dvv_full() -> Self {
+        Self::Custom(Arc::new(AnySchema::Siblings(Box::new(
+            siblings::schema::dvv_full(),
+        ))))
+    }
+
     /// `dvv-full` with requests that choose these quorums.
     #[doc(hidden)]
     pub fn with_quorums(reads: u32, writes: u32) -> Self {

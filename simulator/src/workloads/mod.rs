@@ -83,6 +83,14 @@ pub trait Workload: Copy + Debug + 'static {
     /// without any response.
     const AGREES_FIRST: bool = false;
 
+    /// The history as one of calls, which may hold transactions, if it is one.
+    #[doc(hidden)]
+    fn as_calls(
+        _history: &sibcheck_checkers_core::History<Self::Object>,
+    ) -> Option<&sibcheck_checkers_core::History<sibcheck_checkers_core::calls::Action>> {
+        None
+    }
+
     /// Returns the claims that a store can be checked against, the default for this number of nodes first.
     fn claims(nodes: u32) -> Vec<Claim>;
 

@@ -47,7 +47,7 @@ type Answer = SiblingAnswer<Value, DottedVersionVector>;
 const PATIENCE: usize = 400;
 
 /// An operation and its result, as seen by its client.
-struct Asked {
+struct ClientOperation {
     client: String,
     node: usize,
     key: usize,
@@ -81,7 +81,7 @@ struct World {
     /// How many more nodes may be removed by force or get an old copy of their disk.
     spare: u32,
     clients: Vec<Client>,
-    operations: Vec<Asked>,
+    operations: Vec<ClientOperation>,
     now: usize,
 }
 
@@ -180,7 +180,7 @@ impl World {
             }
             ((if deleted { "delete" } else { "write" }, write), put)
         };
-        self.operations.push(Asked {
+        self.operations.push(ClientOperation {
             client: format!("c{client}.{}", self.clients[client].lives),
             node,
             key,
@@ -424,7 +424,7 @@ impl World {
     /// A client's blind write, or one with a context. Returns its tag once it is acknowledged.
     fn put(&mut self, node: usize, key: usize, parents: Vec<VectorClock>) -> u64 {
         let op = self.operations.len();
-        self.operations.push(Asked {
+        self.operations.push(ClientOperation {
             client: format!("c{op}"),
             node,
             key,

@@ -36,7 +36,7 @@ use sibcheck_simulator::{
 const PATIENCE: usize = 600;
 
 /// A client's operation.
-struct Asked {
+struct ClientOperation {
     client: String,
     node: usize,
     invoked: usize,
@@ -61,7 +61,7 @@ struct World {
     changes: bool,
     /// The operation for which each client waits.
     clients: Vec<Option<usize>>,
-    operations: Vec<Asked>,
+    operations: Vec<ClientOperation>,
     now: usize,
 }
 
@@ -135,7 +135,7 @@ impl World {
             let write = RegisterAct::Write(op.into());
             (write, ("write", json!({"value": op})))
         };
-        self.operations.push(Asked {
+        self.operations.push(ClientOperation {
             client: format!("c{op}"),
             node,
             invoked: self.now,

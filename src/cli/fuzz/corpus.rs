@@ -20,7 +20,10 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use crate::cli::{Failure, output};
+use crate::{
+    cli::{Failure, output},
+    settings::Settings,
+};
 
 /// A folder of plans. As an iterator it reads those that were there at the start.
 pub(super) struct Corpus {
@@ -34,9 +37,13 @@ impl Corpus {
     /// Opens the subfolder of `root` for a subject and its bounds.
     pub(super) fn open(
         root: &Path,
-        (name, identity): (&str, &str),
+        (name, command_line): (&str, &str),
         store: Option<Store>,
-        shape: &Shape,
+        Settings {
+            shape,
+            replaces_disks,
+            ..
+        }: &Settings,
     ) -> Result<Self, Failure> {
         // The size of a program's runs depends on the speed of the machine.
         let bounds = Shape {
@@ -46,7 +53,11 @@ impl Corpus {
             groups: 1,
             ..shape.clone()
         };
-        let id = stable_hash(&format!("{identity} {}", serde_json::json!(bounds))) >> 32;
+        let disks = if *replaces_disks { " disks" } else { "" };
+        let id = stable_hash(&format!(
+            "{command_line}{disks} {}",
+            serde_json::json!(bounds)
+        )) >> 32;
         let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
         let folder = root.join(format!("{name}-{id:08x}"));
         let list = || {
@@ -78,20 +89,18 @@ impl Corpus {
     }
 
     /// Saves a plan, unless it is there already.
-    pub(super) fn add(&self, plan: &Plan) -> Result<(), Failure> {
+    pub(super) fn add(&self, file: &PlanFile) -> Result<(), Failure> {
         let mut text = Vec::new();
-        let saved = PlanFile::new(plan.clone(), self.store)
-            .write(&mut text)
-            .and_then(|()| {
-                let id = stable_hash(&String::from_utf8_lossy(&text));
-                let path = self.folder.join(format!("{id:016x}.json"));
-                if path.exists() {
-                    return Ok(());
-                }
-                files::in_folder(&self.folder, || {
-                    files::write(&path, |out| out.write_all(&text))
-                })
-            });
+        let saved = file.write(&mut text).and_then(|()| {
+            let id = stable_hash(&String::from_utf8_lossy(&text));
+            let path = self.folder.join(format!("{id:016x}.json"));
+            if path.exists() {
+                return Ok(());
+            }
+            files::in_folder(&self.folder, || {
+                files::write(&path, |out| out.write_all(&text))
+            })
+        });
         saved.map_err(|error| failure(&self.folder, &error))
     }
 }

@@ -8,21 +8,24 @@ use std::{cell::OnceCell, path::PathBuf, time::Duration};
 
 use clap::{Args, Command, builder::Resettable};
 use sibcheck_base::{files::IfEmpty, random::mixed, stopwatch::Stopwatch};
-use sibcheck_campaign::{CampaignOn, Shard, Subject, single_level};
-use sibcheck_checkers::outside::Outside;
-use sibcheck_reports::Report;
+use sibcheck_campaign::{Shard, Subject};
+use sibcheck_checkers::{Outcome, outside::Outside};
+use sibcheck_reports::Checked;
+use sibcheck_stores::Store;
 
 use super::{
-    Exit, Failure,
-    check::stores_and_shapes,
-    check_flags::{self, fresh_seed, jobs},
-    check_program::{figures, fitting, list_unchecked},
-    inference::Depth,
+    Exit, Failure, bin,
+    check::store_settings,
+    check_flags,
+    check_program::{add_figures, list_unchecked},
+    conduct::inference,
     output,
-    preparation::{Prepared, detect, folder_of_nodes, prepare},
-    results::{can_save, tell},
+    results::{can_save, print_report},
+    runs::Budget,
+    selection::Selected,
     signals::{Listening, listen},
 };
+use crate::settings::{Depth, Options, Prepared};
 use status::Status;
 use target::Target;
 
@@ -43,7 +46,7 @@ pub(super) struct Arguments {
     #[command(flatten)]
     pub(super) check: check_flags::Arguments,
 
-    /// Stop at the first finding
+    /// Stop at the first finding that needs no guess; without a limit, at any
     #[arg(long)]
     first: bool,
 
@@ -83,9 +86,30 @@ The faults and the claim that a program is built for are inferred, unless given.
         })
 }
 
+/// The positions of a dialect among those of its store or program, and of that subject.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Slot {
+    dialect: usize,
+    subject: usize,
+}
+
+impl Slot {
+    /// Its time is inversely proportional to this. The first few dialects cover most of the others.
+    const fn rank(self) -> usize {
+        match self.dialect {
+            0 => 1,
+            1..5 => 2,
+            later => 2 * later,
+        }
+    }
+}
+
 /// What all targets of a command share.
 struct Session<'a> {
-    arguments: &'a Arguments,
+    budget: &'a Budget,
+    corpus: Option<PathBuf>,
+    mutates: bool,
+    stops_at_first: bool,
     listening: Listening,
     started: Stopwatch,
     seed: u64,
@@ -101,7 +125,7 @@ impl Session<'_> {
 
     /// What is left of `--for`, if it is given.
     fn time_left(&self) -> Option<Duration> {
-        let limit = self.arguments.check.duration?;
+        let limit = self.budget.duration?;
         Some(limit.saturating_sub(self.started.elapsed()))
     }
 
@@ -111,7 +135,7 @@ impl Session<'_> {
 
     /// The number of runs after which a target is finished.
     fn max_runs(&self) -> u64 {
-        let limit = self.arguments.check.runs.first();
+        let limit = self.budget.runs.first();
         limit.map_or(u64::MAX, |limit| (*limit).max(1))
     }
 
@@ -120,42 +144,63 @@ impl Session<'_> {
         (self.started.elapsed() / 4).clamp(MIN_TURN, MAX_TURN)
     }
 
-    /// Searches in up to `count` targets, which `open` creates when their turn comes. The time of each is inversely
-    /// proportional to its `rank`.
+    fn has_limit(&self) -> bool {
+        self.budget.duration.is_some() || !self.budget.runs.is_empty()
+    }
+
+    /// Searches in the targets that `open` creates for the slots when their turn comes. The slots are in the order of their
+    /// dialects.
     fn search<'s, S: Subject>(
         &self,
-        count: usize,
-        rank: fn(usize) -> usize,
+        slots: &[Slot],
         mut open: impl FnMut(usize) -> Result<Target<'s, S>, Failure>,
     ) -> Result<Vec<Target<'s, S>>, Failure> {
-        let limit = self.arguments.check.duration;
+        let limit = self.budget.duration;
         let opening = limit.map_or(MAX_OPENING_TIME, |limit| MAX_OPENING_TIME.min(*limit / 20));
         let mut targets: Vec<Target<'s, S>> = Vec::new();
         let mut status = Status::new(self.started);
-        while targets.is_empty() || !self.is_over() {
+        // Every program has a result, however short the time is.
+        let required = if S::IS_DETERMINISTIC {
+            1
+        } else {
+            slots.partition_point(|slot| slot.dialect == 0)
+        };
+        while targets.len() < required || !self.is_over() {
             // The last quarter of the time opens no target, and goes first to those that would be inconclusive.
             let is_late = limit.is_some_and(|limit| self.ends_within(*limit / 4));
-            let may_open = targets.is_empty() || !is_late;
             let is_active = |at: &usize| {
                 let target = targets.get(*at);
-                target.map_or(may_open, |target| !target.is_finished(self))
+                target.map_or(!is_late, |target| !target.is_finished(self))
             };
-            let next = (0..count).filter(is_active).min_by_key(|at| {
+            let next = (0..slots.len()).filter(is_active).min_by_key(|at| {
                 let target = targets.get(*at);
                 let elapsed = target.map_or(Duration::ZERO, Target::elapsed);
-                let weighted = (elapsed + opening).as_nanos() * rank(*at) as u128;
+                let weighted = (elapsed + opening).as_nanos() * slots[*at].rank() as u128;
                 // A search without a limit may end at any time.
                 let is_urgent = (is_late || limit.is_none())
                     && target.is_some_and(|target| !target.has_minimum_runs());
                 (!is_urgent, weighted)
             });
-            let Some(at) = next else { break };
+            let Some(at) = Some(targets.len()).filter(|at| *at < required).or(next) else {
+                break;
+            };
             if at == targets.len() {
                 targets.push(open(at)?);
             }
-            let progress = targets[at].run_batch(self)?;
-            status.update(progress, &targets);
-            if progress.has_finding && self.arguments.first {
+            let related = targets
+                .iter()
+                .zip(slots)
+                .filter(|(_, slot)| slot.subject == slots[at].subject);
+            let refuted: Vec<_> = related
+                .flat_map(|(target, _)| target.refuted.clone())
+                .collect();
+            let target = &mut targets[at];
+            target.withdraw(&refuted);
+            let has_new_behaviour = target.run_batch(self)?;
+            let has_found =
+                target.has_certain_finding() || !self.has_limit() && !target.refuted.is_empty();
+            status.update(has_new_behaviour, &targets);
+            if has_found && self.stops_at_first {
                 break;
             }
         }
@@ -165,131 +210,185 @@ impl Session<'_> {
 }
 
 pub(super) fn fuzz(arguments: &Arguments) -> Result<Exit, Failure> {
-    let check = &arguments.check;
-    if check.save_first || check.runs.len() > 1 {
+    let (check, budget) = (&arguments.check, &arguments.check.budget);
+    if budget.save_first || budget.runs.len() > 1 {
         return Err(Failure::usage(
             "fuzz takes no --save-first, and one number for --runs; `sibcheck check` takes more",
         ));
     }
-    can_save(&check.results)?;
-    let _results = IfEmpty::goes(&check.results);
-    let seed = check.seed.unwrap_or_else(fresh_seed);
+    let programs = check.programs()?;
+    can_save(&budget.results)?;
+    let _results = IfEmpty::goes(&budget.results);
+    let mut report = budget.new_report();
     let mut words: Vec<String> = super::command_line().skip(1).collect();
-    words.extend(check.seed.is_none().then(|| format!("--seed={seed}")));
+    words.extend(
+        budget
+            .seed
+            .is_none()
+            .then(|| format!("--seed={}", report.seed)),
+    );
+    (report.command, report.shard) = (
+        format!("sibcheck {}", shell_words::join(words)),
+        Shard::WHOLE,
+    );
+    let corpus = arguments
+        .corpus
+        .clone()
+        .unwrap_or_else(|| budget.results.join("corpus"));
     let session = Session {
-        arguments,
+        budget,
+        corpus: (!arguments.no_feedback).then_some(corpus),
+        mutates: arguments.mutate,
+        stops_at_first: arguments.first,
         listening: listen()?,
         started: Stopwatch::start(),
-        seed: match check.shard {
-            Shard::WHOLE => seed,
-            shard => mixed(seed, shard.number().into()),
+        seed: match budget.shard {
+            Shard::WHOLE => report.seed,
+            shard => mixed(report.seed, shard.number().into()),
         },
-        command: format!("sibcheck {}", shell_words::join(words)),
+        command: report.command.clone(),
     };
-    let mut report = Report {
-        seed,
-        command: session.command.clone(),
-        threads: jobs(check),
-        checked: Vec::new(),
-        interrupted: None,
-        shard: Shard::WHOLE,
+    report.checked = match &programs[..] {
+        [] => fuzz_stores(&session, &check.store, &check.options()?)?,
+        programs => fuzz_programs(&session, programs)?,
     };
-    match &check.bin {
-        Some(command_line) => fuzz_program(&session, command_line, &mut report)?,
-        None => fuzz_stores(&session, &mut report)?,
-    }
     // Ctrl-C is the normal end of a search without a limit.
-    let has_limit = check.duration.is_some() || !check.runs.is_empty();
-    report.interrupted = session.listening.interrupt.signal().filter(|_| has_limit);
-    tell(&report, &check.format, check.verbose)
+    report.interrupted = session
+        .listening
+        .interrupt
+        .signal()
+        .filter(|_| session.has_limit());
+    print_report(&report, &check.format, check.verbose)
 }
 
-fn fuzz_stores(session: &Session<'_>, report: &mut Report) -> Result<(), Failure> {
-    let check = &session.arguments.check;
-    let (stores, shapes) = stores_and_shapes(check)?;
-    let open = |at: usize| {
-        let (store, shape) = (&stores[at], shapes[at].clone());
-        let levels = single_level(shape.faults.clone(), shape.bursts);
-        let campaign = CampaignOn::new(store, shape, levels, session.seed);
-        Target::new(session, campaign, &store.to_string(), "")
-    };
-    for target in session.search(stores.len(), |_| 1, open)? {
-        report.checked.extend(target.results(check, None));
-    }
-    Ok(())
-}
-
-fn fuzz_program(
+fn fuzz_stores(
     session: &Session<'_>,
-    command_line: &str,
-    report: &mut Report,
-) -> Result<(), Failure> {
-    let check = &session.arguments.check;
-    let _nodes = IfEmpty::goes(&folder_of_nodes(check));
-    let mut detected = detect(
-        check,
-        command_line,
-        Depth::Fuzz,
-        &session.listening.interrupt,
-    )?;
-    let dialects = fitting(check, &detected.dialects)?;
-    let slots: Vec<OnceCell<Prepared>> = dialects.iter().map(|_| OnceCell::new()).collect();
-    let mut announced = Vec::new();
-    let open = |at: usize| {
-        let dialect = &dialects[at];
-        let prepared = prepare(
-            check,
-            command_line,
-            (&mut detected, dialect),
-            (None, Depth::Fuzz),
+    named: &[Store],
+    options: &Options,
+) -> Result<Vec<Checked>, Failure> {
+    let stores = store_settings(named, options)?;
+    let slots: Vec<_> = (0..stores.len())
+        .map(|subject| Slot {
+            dialect: 0,
+            subject,
+        })
+        .collect();
+    let targets = session.search(&slots, |at| {
+        let (store, settings) = &stores[at];
+        Target::new(
+            session,
+            (store, settings),
+            session.seed,
+            (&store.to_string(), ""),
+        )
+    })?;
+    let results = targets
+        .into_iter()
+        .flat_map(|mut target| target.take_results(session.budget));
+    Ok(results
+        .map(|checked| Checked {
+            asked: options.named_faults().to_vec(),
+            ..checked
+        })
+        .collect())
+}
+
+fn fuzz_programs(session: &Session<'_>, programs: &[Selected]) -> Result<Vec<Checked>, Failure> {
+    let folder = session.budget.nodes_folder();
+    let _nodes = IfEmpty::goes(&folder);
+    let (mut detected, mut slots) = (Vec::new(), Vec::new());
+    for (subject, program) in programs.iter().enumerate() {
+        let probes = bin::probe(
+            &program.profile,
+            &folder,
+            Depth::Fuzz,
+            &session.listening.interrupt,
         )?;
+        for evidence in &probes.extensions {
+            output::tell(&format!("inferred {evidence}; --dialect replaces it"));
+        }
+        let dialects = probes.dialects()?;
+        slots.extend((0..dialects.len()).map(|dialect| Slot { dialect, subject }));
+        detected.push((probes, dialects, Vec::new()));
+    }
+    slots.sort_unstable();
+    let cells: Vec<OnceCell<Prepared>> = slots.iter().map(|_| OnceCell::new()).collect();
+    let mut targets = session.search(&slots, |at| {
+        let Slot { dialect, subject } = slots[at];
+        let ((probes, dialects, announced), profile) =
+            (&mut detected[subject], &programs[subject].profile);
+        let prepared = probes.prepare(&dialects[dialect], None)?;
         let Prepared {
             subject,
-            shape,
-            rungs,
-            inferred,
+            settings,
+            facts,
             ..
-        } = slots[at].get_or_init(|| prepared);
-        output::tell(&format!("searching in the dialect {}", Outside(dialect)));
-        for line in inferred.lines() {
+        } = cells[at].get_or_init(|| prepared);
+        let (name, of) = (
+            subject.dialect().name(),
+            profile.name.as_ref().map(|name| format!(" of {name}")),
+        );
+        output::tell(&format!(
+            "searching in the dialect {}{}",
+            Outside(name),
+            of.unwrap_or_default()
+        ));
+        for line in settings
+            .inferred
+            .iter()
+            .copied()
+            .map(inference)
+            .chain(facts.unknowns())
+        {
             if !announced.contains(&line) {
                 output::tell(&format!("  {line}"));
                 announced.push(line);
             }
         }
         // With equal seeds, all dialects would get the same faults.
-        let seed = session.seed.wrapping_add(at as u64 * SEEDS_PER_DIALECT);
-        let campaign = CampaignOn::new(subject, shape.clone(), rungs.clone(), seed);
-        // All other inferences are part of the bounds.
-        let disks = if inferred.replaces_disks() {
-            " disks"
-        } else {
-            ""
-        };
-        let identity = format!("{command_line}{disks}");
-        let mut target = Target::new(session, campaign, dialect.name(), &identity)?;
-        target.search.replaces_disks = inferred.replaces_disks();
-        Ok(target)
-    };
-    // The first few dialects cover most of the others.
-    let rank = |at| match at {
-        0 => 1,
-        1..5 => 2,
-        _ => 2 * at,
-    };
-    let targets = session.search(dialects.len(), rank, open)?;
-    for (target, prepared) in targets
-        .into_iter()
-        .zip(slots.iter().filter_map(OnceCell::get))
-    {
-        let figures = figures(prepared, target.campaign());
-        for mut checked in target.results(check, Some(&figures)) {
-            if let Some(proof) = &mut checked.proof {
-                prepared.inferred.annotate(proof);
+        let seed = session
+            .seed
+            .wrapping_add(dialect as u64 * SEEDS_PER_DIALECT);
+        Target::new(
+            session,
+            (subject, settings),
+            seed,
+            (name, profile.command_line()),
+        )
+    })?;
+    let mut all = Vec::new();
+    for (subject, program) in programs.iter().enumerate() {
+        let (mut results, mut unfinished) = (Vec::new(), Vec::new());
+        let opened = targets
+            .iter_mut()
+            .zip(cells.iter().filter_map(OnceCell::get));
+        for ((target, prepared), _) in opened
+            .zip(&slots)
+            .filter(|(_, slot)| slot.subject == subject)
+        {
+            let lacked_time = !target.has_minimum_runs() && !target.is_finished(session);
+            for mut checked in target.take_results(session.budget) {
+                add_figures(&mut checked, program, prepared, target.campaign());
+                let is_open =
+                    lacked_time && checked.proof.is_none() && checked.outcome() == Outcome::Unknown;
+                if is_open {
+                    &mut unfinished
+                } else {
+                    &mut results
+                }
+                .push(checked);
             }
-            report.checked.push(checked);
         }
+        // A dialect that had too little time counts as one that had none, unless no other has tested shared state.
+        if !results
+            .iter()
+            .flat_map(|checked| &checked.program)
+            .any(|figures| figures.dialect.has_shared_state())
+        {
+            results.append(&mut unfinished);
+        }
+        list_unchecked(&mut results, program, &detected[subject].0.spoken);
+        all.append(&mut results);
     }
-    list_unchecked(report, &detected.dialects);
-    Ok(())
+    Ok(all)
 }

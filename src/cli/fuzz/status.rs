@@ -5,7 +5,7 @@ use std::time::Duration;
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::Subject;
 
-use super::target::{Progress, Target};
+use super::target::Target;
 use crate::cli::output;
 
 /// The time between the first lines. It grows with the search, up to a minute.
@@ -31,10 +31,14 @@ impl Status {
     }
 
     /// Records a batch, and prints a line if one is due.
-    pub(super) fn update<S: Subject>(&mut self, progress: Progress, targets: &[Target<'_, S>]) {
+    pub(super) fn update<S: Subject>(
+        &mut self,
+        has_new_behaviour: bool,
+        targets: &[Target<'_, S>],
+    ) {
         let now = self.started.elapsed();
         self.is_current = false;
-        if progress.has_new_behaviour {
+        if has_new_behaviour {
             self.last_new = now;
         }
         if now >= self.last_line + (now / 10).clamp(FIRST_INTERVAL, Duration::from_mins(1)) {

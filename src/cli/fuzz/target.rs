@@ -3,16 +3,19 @@
 use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_campaign::{CampaignOn, FirstFailure, Observed, Search, Subject};
-use sibcheck_reports::{Checked, ProgramFigures, Proof};
-use sibcheck_simulator::plans::fewest_runs;
+use sibcheck_campaign::{Assumptions, CampaignOn, FirstFailure, Observed, Search, Subject};
+use sibcheck_reports::Checked;
+use sibcheck_simulator::plans::{Guarantee, fewest_runs};
 
 use super::{Session, corpus::Corpus};
-use crate::cli::{
-    Failure,
-    check_flags::{Arguments, jobs},
-    conduct::summarize,
-    sighting::{Handling, follow_up},
+use crate::{
+    cli::{
+        Failure,
+        conduct::{add_finding, summarize},
+        finding::{Finding, Handling},
+        runs::Budget,
+    },
+    settings::Settings,
 };
 
 /// The cause of all failures of nodes.
@@ -23,26 +26,28 @@ const OVERTIME: Duration = Duration::from_secs(20);
 
 /// A search with what it has found.
 pub(super) struct Target<'s, S: Subject> {
-    pub(super) search: Search<'s, S>,
+    search: Search<'s, S>,
+    settings: &'s Settings,
+    /// The guesses that are no longer tried.
+    pub(super) refuted: Vec<Guarantee>,
     corpus: Option<Corpus>,
-    findings: Vec<Finding>,
+    findings: Vec<Group>,
     /// The time spent in runs.
     elapsed: Duration,
 }
 
 /// The failing runs with one cause. Only the first is shrunk and saved.
-struct Finding {
+struct Group {
     /// The anomalies that the first run showed, before and after shrinking.
     causes: Vec<&'static str>,
     runs: u64,
-    proof: Proof,
+    finding: Finding,
 }
 
-/// What a batch has changed.
-#[derive(Clone, Copy)]
-pub(super) struct Progress {
-    pub(super) has_new_behaviour: bool,
-    pub(super) has_finding: bool,
+impl Group {
+    fn is_certain(&self) -> bool {
+        self.finding.needs.guarantees.is_empty()
+    }
 }
 
 /// The anomalies of a run.
@@ -55,30 +60,43 @@ fn causes(observed: &Observed) -> Vec<&'static str> {
 }
 
 impl<'s, S: Subject> Target<'s, S> {
-    /// Opens the corpus of a store, or of a dialect of a program. `identity` tells programs and their bounds apart.
+    /// Opens the corpus of a store, or of a dialect of a program, by its name and the program's command line.
     pub(super) fn new(
         session: &Session<'_>,
-        mut campaign: CampaignOn<'s, S>,
-        name: &str,
-        identity: &str,
+        (subject, settings): (&'s S, &'s Settings),
+        seed: u64,
+        names: (&str, &str),
     ) -> Result<Self, Failure> {
-        let arguments = session.arguments;
-        campaign.jobs = jobs(&arguments.check);
-        let root = arguments
-            .corpus
-            .clone()
-            .unwrap_or_else(|| arguments.check.results.join("corpus"));
-        let store = campaign.subject.built_in();
-        let open = || Corpus::open(&root, (name, identity), store, &campaign.shape);
-        let corpus = (!arguments.no_feedback).then(open).transpose()?;
+        let mut campaign =
+            CampaignOn::new(subject, settings.shape.clone(), settings.levels(), seed);
+        campaign.jobs = session.budget.jobs();
+        let open = |root| Corpus::open(root, names, subject.built_in(), settings);
         let mut search = Search::new(campaign);
-        search.has_feedback = arguments.mutate;
+        (search.has_feedback, search.replaces_disks) = (session.mutates, settings.replaces_disks);
         Ok(Self {
             search,
-            corpus,
+            settings,
+            refuted: Vec::new(),
+            corpus: session.corpus.as_deref().map(open).transpose()?,
             findings: Vec::new(),
             elapsed: Duration::ZERO,
         })
+    }
+
+    /// Searches on without guesses that a finding has refuted, since more such findings would hide violations.
+    pub(super) fn withdraw(&mut self, refuted: &[Guarantee]) {
+        let is_new = |guess: &Guarantee| refuted.contains(guess) && !self.refuted.contains(guess);
+        let new: Vec<_> = self.settings.guesses().into_iter().filter(is_new).collect();
+        if new.is_empty() {
+            return;
+        }
+        self.refuted.extend(new);
+        let rest = self.settings.without(&self.refuted);
+        self.search.discard_plans();
+        self.search.replaces_disks = rest.replaces_disks;
+        self.search.campaign.shape.claim = rest.shape.claim;
+        let level = &mut self.search.campaign.rungs[0];
+        (level.own, level.faults) = (rest.faults.clone(), rest.faults);
     }
 
     pub(super) const fn campaign(&self) -> &CampaignOn<'s, S> {
@@ -110,21 +128,27 @@ impl<'s, S: Subject> Target<'s, S> {
     pub(super) fn is_finished(&self, session: &Session<'_>) -> bool {
         let mut findings = self.findings.iter();
         self.search.runs() >= session.max_runs()
-            || findings.any(|finding| finding.causes.contains(&NODE_FAILURE))
+            || findings.any(|group| group.is_certain() && group.causes.contains(&NODE_FAILURE))
     }
 
-    /// Executes a batch, and saves its new plans and findings.
-    pub(super) fn run_batch(&mut self, session: &Session<'_>) -> Result<Progress, Failure> {
+    /// Executes a batch, and saves its new plans and findings. Returns whether it reached new behaviour.
+    pub(super) fn run_batch(&mut self, session: &Session<'_>) -> Result<bool, Failure> {
         let watch = Stopwatch::start();
         let (limit, turn) = (session.max_runs(), session.turn());
         let should_stop = || watch.elapsed() >= turn || session.is_over();
         let time_left = session
             .time_left()
             .filter(|_| !self.campaign().subject.has_long_runs());
-        let mut run = || {
-            self.search
-                .run_batch(&mut self.corpus.iter_mut().flatten(), limit, &should_stop)
+        let refuted = Assumptions {
+            guarantees: self.refuted.clone(),
+            ..Assumptions::default()
         };
+        let mut saved = self
+            .corpus
+            .iter_mut()
+            .flatten()
+            .filter(|plan| refuted.used_by(plan).is_empty());
+        let mut run = || self.search.run_batch(&mut saved, limit, &should_stop);
         let batch = match time_left {
             Some(left) => session
                 .listening
@@ -134,81 +158,89 @@ impl<'s, S: Subject> Target<'s, S> {
         };
         let batch = batch.map_err(|error| Failure::machine(error.to_string()))?;
         if let Some(corpus) = &self.corpus {
-            batch.kept.iter().try_for_each(|plan| corpus.add(plan))?;
+            for plan in &batch.kept {
+                let mut file = self.campaign().subject.plan_file(plan.clone());
+                file.setup.assumes = self.settings.assumptions().used_by(plan);
+                corpus.add(&file)?;
+            }
         }
         self.elapsed += watch.elapsed();
-        let progress = Progress {
-            has_new_behaviour: !batch.kept.is_empty(),
-            has_finding: !batch.failures.is_empty(),
-        };
-        let wanted = if session.arguments.first {
-            1
-        } else {
-            usize::MAX
-        };
-        for failure in batch.failures.into_iter().take(wanted) {
-            self.add_failure(session, failure);
+        for failure in batch.failures {
+            if !(session.stops_at_first && self.has_certain_finding()) {
+                self.add_failure(session, failure);
+            }
         }
-        Ok(progress)
+        Ok(!batch.kept.is_empty())
+    }
+
+    /// Whether it has a finding that needs no guess.
+    pub(super) fn has_certain_finding(&self) -> bool {
+        self.findings.iter().any(Group::is_certain)
     }
 
     /// Counts a failure with the finding that shares an anomaly with it, or shrinks and saves it as a new one.
     fn add_failure(&mut self, session: &Session<'_>, mut failure: FirstFailure) {
-        let causes = causes(&failure.observed);
-        let is_known =
-            |finding: &&mut Finding| causes.iter().any(|cause| finding.causes.contains(cause));
+        let subject = self.campaign().subject;
+        let needs = self.settings.assumptions().needed_by(
+            subject,
+            &mut failure.plan,
+            &mut failure.observed,
+        );
+        let mut causes = causes(&failure.observed);
+        let is_known = |group: &&mut Group| {
+            group.is_certain() && causes.iter().any(|cause| group.causes.contains(cause))
+                || group
+                    .finding
+                    .needs
+                    .guarantees
+                    .iter()
+                    .any(|guess| needs.guarantees.contains(guess))
+        };
         if let Some(known) = self.findings.iter_mut().find(is_known) {
             known.runs += 1;
             return;
         }
-        let check = &session.arguments.check;
         let handling = Handling {
-            results: &check.results,
-            shrink_for: check.shrink_for.map(Into::into),
+            results: &session.budget.results,
+            shrink_for: session.budget.shrink_for.map(Into::into),
+            listening: &session.listening,
         };
         failure.command.clone_from(&session.command);
-        let proof = follow_up(
-            self.campaign().subject,
-            handling,
-            &session.listening,
-            failure,
+        let finding = handling.follow_up(subject, failure, needs);
+        self.withdraw(&finding.needs.guarantees);
+        causes.extend(
+            finding
+                .proof
+                .judged
+                .told
+                .violations()
+                .iter()
+                .map(|violation| violation.anomaly.name),
         );
-        let shrunk = proof.judged.told.violations();
-        let causes = causes
-            .into_iter()
-            .chain(shrunk.iter().map(|violation| violation.anomaly.name))
-            .collect();
-        self.findings.push(Finding {
+        self.findings.push(Group {
             causes,
             runs: 1,
-            proof,
+            finding,
         });
     }
 
     /// The results for the report: one entry for each finding, or one if there is none.
-    pub(super) fn results(
-        self,
-        arguments: &Arguments,
-        program: Option<&ProgramFigures>,
-    ) -> Vec<Checked> {
-        let checked = |proof| Checked {
-            program: program.cloned(),
-            proof,
-            ..summarize(&self.search.campaign, self.elapsed, arguments)
-        };
+    pub(super) fn take_results(&mut self, budget: &Budget) -> Vec<Checked> {
+        let summary = || summarize(&self.search.campaign, self.elapsed, budget);
         if self.findings.is_empty() {
-            return vec![checked(None)];
+            return vec![summary()];
         }
-        let results = self.findings.into_iter().map(
-            |Finding {
-                 runs, mut proof, ..
-             }| {
-                proof
-                    .notes
-                    .extend((runs > 1).then(|| format!("{runs} runs showed this anomaly")));
-                checked(Some(proof))
-            },
-        );
-        results.collect()
+        let result = |Group {
+                          runs, mut finding, ..
+                      }| {
+            let mut checked = summary();
+            finding
+                .proof
+                .notes
+                .extend((runs > 1).then(|| format!("{runs} runs showed this anomaly")));
+            add_finding(&mut checked, finding, self.settings);
+            checked
+        };
+        self.findings.drain(..).map(result).collect()
     }
 }

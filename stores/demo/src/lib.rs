@@ -6,6 +6,8 @@
 //! - `narrator.rs`: tells a scripted play, which is made of the same commands.
 //! - `dynamo/` and [`raft`]: what belongs to one store, with files of the same names.
 //! - [`transactions`]: the transactions and regions of the store `raft`, on a cluster of their own.
+//!
+//! This crate is internal: users depend on `sibcheck`.
 
 mod cluster;
 mod dynamo;

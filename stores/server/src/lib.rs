@@ -6,6 +6,8 @@
 //!
 //! Output is held back until everything that must be durable before it has been synced. Lines that are
 //! waiting at the same time share one sync (group commit).
+//!
+//! This crate is internal: users depend on `sibcheck`.
 
 mod benchmark;
 mod compat;

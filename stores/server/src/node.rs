@@ -70,13 +70,13 @@ pub(super) struct WireNode<K, N: Served<K>> {
     names: Vec<Actor>,
     /// The position of this node among them.
     here: u32,
-    asked: BTreeMap<RequestId, Asked<N::Word>>,
+    asked: BTreeMap<RequestId, PendingRequest<N::Word>>,
     next: RequestId,
     measurement: Option<Measurement<N>>,
 }
 
 /// The client, key, type and `msg_id` of a request.
-struct Asked<W> {
+struct PendingRequest<W> {
     client: String,
     key: Key,
     word: W,
@@ -256,7 +256,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
     }
 
     fn request(&mut self, envelope: &Envelope, word: N::Word, request: N::Request) -> Vec<Said> {
-        let asked = Asked {
+        let asked = PendingRequest {
             client: envelope.src.clone(),
             key: N::key(&request),
             word,

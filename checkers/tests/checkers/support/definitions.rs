@@ -19,7 +19,7 @@ pub(crate) fn lines(history: &History) -> String {
 }
 
 /// A history under every claim, by the checkers and by the definitions.
-pub(crate) struct Asked {
+pub(crate) struct Comparison {
     pub(crate) judged: Strongest,
     answers: Answers,
 }
@@ -29,10 +29,10 @@ pub(crate) struct Asked {
 /// # Errors
 ///
 /// Where they do not agree, with the history.
-pub(crate) fn agree(history: &History) -> Result<Asked, String> {
+pub(crate) fn agree(history: &History) -> Result<Comparison, String> {
     let judged = strongest(history).map_err(|fault| about(history, fault))?;
     let answers = Answers::of(history).map_err(|large| about(history, large))?;
-    let asked = Asked { judged, answers };
+    let asked = Comparison { judged, answers };
     for verdict in verdicts(&asked.judged) {
         asked.compare(history, verdict)?;
     }
@@ -49,7 +49,7 @@ pub(crate) fn agree(history: &History) -> Result<Asked, String> {
     Ok(asked)
 }
 
-impl Asked {
+impl Comparison {
     /// Judges by one promise alone, which must not differ from judging by all of them at once.
     ///
     /// # Errors

@@ -12,10 +12,7 @@ use sibcheck_simulator::{
     plans::Shape,
     protocol::ErrorCode,
     with_words,
-    workloads::{
-        Dialect, Schema as _, Topology, Workload as _, calls::TransactionOptions,
-        siblings::DVV_FULL,
-    },
+    workloads::{Dialect, Schema as _, Topology, Workload as _, calls::TransactionOptions},
 };
 
 use crate::driver::{FailureKind, NodeFailure, NodeNames, deviations};
@@ -162,7 +159,7 @@ impl Prober {
         // Only a program that speaks `dvv` is probed for its extension.
         let extension = remaining
             .iter()
-            .position(|dialect| dialect.name() == DVV_FULL);
+            .position(|dialect| *dialect == Dialect::dvv_full());
         let mut extension = extension.map(|at| remaining.remove(at));
         guess::sort_by_likelihood(&mut remaining, &self.program);
         while !remaining.is_empty() && (all || results.confirmed.is_empty()) {

@@ -2,7 +2,7 @@
 
 use sibcheck_simulator::{with_words, workloads::Workload};
 
-use super::{Prober, vocabulary::ProbeClient};
+use super::{Inconclusive, Prober, vocabulary::ProbeClient};
 
 impl Prober {
     /// Whether a value is still there after all nodes were killed and started again. A cluster that keeps
@@ -13,6 +13,9 @@ impl Prober {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
             let written = self.with_cluster(|cluster| client.write_or_read_back(cluster, false));
+            if !matches!(written, Ok(true)) {
+                self.inconclusive.get_or_insert(Inconclusive::Unavailable);
+            }
             // This kills the nodes. The next cluster starts in their folders.
             self.end();
             self.started = self.started.saturating_sub(1);

@@ -6,6 +6,21 @@ use sibcheck_process::{ExternalError, Process};
 use crate::driver::failures;
 use crate::driver::{FailureKind, NodeFailure};
 
+/// Why a probe has no answer. It says nothing about what the program supports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Inconclusive {
+    /// It reached its limit of real time.
+    #[error("a probe timed out")]
+    Timeout,
+    /// A node failed, and not on a request that it need not know.
+    #[error("a node failed in a probe")]
+    NodeFailure,
+    /// Ordinary requests did not succeed.
+    #[error("a probe's requests did not succeed")]
+    Unavailable,
+}
+
 /// Why a probe cluster cannot continue.
 #[derive(Debug)]
 pub(in crate::driver) enum ProbeError {

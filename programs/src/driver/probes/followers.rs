@@ -56,14 +56,11 @@ impl Prober {
         let found = with_words!(dialect.words(), W, schema => {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
-            self.with_cluster(|cluster| {
+            self.once(|cluster| {
                 if cluster.is_simulated() { measure_failover(&mut client, cluster) } else { Ok(None) }
             })
         });
-        // The cluster may have lost a node permanently.
-        self.end();
-        self.remove_files();
-        found.ok().flatten()
+        found.flatten()
     }
 }
 

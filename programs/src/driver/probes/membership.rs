@@ -19,9 +19,7 @@ impl Prober {
             return self.accepts("join");
         }
         let timeout = self.response_timeout();
-        let response = self.with_cluster(|cluster| cluster.request(0, &join, timeout));
-        self.end();
-        self.remove_files();
-        matches!(response, Ok(Some(body)) if body.get("type").is_some_and(|kind| kind != "error"))
+        let response = self.once(|cluster| cluster.request(0, &join, timeout));
+        matches!(response, Some(Some(body)) if body.get("type").is_some_and(|kind| kind != "error"))
     }
 }

@@ -8,6 +8,7 @@ mod cluster;
 mod detect;
 mod durability;
 mod error;
+mod extensions;
 mod followers;
 mod guess;
 mod membership;
@@ -19,6 +20,7 @@ mod tasks;
 mod vocabulary;
 
 pub use detect::{Uncheckable, Undetected};
+pub use error::Inconclusive;
 pub use followers::Followers;
 pub use survey::Survey;
 pub use vocabulary::{UnknownRequest, UnsupportedKind, Vocabulary};
@@ -62,6 +64,7 @@ pub struct Prober {
     cpu: Option<usize>,
     /// How many clusters were started.
     started: u32,
+    inconclusive: Option<Inconclusive>,
 }
 
 impl Prober {
@@ -83,6 +86,7 @@ impl Prober {
             cluster: None,
             cpu: None,
             started: 0,
+            inconclusive: None,
         }
     }
 
@@ -113,6 +117,19 @@ impl Prober {
         self.never_idle
     }
 
+    /// Why a probe since the last call may have missed what it looked for, if one may have.
+    pub const fn take_inconclusive(&mut self) -> Option<Inconclusive> {
+        self.inconclusive.take()
+    }
+
+    /// Runs a probe like [`Prober::with_cluster`], and then discards the cluster and its files. `None` if a node failed.
+    fn once<T>(&mut self, probe: impl FnMut(&mut Cluster) -> Result<T, ProbeError>) -> Option<T> {
+        let result = self.with_cluster(probe);
+        self.end();
+        self.remove_files();
+        result.ok()
+    }
+
     /// Stops the cluster, so that the next probe gets a new one.
     pub fn end(&mut self) {
         self.cluster = None;
@@ -137,11 +154,23 @@ impl Prober {
                 let result = probe(&mut cluster);
                 self.misaddressed |= cluster.misaddressed();
                 self.is_busy_polling |= cluster.is_busy_polling();
+                if !cluster.has_budget() {
+                    self.inconclusive = Some(Inconclusive::Timeout);
+                }
                 if result.is_ok() {
                     self.cluster = Some(cluster);
                 }
                 result
             });
+            match &result {
+                Err(ProbeError::NotStarted(_)) => {
+                    self.inconclusive = Some(Inconclusive::NodeFailure);
+                }
+                Err(ProbeError::Failed(failure)) if failure.kind() == FailureKind::BusyMachine => {
+                    self.inconclusive = Some(Inconclusive::Timeout);
+                }
+                _ => {}
+            }
             match result {
                 Err(ProbeError::Untraceable(_)) if self.simulated => self.simulated = false,
                 Err(ProbeError::NeverIdle) if self.simulated => {

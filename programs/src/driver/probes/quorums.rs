@@ -8,9 +8,9 @@ use super::Prober;
 impl Prober {
     /// The number of replicas of a key, if nodes that speak `dvv-full` take the quorum of a read from its field `r`: they
     /// accept this number, and refuse a larger one.
-    pub fn replicas(&mut self) -> Option<u32> {
+    pub(super) fn replicas(&mut self) -> Option<u32> {
         let (timeout, nodes) = (self.response_timeout(), self.nodes);
-        let largest = self.with_cluster(|cluster| {
+        let largest = self.once(|cluster| {
             for quorum in (2..=nodes + 1).rev() {
                 let body = object(json!({"type": "get", "key": "x", "r": quorum}));
                 let response = cluster.request(0, &body, timeout)?;
@@ -20,8 +20,6 @@ impl Prober {
             }
             Ok(None)
         });
-        self.end();
-        self.remove_files();
-        largest.ok()?.filter(|largest| *largest <= nodes)
+        largest?.filter(|largest| *largest <= nodes)
     }
 }

@@ -78,10 +78,8 @@ impl Prober {
             let values = [W::plain_value(0, true)];
             let mut client = ProbeClient::<W>::new(schema, &values, self);
             let interval = self.retry_interval();
-            self.with_cluster(|cluster| survey(&mut client, cluster, interval))
+            self.once(|cluster| survey(&mut client, cluster, interval))
         });
-        self.end();
-        self.remove_files();
         found.unwrap_or_default()
     }
 }

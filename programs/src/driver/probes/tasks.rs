@@ -58,10 +58,10 @@ impl Prober {
     }
 
     /// Whether the program collects old versions on request. Only stores that combine transactions with regions do.
-    pub fn collects_garbage(&mut self) -> bool {
+    pub(super) fn collects_garbage(&mut self) -> bool {
         let body = Map::from_iter([("type".to_owned(), "mvcc_gc".into())]);
         let (timeout, interval) = (self.response_timeout(), self.retry_interval());
-        let accepts = self.with_cluster(|cluster| {
+        let accepts = self.once(|cluster| {
             for attempt in 0..ATTEMPTS {
                 let response = cluster.request(attempt % cluster.names().len(), &body, timeout)?;
                 if response.is_some_and(|body| body.get("type") == Some(&"mvcc_gc_ok".into())) {
@@ -71,13 +71,11 @@ impl Prober {
             }
             Ok(false)
         });
-        self.end();
-        self.remove_files();
         accepts.unwrap_or(false)
     }
 
     /// Whether a program that speaks `lin-kv` carries out requests of this type, as opposed to acknowledging any type.
-    pub fn accepts(&mut self, kind: &str) -> bool {
+    pub(super) fn accepts(&mut self, kind: &str) -> bool {
         let bodies = [kind, "no_such_request"].map(|kind| json!({"type": kind, "key": 0}));
         self.outcomes(&bodies)
             .is_some_and(|[own, control]| own == Some(true) && control != Some(true))
@@ -85,7 +83,7 @@ impl Prober {
 
     /// Whether the program accepts a write with a `client_id` and a `seq`, and refuses one that has only either of them.
     /// Then it offers retries, even if it fails to deduplicate them.
-    pub fn validates_sequence_numbers(&mut self) -> bool {
+    pub(super) fn validates_sequence_numbers(&mut self) -> bool {
         let bodies = [
             json!({"type": "write", "key": 0, "value": 1, "client_id": "c1", "seq": 1}),
             json!({"type": "write", "key": 0, "value": 1, "client_id": "c1"}),
@@ -105,7 +103,7 @@ impl Prober {
                 .ok()??;
             Some(response.get("type")?.as_str()?.strip_suffix("_ok") == body["type"].as_str())
         };
-        let outcomes = self.with_cluster(|cluster| {
+        self.once(|cluster| {
             for _ in 0..ATTEMPTS {
                 if let Some(node) = (0..cluster.names().len())
                     .find(|node| send(cluster, *node, &write) == Some(true))
@@ -117,10 +115,7 @@ impl Prober {
                 cluster.run_for(interval)?;
             }
             Ok(None)
-        });
-        self.end();
-        self.remove_files();
-        outcomes.ok()?
+        })?
     }
 
     /// Whether a program that applies a duplicate write again still treats writes differently if they have a

@@ -35,6 +35,13 @@ pub struct UnsupportedKind {
     pub how: String,
 }
 
+impl UnsupportedKind {
+    /// Whether the probe got as far as this kind. If not, it is left out although the program may accept it.
+    pub fn was_tried(&self) -> bool {
+        !self.how.starts_with("not tried")
+    }
+}
+
 /// A request of the dialect that a program does not support. Stores can be checked without it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UnknownRequest {

@@ -64,6 +64,7 @@ pub struct ShrinkHints {
 /// Otherwise call [`Shrinker::propose`] again.
 #[derive(Clone, Debug)]
 pub struct Shrinker {
+    network: NetworkKind,
     best: Plan,
     /// The plan that is edited: the best one, or during random changes the last one that failed.
     script: Script,
@@ -251,13 +252,18 @@ const MOST_REPETITIONS: usize = 100;
 
 impl Shrinker {
     /// Starts with a failing plan.
-    pub fn new(failing: Plan, sighting: &ShrinkHints) -> Self {
+    pub fn new(failing: Plan, hints: &ShrinkHints) -> Self {
+        Self::on(NetworkKind::Simulated, failing, hints)
+    }
+
+    fn on(network: NetworkKind, failing: Plan, sighting: &ShrinkHints) -> Self {
         let mut shrinker = Self {
+            network,
             script: Script::new(&failing, sighting),
             sighting: sighting.clone(),
             candidate: None,
             seen: BTreeSet::from([digest(&failing)]),
-            stages: match failing.network_kind() {
+            stages: match network {
                 NetworkKind::Simulated => &STAGES,
                 NetworkKind::Namespaces => &SERVER_STAGES,
             },
@@ -304,7 +310,7 @@ impl Shrinker {
                 self.next = 0;
             }
         }
-        if self.best.network_kind() == NetworkKind::Namespaces {
+        if self.network == NetworkKind::Namespaces {
             return None;
         }
         let mut repetitions = 0;
@@ -400,12 +406,23 @@ pub struct Shrunk {
 /// to continue.
 pub fn shrink(
     failing: Plan,
+    hints: &ShrinkHints,
+    fails: impl FnMut(&Plan) -> Option<ShrinkHints>,
+    go_on: impl FnMut(u64) -> bool,
+) -> Shrunk {
+    shrink_on(NetworkKind::Simulated, failing, hints, fails, go_on)
+}
+
+/// Like [`shrink`], for runs on a network. Those in namespaces are slow, so fewer edits are tried.
+pub fn shrink_on(
+    network: NetworkKind,
+    failing: Plan,
     sighting: &ShrinkHints,
     mut fails: impl FnMut(&Plan) -> Option<ShrinkHints>,
     mut go_on: impl FnMut(u64) -> bool,
 ) -> Shrunk {
     let mut tries = 0;
-    let mut shrinker = Shrinker::new(failing, sighting);
+    let mut shrinker = Shrinker::on(network, failing, sighting);
     while go_on(tries) {
         let Some(plan) = shrinker.propose() else {
             break;

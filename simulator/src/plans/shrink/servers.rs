@@ -128,7 +128,7 @@ impl Excerpt {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{ShrinkHints, shrink};
+    use super::super::{ShrinkHints, shrink_on};
     use super::*;
     use crate::{
         plans::{NetworkKind, Plan, Schedule, SeededChoices, Shape},
@@ -156,9 +156,8 @@ mod tests {
             ..ShrinkHints::default()
         };
         let fails = |_: &Plan| Some(ShrinkHints::default());
-        let excerpt = shrink(plan, &hints, fails, |tries| tries < 1).plan;
+        let excerpt = shrink_on(schedule.network, plan, &hints, fails, |tries| tries < 1).plan;
         assert!(excerpt.operations() <= 2);
-        assert_eq!(excerpt.network_kind(), NetworkKind::Namespaces);
         let [kept] = &excerpt.faults[..] else {
             panic!("{:?}", excerpt.faults)
         };

@@ -32,15 +32,14 @@ pub use schema::Schema;
 #[doc(hidden)]
 pub use store_tasks::TYPES as STORE_TASK_REQUESTS;
 pub(crate) use store_tasks::decode as decode_response;
-pub(crate) use txn::Messages;
-pub use txn::TransactionOptions;
+pub use txn::{Messages, TransactionOptions};
 
 use std::collections::BTreeMap;
 
 use compact_str::format_compact;
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::{
-    Claim,
+    Claim, History,
     calls::{ANSWERED, Action, Call, ELSEWHERE, Model, RETURNED},
     transactions::Level,
 };
@@ -168,6 +167,10 @@ impl Workload for Calls {
     type Clients = Clients;
     type Drawing = Mix;
     type Speaker<'p> = Codec;
+
+    fn as_calls(history: &History<Action>) -> Option<&History<Action>> {
+        Some(history)
+    }
 
     fn claims(nodes: u32) -> Vec<Claim> {
         Self::claims_of(&IN_PROCESS, nodes)

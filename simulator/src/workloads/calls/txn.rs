@@ -15,17 +15,24 @@ use crate::{protocol::object, workloads::Field};
 
 /// The messages of a dialect of transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Messages {
+#[non_exhaustive]
+pub enum Messages {
+    /// Transactions of one request.
     #[serde(rename = "transactions")]
     Execute,
+    /// Maelstrom's appends to lists.
     #[serde(rename = "txn-list-append")]
     ListAppend,
+    /// Maelstrom's reads and writes of registers.
     #[serde(rename = "txn-rw-register")]
     RwRegister,
+    /// Optimistic transactions.
     #[serde(rename = "store-occ")]
     Occ,
+    /// Reads at a timestamp.
     #[serde(rename = "store-mvcc")]
     Mvcc,
+    /// Regions that split.
     #[serde(rename = "store-regions")]
     Regions,
     /// `Occ` with splits and garbage collection.
@@ -44,8 +51,9 @@ pub(crate) enum Messages {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct TransactionOptions {
+    /// The dialect.
     #[serde(rename = "object")]
-    pub(crate) messages: Messages,
+    pub messages: Messages,
     /// The level that is required, if it is not the dialect's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub isolation: Option<Level>,

@@ -4,18 +4,22 @@ use std::{fmt, str::FromStr};
 
 use sibcheck_checkers::{Claim, transactions::Level};
 
-use super::lists;
-
 /// A claim, or an isolation level. `causal` and `linearizable` are both, and count as claims here.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Claimed {
+pub(crate) enum Claimed {
     Claim(Claim),
     Level(Level),
 }
 
 impl Claimed {
+    /// The names of the isolation levels, for messages.
+    pub(crate) fn levels() -> String {
+        let names: Vec<_> = Level::ALL.iter().map(|level| level.name()).collect();
+        names.join(", ")
+    }
+
     /// The claim for an object that has no isolation levels.
-    pub(super) fn claim(self) -> Result<Claim, String> {
+    pub(crate) fn claim(self) -> Result<Claim, String> {
         match self {
             Self::Claim(claim) => Ok(claim),
             Self::Level(level) => Err(format!(
@@ -25,11 +29,11 @@ impl Claimed {
     }
 
     /// The level for transactions.
-    pub(super) fn level(self) -> Result<Level, String> {
+    pub(crate) fn level(self) -> Result<Level, String> {
         match self {
             Self::Level(level) => Ok(level),
             Self::Claim(claim) => Level::of_claim(claim)
-                .ok_or_else(|| format!("{claim} makes no sense of transactions, which are judged by {}; correct --claim", lists::levels())),
+                .ok_or_else(|| format!("{claim} makes no sense of transactions, which are judged by {}; correct --claim", Self::levels())),
         }
     }
 }
@@ -50,7 +54,7 @@ impl FromStr for Claimed {
         name.parse().map(Self::Claim).or_else(|error| {
             name.parse()
                 .map(Self::Level)
-                .map_err(|_| format!("{error}; for transactions: {}", lists::levels()))
+                .map_err(|_| format!("{error}; for transactions: {}", Self::levels()))
         })
     }
 }

@@ -1,0 +1,64 @@
+//! What the result of a check rests on, besides its runs.
+
+use serde::{Deserialize, Serialize};
+
+/// The declarations, unknowns and assumptions behind a result.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Basis {
+    /// If the program comes from a profile, the flags that select it, each after a space.
+    pub profile: Option<String>,
+    /// What probes left unknown or the runs left out, a sentence each.
+    pub warnings: Vec<String>,
+    /// The undeclared promises that the finding needs. With any, the finding is conditional and the result unknown.
+    pub conditions: Vec<Condition>,
+}
+
+/// An undeclared promise that a finding needs.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Condition {
+    /// The promise, as in "the claim quorum".
+    pub needs: String,
+    /// Why it was tried.
+    pub evidence: String,
+    /// How to declare it.
+    pub declare: Setting,
+    /// How to disclaim it.
+    pub disclaim: Setting,
+}
+
+/// A setting in both of its forms.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Setting {
+    /// The line of a profile.
+    pub line: String,
+    /// The flag.
+    pub flag: String,
+}
+
+impl Basis {
+    /// Whether the finding needs an undeclared promise.
+    pub const fn is_conditional(&self) -> bool {
+        !self.conditions.is_empty()
+    }
+
+    /// The conditions as labelled rows.
+    pub(super) fn rows(&self) -> impl Iterator<Item = (&'static str, String)> {
+        let both = |Setting { line, flag }: &Setting| format!("{line} in sibcheck.toml, or {flag}");
+        self.conditions.iter().flat_map(move |condition| {
+            let Condition { needs, evidence, .. } = condition;
+            [
+                ("undeclared", format!("this failure needs {needs}, which the store may not promise; it was tried since {evidence}")),
+                ("to declare", both(&condition.declare)),
+                ("to disclaim", both(&condition.disclaim)),
+            ]
+        })
+    }
+
+    /// The conditions as lines of text.
+    pub(super) fn text(&self) -> String {
+        let lines = self
+            .rows()
+            .map(|(label, text)| format!("{label}: {text}\n"));
+        lines.collect::<Vec<_>>().concat()
+    }
+}

@@ -1,0 +1,87 @@
+//! Decides whether a failure depends on guarantees that were only assumed.
+
+use sibcheck_checkers_core::Claim;
+use sibcheck_simulator::{
+    plans::{Guarantee, Plan},
+    simulation::FaultName,
+};
+
+use super::{Observed, Purpose, Subject};
+
+/// What plans demand of a subject although it was neither declared nor observed.
+#[derive(Clone, Debug, Default)]
+pub struct Assumptions {
+    /// The assumed guarantees.
+    pub guarantees: Vec<Guarantee>,
+    /// The faults that the subject must survive without them.
+    pub certain_faults: Vec<FaultName>,
+}
+
+impl Assumptions {
+    /// The guarantees that a plan demands.
+    pub fn used_by(&self, plan: &Plan) -> Vec<Guarantee> {
+        let is_used = |guarantee: &Guarantee| {
+            *guarantee == Guarantee::Quorum && plan.claim == Claim::Quorum
+                || plan
+                    .faults
+                    .iter()
+                    .any(|fault| guarantee.permits(fault.what.name()))
+        };
+        self.guarantees.iter().copied().filter(is_used).collect()
+    }
+
+    /// Removes the guarantees from a failing plan that its failure does not need, and returns the others. This takes at
+    /// most one run.
+    #[must_use]
+    pub fn needed_by(
+        &self,
+        subject: &impl Subject,
+        plan: &mut Plan,
+        observed: &mut Observed,
+    ) -> Self {
+        let mut needed = Self {
+            guarantees: self.used_by(plan),
+            ..self.clone()
+        };
+        needed.narrow(subject, plan, observed);
+        needed
+    }
+
+    /// Repeats [`Assumptions::needed_by`] for the shrunk plan. Shrinking may have replaced an assumed fault by a milder
+    /// one, which is no more certain.
+    pub fn narrow(&mut self, subject: &impl Subject, plan: &mut Plan, observed: &mut Observed) {
+        let is_claim = |guarantee: &Guarantee| *guarantee == Guarantee::Quorum;
+        if !self.guarantees.iter().all(is_claim) {
+            let mut certain = plan.clone();
+            certain
+                .faults
+                .retain(|fault| self.certain_faults.contains(&fault.what.name()));
+            let run = if certain.faults == plan.faults {
+                Some(observed.clone())
+            } else {
+                subject.run(&certain, Purpose::Repeat).ok()
+            };
+            let used = self.used_by(plan);
+            if let Some(run) = run.filter(Observed::is_finding) {
+                (*plan, *observed) = (certain, run);
+                self.guarantees.retain(is_claim);
+            } else if !used.iter().all(is_claim) {
+                self.guarantees = used;
+            }
+        }
+        if self.guarantees.iter().any(is_claim) {
+            let weaker = Plan {
+                claim: Claim::Eventual,
+                ..plan.clone()
+            };
+            let run = observed.judged.against(&weaker).map(|judged| Observed {
+                judged,
+                ..observed.clone()
+            });
+            if let Some(run) = run.filter(Observed::is_finding) {
+                (*plan, *observed) = (weaker, run);
+                self.guarantees.retain(|guarantee| !is_claim(guarantee));
+            }
+        }
+    }
+}

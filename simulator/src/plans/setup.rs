@@ -1,0 +1,109 @@
+//! The part of a saved plan that says how its nodes and clients are set up.
+
+use std::{fmt, marker::PhantomData};
+
+use serde::{
+    Deserialize, Deserializer, Serialize,
+    de::{
+        DeserializeSeed, IgnoredAny, IntoDeserializer, MapAccess, Visitor,
+        value::MapAccessDeserializer,
+    },
+};
+
+use super::NetworkKind;
+use crate::simulation::FaultName;
+
+/// What a replay needs besides the [`Plan`](super::Plan).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Setup {
+    /// How the messages between nodes travel.
+    pub network: NetworkKind,
+    /// The names of a program's nodes, as for `--node-names`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node_names: Option<String>,
+    /// Whether the clients of a built-in store retry at another node after a timeout.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) client_retries: bool,
+    /// The Rust test whose nodes the plan is for. The plan's store then only selects the workload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub test: Option<String>,
+    /// The undeclared guarantees without which the plan does not fail.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub assumes: Vec<Guarantee>,
+}
+
+/// Something that a store may promise beyond the defaults of its dialect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Guarantee {
+    /// It keeps the claim `quorum`.
+    Quorum,
+    /// It survives the replacement of a disk whose acknowledged writes are on other nodes, too.
+    ReplacedDisks,
+    /// It survives a fault.
+    Survives(FaultName),
+}
+
+impl Guarantee {
+    /// Whether it permits a fault.
+    pub fn permits(self, fault: FaultName) -> bool {
+        self == Self::Survives(fault) || self == Self::ReplacedDisks && fault.loses_disks()
+    }
+}
+
+impl fmt::Display for Guarantee {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Quorum => f.write_str("the claim quorum"),
+            Self::ReplacedDisks => f.write_str("the fault disk-loss or old-disk"),
+            Self::Survives(fault) => write!(f, "the fault {}", fault.name()),
+        }
+    }
+}
+
+/// Deserializes an object without its field `setup`. Unlike `#[serde(flatten)]`, it keeps unknown fields an error, and
+/// errors keep their place.
+pub(super) struct WithoutSetup<T>(pub(super) T);
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for WithoutSetup<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer
+            .deserialize_map(WithoutSetup(PhantomData))
+            .map(Self)
+    }
+}
+
+impl<'de, T: Deserialize<'de>> Visitor<'de> for WithoutSetup<PhantomData<T>> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a plan")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<T, A::Error> {
+        T::deserialize(MapAccessDeserializer::new(WithoutSetup(map)))
+    }
+}
+
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for WithoutSetup<A> {
+    type Error = A::Error;
+
+    fn next_key_seed<K: DeserializeSeed<'de>>(
+        &mut self,
+        seed: K,
+    ) -> Result<Option<K::Value>, A::Error> {
+        while let Some(key) = self.0.next_key::<String>()? {
+            if key != "setup" {
+                return seed.deserialize(key.into_deserializer()).map(Some);
+            }
+            self.0.next_value::<IgnoredAny>()?;
+        }
+        Ok(None)
+    }
+
+    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, A::Error> {
+        self.0.next_value_seed(seed)
+    }
+}

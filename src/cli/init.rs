@@ -1,0 +1,145 @@
+//! `sibcheck init`: probes a program once, and writes its profile.
+
+use std::path::{Path, PathBuf};
+
+use clap::{ArgGroup, Args};
+use sibcheck_base::files::{self, IfEmpty};
+use sibcheck_campaign::{Purpose, Subject as _};
+use sibcheck_checkers::outside::{self, Outside};
+use sibcheck_simulator::plans::Shape;
+
+use super::{
+    Exit, Failure, bin, output, profile_flags::ProfileFlags, selection::flag, signals::listen,
+};
+use crate::{
+    profile::{FILE_NAME, template, values::is_dialect_file},
+    settings::{Depth, Prepared, Profile, SettingsError},
+};
+
+/// Probe a program once, and declare it in sibcheck.toml
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("program").multiple(true))]
+#[command(after_help = "Example: sibcheck init --bin 'python3 node.py' --nodes 3")]
+pub(super) struct Arguments {
+    /// The node program: its command line, as a shell would split it
+    #[arg(long, value_name = "COMMAND")]
+    bin: String,
+
+    /// The file to write
+    #[arg(long, value_name = "FILE", default_value = FILE_NAME, value_parser = super::format::file)]
+    profile: PathBuf,
+
+    /// Overwrite the file if it exists
+    #[arg(long)]
+    force: bool,
+
+    #[command(flatten, next_help_heading = "Declarations, which are not probed")]
+    declared: ProfileFlags,
+}
+
+pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
+    let (path, file) = (&arguments.profile, outside::path(&arguments.profile));
+    let refuse_existing = || match path.symlink_metadata() {
+        Ok(_) if !arguments.force => Err(Failure::usage(format!(
+            "{file} exists; edit it, add --force to overwrite it, or name another with --profile"
+        ))),
+        _ => Ok(()),
+    };
+    refuse_existing()?;
+    let mut shared = arguments.declared.options()?;
+    shared.survives = shared.faults.take();
+    let profile = Profile {
+        command: Some((arguments.bin.clone(), PathBuf::new())),
+        only_dialect: arguments.declared.dialect.clone(),
+        shared,
+        ..Profile::default()
+    };
+    // The folder stays if a node has failed in it.
+    let folder = std::env::temp_dir().join(format!("sibcheck-init-{}", std::process::id()));
+    let (_nodes, interrupt) = (IfEmpty::goes(&folder), listen()?.interrupt);
+    let mut probes = bin::probe(&profile, &folder, Depth::Init, &interrupt)?;
+    let (mut names, mut prepared) = (Vec::new(), Vec::new());
+    for dialect in probes.dialects()? {
+        output::tell(&format!("probing the dialect {}", Outside(&dialect.name)));
+        prepared.push(probes.prepare(&dialect, None)?);
+        if let [first] = &prepared[..]
+            && profile.only_dialect.is_some()
+        {
+            require_start(first)?;
+        }
+        names.push(if is_dialect_file(&dialect.name) {
+            from_folder_of(path, &dialect.name)
+        } else {
+            dialect.name
+        });
+        if let Some(signal) = interrupt.signal() {
+            return Err(Failure {
+                exit: Exit::Interrupted(signal),
+                message: format!("interrupted; {file} was not written"),
+            });
+        }
+    }
+    // Paths are the words that starting the program has made absolute.
+    let words = shell_words::split(&arguments.bin)
+        .unwrap_or_default()
+        .into_iter()
+        .zip(&probes.program().argv);
+    let words = words.map(|(word, used)| {
+        if word == *used {
+            word
+        } else {
+            from_folder_of(path, &word)
+        }
+    });
+    let text = template(&shell_words::join(words), &names, &prepared);
+    refuse_existing()?;
+    files::write(path, |out| out.write_all(text.as_bytes()))
+        .map_err(|error| Failure::machine(format!("failed to write {file}: {error}")))?;
+    output::print(&text)?;
+    let selection = if path == Path::new(FILE_NAME) {
+        String::new()
+    } else {
+        flag("profile", &path.to_string_lossy())
+    };
+    output::tell(&format!(
+        "\nwrote {file}; review its claim and faults, then run: sibcheck check{}",
+        Outside(selection)
+    ));
+    Ok(Exit::Holds)
+}
+
+/// Refuses a program that fails on its first request, of which the probes have learned nothing.
+fn require_start(
+    Prepared {
+        subject, settings, ..
+    }: &Prepared,
+) -> Result<(), SettingsError> {
+    let shape = Shape {
+        operations: 1,
+        faults: Vec::new(),
+        ..settings.shape.clone()
+    };
+    let run = subject.run(&subject.plan(0, &shape), Purpose::Repeat);
+    run.ok()
+        .and_then(|run| run.failure)
+        .map_or(Ok(()), |failure| Err(SettingsError::Node(failure)))
+}
+
+/// Rewrites a path from the working directory as one from the folder of a file.
+fn from_folder_of(file: &Path, path: &str) -> String {
+    let real = |folder: &Path| {
+        Path::new(".")
+            .join(folder)
+            .canonicalize()
+            .unwrap_or_default()
+    };
+    let (here, there) = (real(Path::new("")), real(file.parent().unwrap_or(file)));
+    let common = here
+        .iter()
+        .zip(&there)
+        .take_while(|(one, other)| one == other)
+        .count();
+    let up = there.iter().skip(common).map(|_| "..".as_ref());
+    let way: PathBuf = up.chain(here.iter().skip(common)).collect();
+    way.join(path).to_string_lossy().into_owned()
+}

@@ -1,0 +1,149 @@
+//! The flags that are also keys of a profile.
+
+use std::time::Duration;
+
+use clap::{Args, ValueHint};
+use sibcheck_programs::driver::NodeNames;
+use sibcheck_simulator::{
+    plans::{Kinds, NetworkKind},
+    workloads::calls::MAX_TXN_LENGTH,
+};
+
+use super::{Failure, lists};
+use crate::{
+    profile::values::{self, MAX_OPERATIONS},
+    settings::{Claimed, NamedDialect, Options, Period, TimeMode},
+};
+
+/// What a store or program is and promises.
+#[derive(Debug, Args)]
+#[group(skip)]
+pub(super) struct ProfileFlags {
+    #[arg(long, group = "program", value_name = "NAME|FILE", help = lists::dialects())]
+    pub(super) dialect: Option<NamedDialect>,
+
+    /// The number of nodes [default: 3, or 5 for dynamo; 1 for --claim linearizable, and for programs with echoes,
+    /// siblings or unreplicated registers unless a claim or a network fault is given]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100))]
+    nodes: Option<u32>,
+
+    #[arg(long, value_hint = ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "eventual, or linearizable for one node"))]
+    claim: Option<Claimed>,
+
+    #[arg(long, value_name = "KINDS", value_delimiter = ',', help = lists::faults())]
+    faults: Vec<String>,
+
+    /// The store survives the replacement of a disk whose writes are on other nodes, too; only fuzz tests that
+    #[arg(long, group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
+    replace_disks: Option<bool>,
+
+    /// Also require that no node's reads go backwards. The reference stores keep this unless they crash
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
+    replica_monotonic: Option<bool>,
+
+    /// Fail on protocol errors that are normally tolerated
+    #[arg(long, group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
+    strict: Option<bool>,
+
+    /// How time passes for the program. lockstep: it runs until it is idle, and its clock is left alone. virtual: its
+    /// clocks and timers follow the simulation (Linux on x86-64). real: the machine's time. auto: virtual if the
+    /// program has timers, else lockstep [default: auto]
+    #[arg(long, group = "program")]
+    time: Option<TimeMode>,
+
+    /// The period of the program's timers, as in 200ms, or none; runs are made long enough for it [default: measured in
+    /// virtual time]
+    #[arg(long, group = "program", value_name = "TIME")]
+    period: Option<Period>,
+
+    /// How long the program takes to replace a leader, as in 300ms, or none; faults then hit the leader and last longer
+    /// [default: measured in virtual time]
+    #[arg(long, group = "program", value_name = "TIME")]
+    recovery: Option<Period>,
+
+    /// The program's nodes wait for peers before they respond, so latencies are kept well below --period [default:
+    /// detected in virtual time]
+    #[arg(long, group = "program", value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
+    agrees_first: Option<bool>,
+
+    /// How long to wait for a silent program, in real milliseconds [default: 500]
+    #[arg(long, value_name = "MS", group = "program", value_parser = clap::value_parser!(u32).range(1..=600_000))]
+    patience_ms: Option<u32>,
+
+    #[command(flatten)]
+    network: NetworkFlags,
+
+    /// The node ids: the first one (n0 or n1), a prefix, or a list [default: from n0 for Maelstrom's workloads and
+    /// from n1 for stores, unless the program needs the other]
+    #[arg(long, value_name = "NAMES", group = "program")]
+    node_names: Option<NodeNames>,
+
+    /// Client operations in each run [default: 100, or 200 for dynamo; for a program without any size option, more if
+    /// it starts slowly, with clients, keys and groups in proportion]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_OPERATIONS)))]
+    ops: Option<u32>,
+
+    /// Concurrent clients [default: 5]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    clients: Option<u32>,
+
+    /// The number of keys [default: 3, or 6 for dynamo]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    keys: Option<u32>,
+
+    /// Divide clients and keys into independent groups, so that one run acts as many small ones [default: 1]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    groups: Option<u32>,
+
+    /// Kinds of keys and values to omit, separated by commas; all leaves only plain ones, and cas omits
+    /// compare-and-set [default: none; for a program those that it rejects in a probe]
+    #[arg(long, value_name = "KINDS")]
+    leave_out: Option<Kinds>,
+
+    /// The most micro-operations in a transaction [default: 4]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=i64::from(MAX_TXN_LENGTH)))]
+    max_txn_length: Option<u8>,
+}
+
+/// How the nodes of a program are connected and started.
+#[derive(Debug, Args)]
+#[group(skip)]
+pub(super) struct NetworkFlags {
+    /// How nodes reach each other. simulated: through stdout and stdin. namespaces: also over their own sockets, each
+    /// node in a network namespace, in real time (Linux, no root) [default: simulated, or that of a saved plan]
+    #[arg(long, value_name = "KIND")]
+    pub(super) network: Option<NetworkKind>,
+
+    /// How long a node may take to respond to init, as in 30s [default: 10s, or 60s in namespaces]
+    #[arg(long, value_name = "TIME", value_parser = values::duration)]
+    pub(super) start_patience: Option<Duration>,
+}
+
+impl ProfileFlags {
+    pub(super) fn options(&self) -> Result<Options, Failure> {
+        let faults = (!self.faults.is_empty()).then(|| values::faults(&self.faults));
+        Ok(Options {
+            nodes: self.nodes,
+            claim: self.claim,
+            replace_disks: self.replace_disks,
+            replica_monotonic: self.replica_monotonic,
+            strict: self.strict,
+            time: self.time,
+            period: self.period,
+            recovery: self.recovery,
+            agrees_first: self.agrees_first,
+            patience_ms: self.patience_ms,
+            ops: self.ops,
+            clients: self.clients,
+            keys: self.keys,
+            groups: self.groups,
+            leave_out: self.leave_out,
+            max_txn_length: self.max_txn_length,
+            node_names: self.node_names.clone(),
+            network: self.network.network,
+            start_patience: self.network.start_patience,
+            faults: faults.transpose().map_err(Failure::usage)?,
+            ..Options::default()
+        })
+    }
+}

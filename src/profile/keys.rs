@@ -1,0 +1,128 @@
+//! The keys of a profile that set options, with how each is read and written.
+
+use std::{fmt::Display, str::FromStr};
+
+use sibcheck_campaign::WantedFaults;
+use sibcheck_simulator::workloads::calls::MAX_TXN_LENGTH;
+use toml::de::DeValue;
+
+use super::values::{self, MAX_OPERATIONS};
+use crate::settings::Options;
+
+/// A key that sets an option.
+pub(super) struct Key {
+    pub(super) name: &'static str,
+    pub(super) read: fn(&mut Options, &DeValue<'_>) -> Result<(), String>,
+    /// Returns the option's value in TOML, if it has one.
+    pub(super) write: fn(&Options) -> Option<String>,
+}
+
+macro_rules! keys {
+    ($($name:literal => $field:ident, $read:expr, $write:expr;)*) => {
+        &[$(Key {
+            name: $name,
+            read: |options, value| $read(value).map(|value| options.$field = Some(value)),
+            write: |options| options.$field.as_ref().map($write),
+        }),*]
+    };
+}
+
+/// All such keys, in the order in which they are written.
+pub(super) const KEYS: &[Key] = keys! {
+    "nodes" => nodes, count(100), u32::to_string;
+    "node-names" => node_names, parsed, quoted;
+    "network" => network, parsed, quoted;
+    "start-patience" => start_patience, duration, |time| quoted(&humantime::format_duration(*time));
+    "patience-ms" => patience_ms, count(600_000), u32::to_string;
+    "strict" => strict, boolean, bool::to_string;
+    "time" => time, parsed, quoted;
+    "period" => period, parsed, quoted;
+    "recovery" => recovery, parsed, quoted;
+    "agrees-first" => agrees_first, boolean, bool::to_string;
+    "ops" => ops, count(MAX_OPERATIONS), u32::to_string;
+    "clients" => clients, count(1_000), u32::to_string;
+    "keys" => keys, count(10_000), u32::to_string;
+    "groups" => groups, count(1_000), u32::to_string;
+    "max-txn-length" => max_txn_length, count(MAX_TXN_LENGTH), u8::to_string;
+    "leave-out" => leave_out, parsed, |kinds| list(kinds.to_string().split(','));
+    "claim" => claim, parsed, quoted;
+    "replica-monotonic" => replica_monotonic, boolean, bool::to_string;
+    "faults" => survives, faults, |faults| match faults {
+        WantedFaults::Named(faults) => list(values::fault_names(faults)),
+        WantedFaults::All | WantedFaults::Usual => quoted(&"all"),
+    };
+    "replace-disks" => replace_disks, boolean, bool::to_string;
+};
+
+/// A reader of whole numbers from 1 to `max`.
+pub(super) fn count<T: TryFrom<u32> + PartialOrd + Display>(
+    max: T,
+) -> impl Fn(&DeValue<'_>) -> Result<T, String> {
+    move |value| {
+        let number = value
+            .as_integer()
+            .and_then(|number| u32::from_str_radix(number.as_str(), number.radix()).ok());
+        let number = number
+            .filter(|number| *number > 0)
+            .and_then(|number| T::try_from(number).ok());
+        number
+            .filter(|number| *number <= max)
+            .ok_or_else(|| format!("it is a whole number from 1 to {max}, without quotes"))
+    }
+}
+
+fn boolean(value: &DeValue<'_>) -> Result<bool, String> {
+    value
+        .as_bool()
+        .ok_or_else(|| "it is true or false, without quotes".to_owned())
+}
+
+/// Reads a string that is not blank.
+pub(super) fn text(value: &DeValue<'_>) -> Result<String, String> {
+    let text = value.as_str().ok_or("it is a string in quotes")?;
+    (!text.trim().is_empty())
+        .then(|| text.to_owned())
+        .ok_or_else(|| "it is empty; give a value, or remove the key".to_owned())
+}
+
+/// Reads an array of strings, or a string with commas as a flag has it.
+pub(super) fn texts(value: &DeValue<'_>) -> Result<Vec<String>, String> {
+    match value.as_array() {
+        Some(items) => items.iter().map(|item| text(item.get_ref())).collect(),
+        None => Ok(text(value)?
+            .split(',')
+            .map(|item| item.trim().to_owned())
+            .collect()),
+    }
+}
+
+fn parsed<T: FromStr<Err: Display>>(value: &DeValue<'_>) -> Result<T, String> {
+    let joined = texts(value)?.join(",");
+    let given = if joined.is_empty() { "none" } else { &joined };
+    given.parse().map_err(|error: T::Err| error.to_string())
+}
+
+fn duration(value: &DeValue<'_>) -> Result<std::time::Duration, String> {
+    values::duration(&text(value)?)
+}
+
+fn faults(value: &DeValue<'_>) -> Result<WantedFaults, String> {
+    values::faults(&texts(value)?)
+}
+
+/// A TOML string. Its escapes are those of JSON, and one more.
+pub(super) fn quoted(value: &impl Display) -> String {
+    serde_json::Value::from(value.to_string())
+        .to_string()
+        .replace('\x7f', "\\u007f")
+}
+
+/// A TOML array of names, which is empty for `none`.
+pub(crate) fn list<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
+    let names: Vec<_> = names
+        .into_iter()
+        .filter(|name| *name != "none")
+        .map(|name| quoted(&name))
+        .collect();
+    format!("[{}]", names.join(", "))
+}

@@ -1,0 +1,19 @@
+//! The file `sibcheck.toml`, which declares how programs are started and what they promise.
+
+mod keys;
+mod reader;
+mod template;
+pub(crate) mod values;
+
+pub(crate) use keys::list;
+pub(crate) use reader::parse;
+pub(crate) use template::template;
+
+/// The name under which a profile is found in the working directory.
+pub(crate) const FILE_NAME: &str = "sibcheck.toml";
+
+/// The default folder of kept plans.
+pub(crate) const PLANS_FOLDER: &str = "sibcheck-plans";
+
+/// The version of the format.
+const VERSION: u32 = 1;

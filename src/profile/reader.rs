@@ -1,0 +1,271 @@
+//! Reads a profile, with the place of every error.
+
+use std::path::Path;
+
+use toml::{
+    Spanned,
+    de::{DeString, DeTable, DeValue},
+};
+
+use super::{
+    PLANS_FOLDER, VERSION,
+    keys::{KEYS, count, text, texts},
+};
+use crate::settings::{NamedDialect, Options, Profile};
+
+/// The most programs in a file, and the most dialects of each.
+const MAX_ENTRIES: usize = 100;
+
+/// The keys of a program that are no options.
+const PROGRAM_KEYS: [&str; 4] = ["command", "dialects", "dialect", "plans"];
+
+/// The further keys of the top level.
+const FILE_KEYS: [&str; 2] = ["version", "program"];
+
+/// Names that users may try, with the keys that they mean.
+const SYNONYMS: [(&str, &str); 5] = [
+    ("bin", "command"),
+    ("workload", "dialects"),
+    ("node-count", "nodes"),
+    ("operations", "ops"),
+    ("nemesis", "faults"),
+];
+
+/// What is wrong with a profile, and where.
+#[derive(Debug, thiserror::Error)]
+#[error("line {line}, column {column}: {what}")]
+pub(crate) struct ProfileError {
+    line: usize,
+    column: usize,
+    what: String,
+}
+
+/// Looks a dialect up by its name, or by its path from a folder.
+type LoadDialect = fn(&str, &Path) -> Result<NamedDialect, String>;
+
+type Entry<'a, 'i> = (&'a Spanned<DeString<'i>>, &'a Spanned<DeValue<'i>>);
+
+struct Reader<'a> {
+    source: &'a str,
+    folder: &'a Path,
+    load: LoadDialect,
+}
+
+/// Reads the programs of a profile that is in `folder`, at least one.
+pub(crate) fn parse(
+    source: &str,
+    folder: &Path,
+    load: LoadDialect,
+) -> Result<Vec<Profile>, ProfileError> {
+    let reader = Reader {
+        source,
+        folder,
+        load,
+    };
+    let file = DeTable::parse(source).map_err(|error| {
+        reader.error(
+            error.span().unwrap_or_default().start,
+            error.message().to_owned(),
+        )
+    })?;
+    let file = file.get_ref();
+    if let Some(version) = file.get_key_value("version") {
+        let newer = |_| format!("this build reads version {VERSION}; use a newer sibcheck");
+        reader.value(version, |value| count(VERSION)(value).map_err(newer))?;
+    }
+    let defaults = Profile {
+        plans: Some(folder.join(PLANS_FOLDER)),
+        ..Profile::default()
+    };
+    let shared = reader.program(file, defaults, &FILE_KEYS)?;
+    let mut programs = Vec::new();
+    for (name, table) in reader.tables(file, "program")? {
+        let is_plain = |letter: char| letter.is_alphanumeric() || "-_".contains(letter);
+        let (at, name) = (name.span().start, name.get_ref().to_string());
+        if !name.starts_with(char::is_alphanumeric) || !name.chars().all(is_plain) {
+            return Err(reader.error(
+                at,
+                "a program's name has only letters and digits, with - or _ between them".to_owned(),
+            ));
+        }
+        let plans = shared.plans.as_ref().map(|plans| plans.join(&name));
+        programs.push(reader.program(
+            table,
+            Profile {
+                name: Some(name),
+                plans,
+                ..shared.clone()
+            },
+            &[],
+        )?);
+    }
+    Ok(if programs.is_empty() {
+        vec![shared]
+    } else {
+        programs
+    })
+}
+
+/// The entries of a table in the order of the file.
+fn entries<'a, 'i>(table: &'a DeTable<'i>) -> Vec<Entry<'a, 'i>> {
+    let mut entries: Vec<_> = table.iter().collect();
+    entries.sort_by_key(|(key, _)| key.span().start);
+    entries
+}
+
+impl Reader<'_> {
+    fn error(&self, offset: usize, what: String) -> ProfileError {
+        let mut lines = self
+            .source
+            .get(..offset)
+            .unwrap_or(self.source)
+            .rsplit('\n');
+        let column = lines.next().unwrap_or_default().chars().count() + 1;
+        ProfileError {
+            line: lines.count() + 1,
+            column,
+            what,
+        }
+    }
+
+    fn value<T>(
+        &self,
+        (key, value): Entry<'_, '_>,
+        read: impl FnOnce(&DeValue<'_>) -> Result<T, String>,
+    ) -> Result<T, ProfileError> {
+        read(value.get_ref())
+            .map_err(|why| self.error(value.span().start, format!("{}: {why}", key.get_ref())))
+    }
+
+    /// The tables `[KEY.NAME]` with their names.
+    fn tables<'a, 'i>(
+        &self,
+        parent: &'a DeTable<'i>,
+        key: &str,
+    ) -> Result<Vec<(&'a Spanned<DeString<'i>>, &'a DeTable<'i>)>, ProfileError> {
+        let table = |value: &'a Spanned<DeValue<'i>>| {
+            let other = if key == "dialect" {
+                "dialects = […]"
+            } else {
+                "command = …"
+            };
+            let what = || {
+                format!(
+                    "{key} has up to {MAX_ENTRIES} tables, as in [{key}.NAME]; or did you mean {other}?"
+                )
+            };
+            let table = value
+                .get_ref()
+                .as_table()
+                .filter(|table| table.len() <= MAX_ENTRIES);
+            table.ok_or_else(|| self.error(value.span().start, what()))
+        };
+        let all = parent.get(key).map(table).transpose()?;
+        all.into_iter()
+            .flat_map(entries)
+            .map(|(name, value)| Ok((name, table(value)?)))
+            .collect()
+    }
+
+    /// Adds the keys of a table to a program.
+    fn program(
+        &self,
+        table: &DeTable<'_>,
+        mut profile: Profile,
+        other_keys: &[&str],
+    ) -> Result<Profile, ProfileError> {
+        self.options(
+            table,
+            &mut profile.shared,
+            &[&PROGRAM_KEYS, other_keys].concat(),
+        )?;
+        if let Some(entry) = table.get_key_value("command") {
+            let line = self.value(entry, |value| {
+                let line = if value.is_array() {
+                    shell_words::join(texts(value)?)
+                } else {
+                    text(value)?
+                };
+                shell_words::split(&line)
+                    .map(|_| line)
+                    .map_err(|error| error.to_string())
+            })?;
+            profile.command = Some((line, self.folder.to_owned()));
+        }
+        if let Some(entry) = table.get_key_value("plans") {
+            profile.plans = Some(self.folder.join(self.value(entry, text)?));
+        }
+        if let Some(entry) = table.get_key_value("dialects") {
+            profile.dialects = self.value(entry, |value| match texts(value)? {
+                names if names.len() > MAX_ENTRIES => {
+                    Err(format!("there may be {MAX_ENTRIES} at most"))
+                }
+                names => names
+                    .iter()
+                    .map(|name| (self.load)(name, self.folder))
+                    .collect(),
+            })?;
+        }
+        for (key, table) in self.tables(table, "dialect")? {
+            let name = key.get_ref().as_ref();
+            let is_listed = profile
+                .dialects
+                .iter()
+                .any(|listed| listed.dialect.name() == name);
+            if !is_listed
+                && name
+                    .parse::<sibcheck_simulator::workloads::Dialect>()
+                    .is_err()
+            {
+                return Err(self.error(
+                    key.span().start,
+                    format!("there is no dialect {name:?}; use the name of one of the dialects"),
+                ));
+            }
+            self.options(
+                table,
+                profile.by_dialect.entry(name.to_owned()).or_default(),
+                &[],
+            )?;
+        }
+        Ok(profile)
+    }
+
+    /// Reads the options in a table, which may have `other_keys`, too.
+    fn options(
+        &self,
+        table: &DeTable<'_>,
+        options: &mut Options,
+        other_keys: &[&str],
+    ) -> Result<(), ProfileError> {
+        for entry in entries(table) {
+            let name = entry.0.get_ref().as_ref();
+            if let Some(key) = KEYS.iter().find(|key| key.name == name) {
+                self.value(entry, |value| (key.read)(options, value))?;
+            } else if !other_keys.contains(&name) {
+                let name: String = name.chars().take(60).collect();
+                let what = format!("unknown key {name:?}; {}", suggestion(&name, other_keys));
+                return Err(self.error(entry.0.span().start, what));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// What to write instead of an unknown key.
+fn suggestion(unknown: &str, other_keys: &[&str]) -> String {
+    if PROGRAM_KEYS.contains(&unknown) || FILE_KEYS.contains(&unknown) {
+        return "move it above this table".to_owned();
+    }
+    let known: Vec<&str> = other_keys
+        .iter()
+        .copied()
+        .chain(KEYS.iter().map(|key| key.name))
+        .collect();
+    let candidates = known.iter().map(|key| (*key, *key)).chain(SYNONYMS);
+    let scored = candidates.map(|(name, key)| (strsim::jaro(&unknown.to_lowercase(), name), key));
+    match scored.max_by(|one, other| one.0.total_cmp(&other.0)) {
+        Some((0.8.., key)) => format!("did you mean {key}?"),
+        _ => format!("the keys are {}", known.join(", ")),
+    }
+}

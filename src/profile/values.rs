@@ -1,0 +1,153 @@
+//! The text forms of option values, which flags and profiles share.
+
+use std::{fmt, path::Path, str::FromStr, time::Duration};
+
+use sibcheck_base::{files, time::nanos};
+use sibcheck_campaign::WantedFaults;
+use sibcheck_checkers::outside::Outside;
+use sibcheck_programs::driver::PERIODS;
+use sibcheck_simulator::{
+    plans::Time,
+    simulation::{FaultName, Nanos},
+    workloads::Dialect,
+};
+
+use crate::settings::{NamedDialect, Period, TimeMode};
+
+/// The most operations in a run.
+pub(crate) const MAX_OPERATIONS: u32 = 100_000;
+
+/// The name for choosing the kind of time automatically.
+const AUTO: &str = "auto";
+
+impl fmt::Display for TimeMode {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0.map_or(AUTO, Time::name))
+    }
+}
+
+impl FromStr for TimeMode {
+    type Err = String;
+
+    fn from_str(given: &str) -> Result<Self, Self::Err> {
+        if given == AUTO {
+            return Ok(Self(None));
+        }
+        let known =
+            |_| format!("there is no {given:?} time; it is auto, lockstep, virtual or real");
+        given.parse().map(|time| Self(Some(time))).map_err(known)
+    }
+}
+
+impl fmt::Display for Period {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Some(Nanos(period)) => humantime::format_duration(Duration::from_nanos(period)).fmt(f),
+            None => f.write_str("none"),
+        }
+    }
+}
+
+impl FromStr for Period {
+    type Err = String;
+
+    fn from_str(given: &str) -> Result<Self, Self::Err> {
+        (given != "none")
+            .then(|| period(given))
+            .transpose()
+            .map(Self)
+    }
+}
+
+/// Parses the time between two actions of nodes.
+pub(crate) fn period(given: &str) -> Result<Nanos, String> {
+    time_within(given, PERIODS, "1ms to 30s")
+}
+
+/// Parses the length of a part of a run.
+pub(crate) fn span(given: &str) -> Result<Nanos, String> {
+    time_within(
+        given,
+        [10, 1_200_000].map(Nanos::from_millis),
+        "10ms to 20m",
+    )
+}
+
+fn time_within(given: &str, [min, max]: [Nanos; 2], range: &str) -> Result<Nanos, String> {
+    let time = Nanos(nanos(duration(given)?));
+    (min..=max)
+        .contains(&time)
+        .then_some(time)
+        .ok_or_else(|| format!("it is from {range}"))
+}
+
+/// Parses a time with its unit, which Maelstrom's options leave out.
+pub(crate) fn duration(given: &str) -> Result<Duration, String> {
+    humantime::parse_duration(given).map_err(|error| match given.parse::<u64>() {
+        Ok(number) => format!("it needs a unit, as in {number}ms or {number}s"),
+        Err(_) => error.to_string(),
+    })
+}
+
+/// Parses names of faults, `all` or `none`.
+pub(crate) fn faults(names: &[String]) -> Result<WantedFaults, String> {
+    let fault = |name: &String| {
+        FaultName::ALL
+            .into_iter()
+            .find(|fault| fault.name() == name)
+            .ok_or_else(|| match name.as_str() {
+                "all" | "none" => {
+                    format!("--faults {name} cannot be combined with other kinds of fault")
+                }
+                _ => format!(
+                    "there is no fault {name:?}; the kinds are {}, all and none",
+                    fault_names(&FaultName::ALL).join(", ")
+                ),
+            })
+    };
+    match names {
+        [all] if all == "all" => Ok(WantedFaults::All),
+        [none] if none == "none" => Ok(WantedFaults::Named(Vec::new())),
+        _ => names
+            .iter()
+            .map(fault)
+            .collect::<Result<_, _>>()
+            .map(WantedFaults::Named),
+    }
+}
+
+/// The names that [`faults`] reads as these faults.
+pub(crate) fn fault_names(faults: &[FaultName]) -> Vec<&'static str> {
+    let names = faults.iter().map(|fault| fault.name());
+    names.chain(faults.is_empty().then_some("none")).collect()
+}
+
+/// Whether a dialect is given as a file rather than by name.
+pub(crate) fn is_dialect_file(given: &str) -> bool {
+    Path::new(given).extension().is_some() || Path::new(given).components().count() > 1
+}
+
+/// Looks a dialect up by name, or reads it from a file whose path starts in `folder`.
+pub(crate) fn dialect(given: &str, folder: &Path) -> Result<NamedDialect, String> {
+    if !is_dialect_file(given) {
+        return given
+            .parse::<Dialect>()
+            .map(NamedDialect::from)
+            .map_err(|error| error.to_string());
+    }
+    let path = folder.join(given);
+    let name = path.to_string_lossy().into_owned();
+    let text = crate::text_file::read_text(&path, files::Kind::Dialect)
+        .map_err(|error| format!("failed to read {}: {error}", Outside(&name)))?;
+    let dialect =
+        Dialect::from_toml(&text).map_err(|error| format!("{}: {error}", Outside(&name)))?;
+    Ok(NamedDialect { dialect, name })
+}
+
+impl FromStr for NamedDialect {
+    type Err = String;
+
+    fn from_str(given: &str) -> Result<Self, String> {
+        dialect(given, Path::new(""))
+    }
+}

@@ -1,0 +1,178 @@
+//! The bounds of plans that follow from options and defaults.
+
+use sibcheck_campaign::WantedFaults;
+use sibcheck_checkers::{Claim, calls::Model, sorting::Order};
+use sibcheck_simulator::{
+    plans::{Kinds, NetworkKind, Shape, Time},
+    simulation::FaultName,
+    workloads::Dialect,
+};
+use sibcheck_stores::{Store, StoreName};
+
+use super::{
+    SettingsError,
+    claimed::Claimed,
+    options::Options,
+    refuse,
+    validation::{has_membership, validate},
+};
+
+/// The number of groups of clients in a run of real servers, and the operations of each.
+const SERVER_GROUPS: u32 = 3;
+const SERVER_GROUP_OPERATIONS: u32 = 200;
+
+/// The bounds for a built-in store.
+pub(crate) fn store_bounds(options: &Options, store: Store) -> Result<Shape, SettingsError> {
+    let (name, is_single) = (store.profile(), store.isolation().is_some());
+    let promises_less = |nodes| {
+        options.claim == Some(Claimed::Claim(Claim::Linearizable))
+            && name.claim(nodes) != Claim::Linearizable
+    };
+    let usual = if is_single || promises_less(name.nodes()) {
+        1
+    } else {
+        name.nodes()
+    };
+    let nodes = options.nodes.unwrap_or(usual);
+    refuse!(
+        is_single && nodes > 1,
+        "the store {store} has one node; leave --nodes out"
+    );
+    refuse!(
+        promises_less(nodes),
+        "--claim linearizable and --nodes {nodes} contradict each other: the reference stores promise linearizable on one \
+         node only; drop one of the two flags"
+    );
+    let dialect = store.dialect().and_then(|name| name.parse().ok());
+    bounds(options, Some(name), dialect, nodes)
+}
+
+/// The bounds for a program, whose dialect may not be known yet. It has one node by default, unless its dialect, its claim or
+/// its faults imply a cluster.
+pub(super) fn program_bounds(
+    options: &Options,
+    dialect: Option<&Dialect>,
+) -> Result<Shape, SettingsError> {
+    let needs_peers = matches!(
+        options.faults.as_ref().or(options.survives.as_ref()),
+        Some(WantedFaults::Named(faults)) if faults.iter().any(|fault| fault.needs_peers())
+    );
+    // A profile's faults must not be dropped for a default.
+    let is_cluster = options.has_namespaces()
+        || !matches!(dialect.and_then(Dialect::model), None | Some(Model::Echo))
+        || needs_peers && (options.claim.is_none() || options.faults.is_none())
+        || options
+            .claim
+            .is_some_and(|claim| claim != Claimed::Claim(Claim::Linearizable));
+    let nodes = options
+        .nodes
+        .unwrap_or(if is_cluster { Shape::NODES } else { 1 });
+    let mut shape = bounds(options, None, dialect.cloned(), nodes)?;
+    // Real servers get defaults instead of probes, each of which would start a cluster.
+    if options.has_namespaces() {
+        shape.time = Time::Real;
+        shape.recovery = shape
+            .recovery
+            .or((nodes > 1).then_some(NetworkKind::RECOVERY));
+        shape.left_out = options.leave_out.unwrap_or(Kinds::ALL);
+        if !options.has_size() {
+            (shape.groups, shape.operations) =
+                (SERVER_GROUPS, SERVER_GROUPS * SERVER_GROUP_OPERATIONS);
+            (shape.clients, shape.keys) =
+                (SERVER_GROUPS * Shape::CLIENTS, SERVER_GROUPS * Shape::KEYS);
+        }
+    }
+    Ok(shape)
+}
+
+fn bounds(
+    options: &Options,
+    store: Option<StoreName>,
+    dialect: Option<Dialect>,
+    nodes: u32,
+) -> Result<Shape, SettingsError> {
+    let program = dialect.map(|dialect| with_transaction_options(options, dialect));
+    let mut shape = Shape {
+        store,
+        program: program.transpose()?,
+        time: options.time().unwrap_or_default(),
+        period: store.map_or(
+            options.period.and_then(|period| period.0),
+            StoreName::period,
+        ),
+        recovery: store.map_or(options.recovery.and_then(|time| time.0), |store| {
+            store.recovery(nodes)
+        }),
+        agrees_first: options.agrees_first.unwrap_or_default(),
+        // The faults and the default claim depend on the rest.
+        claim: Claim::Eventual,
+        faults: Vec::new(),
+        replica_monotonic: options.replica_monotonic.unwrap_or_default(),
+        nodes,
+        clients: options.clients.unwrap_or(Shape::CLIENTS),
+        keys: options
+            .keys
+            .unwrap_or(store.map_or(Shape::KEYS, StoreName::keys)),
+        operations: options
+            .ops
+            .unwrap_or(store.map_or(Shape::OPERATIONS, StoreName::operations)),
+        groups: options.groups.unwrap_or(1),
+        bursts: options.bursts && options.no_ladder,
+        left_out: options.leave_out.unwrap_or_default(),
+        conditions: options.conditions,
+    };
+    let mut faults = match options.faults.as_ref().or(options.survives.as_ref()) {
+        Some(WantedFaults::Named(faults)) => faults.clone(),
+        _ => Shape::usual_faults(store, nodes),
+    };
+    faults.retain(|fault| can_occur(*fault, options, &shape));
+    // The plans must not depend on the order in which faults are named.
+    faults.order();
+    faults.dedup();
+    shape.faults = faults;
+    let has_levels = shape
+        .program
+        .as_ref()
+        .and_then(Dialect::transactions)
+        .is_some();
+    shape.claim = match options.claim {
+        Some(Claimed::Claim(claim)) if !has_levels => claim,
+        _ => shape.usual_claim(),
+    };
+    validate(options, &shape)?;
+    Ok(shape)
+}
+
+/// Whether the cluster, the network, the schedule and the dialect have room for a fault.
+pub(super) fn can_occur(fault: FaultName, options: &Options, shape: &Shape) -> bool {
+    (shape.nodes > 1 || !fault.needs_peers())
+        && options.network().supports(fault)
+        && (options.schedule.steady_for.is_none() || fault.is_harmless())
+        && (fault != FaultName::Leave
+            || shape.store.is_some()
+            || shape.program.as_ref().is_none_or(has_membership))
+}
+
+/// Puts the options for transactions into their dialect, and refuses them for any other.
+fn with_transaction_options(options: &Options, dialect: Dialect) -> Result<Dialect, SettingsError> {
+    let Some(mut own) = dialect.transactions() else {
+        options
+            .claim
+            .map(Claimed::claim)
+            .transpose()
+            .map_err(SettingsError::Usage)?;
+        refuse!(
+            options.max_txn_length.is_some(),
+            "--max-txn-length: the dialect {dialect} has no transactions; leave it out"
+        );
+        return Ok(dialect);
+    };
+    refuse!(
+        options.replica_monotonic == Some(true) && own.is_maelstrom(),
+        "--replica-monotonic makes no sense of transactions; leave it out"
+    );
+    let level = options.claim.map(Claimed::level).transpose();
+    own.isolation = level.map_err(SettingsError::Usage)?.or(own.isolation);
+    own.max_txn_length = options.max_txn_length.unwrap_or(own.max_txn_length);
+    Ok(Dialect::of_transactions(own))
+}

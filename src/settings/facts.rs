@@ -1,0 +1,69 @@
+//! What is known about a program in one dialect, and how.
+
+use std::collections::BTreeMap;
+
+use sibcheck_programs::{driver::Inconclusive, program_under_test::Experiment};
+
+use super::options::Options;
+
+/// A capability of a program, which one or more options describe.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Topic {
+    Dialects,
+    Nodes,
+    Values,
+    Time,
+    Size,
+}
+
+impl Topic {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Dialects => "support for other dialects",
+            Self::Nodes => "replication",
+            Self::Values => "support for unusual values",
+            Self::Time => "timing",
+            Self::Size => "the cost of a run",
+        }
+    }
+}
+
+/// Where the options of a topic come from.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Fact {
+    /// From the user, or from a default that needs no probe.
+    Declared,
+    /// From a probe, with its evidence.
+    Observed(String),
+    /// From a default, since the probe gave no answer.
+    Unknown(Inconclusive),
+}
+
+/// The declared options, completed by probes.
+#[derive(Clone, Debug)]
+pub(crate) struct Facts {
+    /// Every capability has a value here. A promise has one only if it was declared.
+    pub(crate) options: Options,
+    pub(crate) topics: BTreeMap<Topic, Fact>,
+    /// The experiments that were needed to suggest the other promises.
+    pub(super) experiments: BTreeMap<Experiment, Result<bool, Inconclusive>>,
+}
+
+impl Facts {
+    /// A sentence for each unknown fact.
+    pub(crate) fn unknowns(&self) -> Vec<String> {
+        let topics = self.topics.iter().filter_map(|(topic, fact)| match fact {
+            Fact::Unknown(why) => Some((topic.name(), *why)),
+            _ => None,
+        });
+        let experiments = self
+            .experiments
+            .iter()
+            .filter_map(|(experiment, result)| Some((experiment.topic(), result.err()?)));
+        let unknown: BTreeMap<_, _> = topics.chain(experiments).collect();
+        unknown
+            .iter()
+            .map(|(topic, why)| format!("{topic} is unknown, since {why}"))
+            .collect()
+    }
+}

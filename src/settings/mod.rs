@@ -1,0 +1,56 @@
+//! The path from options to plans, which all commands and [`Check`](crate::testing::Check) share.
+//!
+//! ```text
+//! flags, sibcheck.toml ──▶ Profile ──▶ Probes ──▶ Facts ──▶ Settings ──▶ plans
+//! ```
+//!
+//! Only [`Probes`] starts a program. Every other step is a pure function of the one before.
+
+mod bounds;
+mod claimed;
+mod facts;
+mod options;
+mod probes;
+mod resolved;
+mod rules;
+mod validation;
+
+#[cfg_attr(
+    not(feature = "command-line"),
+    allow(unused_imports, reason = "the command line uses the rest")
+)]
+pub(crate) use {
+    bounds::store_bounds,
+    claimed::Claimed,
+    facts::{Fact, Topic},
+    options::{NamedDialect, Options, Period, Profile, TimeMode, promise_alike},
+    probes::{Prepared, Probes},
+    resolved::Settings,
+    rules::{Depth, Rule},
+};
+
+use sibcheck_campaign::NodeFailure;
+
+/// Why there are no settings.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SettingsError {
+    /// The options contradict each other or the subject.
+    #[error("{0}")]
+    Usage(String),
+    /// This machine cannot do what they ask for.
+    #[error("{0}")]
+    Machine(String),
+    /// The program failed before its dialect was known.
+    #[error("{0}")]
+    Node(NodeFailure),
+}
+
+/// Returns a usage error with this message if the condition holds.
+macro_rules! refuse {
+    ($condition:expr, $($message:tt)+) => {
+        if $condition {
+            return Err($crate::settings::SettingsError::Usage(format!($($message)+)));
+        }
+    };
+}
+use refuse;

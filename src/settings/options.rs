@@ -1,0 +1,202 @@
+//! What a user can declare about a store or program, by flags, in `sibcheck.toml` or in a Rust test.
+
+use std::{collections::BTreeMap, path::PathBuf, time::Duration};
+
+use sibcheck_campaign::WantedFaults;
+use sibcheck_programs::driver::{NodeNames, Program};
+use sibcheck_simulator::{
+    plans::{Conditions, Kinds, NetworkKind, Schedule, Shape, Time},
+    simulation::{FaultName, Nanos},
+    workloads::{Dialect, calls::TransactionOptions},
+};
+
+use super::claimed::Claimed;
+
+/// The value of `time`; `None` for `auto`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TimeMode(pub(crate) Option<Time>);
+
+/// The value of `period` or `recovery`; `None` for a program without timers or without a leader.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Period(pub(crate) Option<Nanos>);
+
+/// A dialect with the name or path by which it was given.
+#[derive(Clone, Debug)]
+pub(crate) struct NamedDialect {
+    pub(crate) dialect: Dialect,
+    pub(crate) name: String,
+}
+
+impl From<Dialect> for NamedDialect {
+    fn from(dialect: Dialect) -> Self {
+        Self {
+            name: dialect.to_string(),
+            dialect,
+        }
+    }
+}
+
+/// The options that shape plans. Each has the meaning of the flag of its name; `None` leaves it to a probe or a default.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Options {
+    pub(crate) nodes: Option<u32>,
+    pub(crate) node_names: Option<NodeNames>,
+    pub(crate) network: Option<NetworkKind>,
+    pub(crate) time: Option<TimeMode>,
+    pub(crate) period: Option<Period>,
+    pub(crate) recovery: Option<Period>,
+    pub(crate) agrees_first: Option<bool>,
+    pub(crate) ops: Option<u32>,
+    pub(crate) clients: Option<u32>,
+    pub(crate) keys: Option<u32>,
+    pub(crate) groups: Option<u32>,
+    pub(crate) leave_out: Option<Kinds>,
+    pub(crate) max_txn_length: Option<u8>,
+    pub(crate) claim: Option<Claimed>,
+    pub(crate) replica_monotonic: Option<bool>,
+    /// The faults that a profile declares. Unlike `faults`, they are injected only where they can occur.
+    pub(crate) survives: Option<WantedFaults>,
+    pub(crate) replace_disks: Option<bool>,
+    pub(crate) strict: Option<bool>,
+    pub(crate) patience_ms: Option<u32>,
+    pub(crate) start_patience: Option<Duration>,
+    // The rest describes a check rather than a program, so a profile does not have it.
+    pub(crate) faults: Option<WantedFaults>,
+    pub(crate) conditions: Conditions,
+    pub(crate) schedule: Schedule,
+    pub(crate) bursts: bool,
+    pub(crate) no_ladder: bool,
+}
+
+impl Options {
+    /// These options, with what they leave open taken from `base`.
+    fn or(&self, base: &Self) -> Self {
+        macro_rules! merged {
+            ($($field:ident)*) => {
+                Self { $($field: self.$field.clone().or_else(|| base.$field.clone()),)* ..self.clone() }
+            };
+        }
+        merged!(
+            nodes node_names network time period recovery agrees_first ops clients keys groups leave_out
+            max_txn_length claim replica_monotonic survives replace_disks strict patience_ms start_patience
+        )
+    }
+
+    pub(crate) fn network(&self) -> NetworkKind {
+        self.network.unwrap_or_default()
+    }
+
+    pub(crate) fn has_namespaces(&self) -> bool {
+        self.network() == NetworkKind::Namespaces
+    }
+
+    pub(crate) fn time(&self) -> Option<Time> {
+        self.time?.0
+    }
+
+    /// Whether they set the size of a run.
+    pub(super) fn has_size(&self) -> bool {
+        self.ops
+            .or(self.clients)
+            .or(self.keys)
+            .or(self.groups)
+            .is_some()
+            || self.schedule.steady_for.is_some()
+    }
+
+    /// The faults that are requested by name.
+    pub(crate) fn named_faults(&self) -> &[FaultName] {
+        match &self.faults {
+            Some(WantedFaults::Named(faults)) => faults,
+            _ => &[],
+        }
+    }
+
+    /// Applies the node names, the strictness and the timeouts to a program.
+    pub(crate) fn configure(&self, program: &mut Program) {
+        let usual = Duration::from_secs(if self.has_namespaces() { 60 } else { 10 });
+        program.start_patience = self.start_patience.unwrap_or(usual);
+        program.strict = self.strict.unwrap_or_default();
+        if let Some(millis) = self.patience_ms {
+            program.patience = Duration::from_millis(millis.into());
+            program.timer_patience = program.patience * 25;
+        }
+        if let Some(names) = &self.node_names {
+            program.names.clone_from(names);
+        }
+    }
+}
+
+/// All that is declared about one program.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Profile {
+    /// Its name, if the file has a table for it.
+    pub(crate) name: Option<String>,
+    /// Its command line, and the folder from which the paths in it start.
+    pub(crate) command: Option<(String, PathBuf)>,
+    /// The folder of its kept plans.
+    pub(crate) plans: Option<PathBuf>,
+    /// Its dialects. If there are none, they are detected.
+    pub(crate) dialects: Vec<NamedDialect>,
+    /// The file's options for all dialects.
+    pub(crate) shared: Options,
+    /// The file's options for single dialects, by their names.
+    pub(crate) by_dialect: BTreeMap<String, Options>,
+    /// The options that override the file.
+    pub(crate) overrides: Options,
+    /// The dialect that overrides the file's.
+    pub(crate) only_dialect: Option<NamedDialect>,
+}
+
+impl Profile {
+    pub(crate) fn command_line(&self) -> &str {
+        self.command.as_ref().map_or("", |(line, _)| line)
+    }
+
+    /// The options for a dialect, or else those for all.
+    pub(crate) fn options(&self, dialect: Option<&Dialect>) -> Options {
+        let mut file = self.shared.clone();
+        if let Some(dialect) = dialect {
+            let first = self.dialects.first();
+            file.claim = file
+                .claim
+                .filter(|_| first.is_none_or(|first| promise_alike(&first.dialect, dialect)));
+            file.max_txn_length = file
+                .max_txn_length
+                .filter(|_| dialect.transactions().is_some());
+            if let Some(own) = self.by_dialect.get(dialect.name()) {
+                file = own.or(&file);
+            }
+        }
+        // An override also replaces the values that depend on the old one.
+        let flags = &self.overrides;
+        if flags.time.is_some() && flags.time() != file.time()
+            || flags
+                .network
+                .is_some_and(|network| network != file.network())
+        {
+            (file.time, file.period, file.recovery, file.agrees_first) = (None, None, None, None);
+        }
+        if flags.clients.or(flags.keys).is_some() {
+            file.groups = None;
+        }
+        if flags.faults.is_some() {
+            (file.survives, file.replace_disks) = (None, None);
+        }
+        flags.or(&file)
+    }
+}
+
+/// Whether two dialects have the same kind of object and the same default claim, so that one claim can be meant for both.
+pub(crate) fn promise_alike(one: &Dialect, other: &Dialect) -> bool {
+    let default = |dialect: &Dialect| {
+        let claim = Shape::of_program(dialect.clone(), Shape::NODES).claim;
+        (
+            dialect.workload(),
+            dialect.model(),
+            claim,
+            dialect.transactions().map(TransactionOptions::level),
+        )
+    };
+    default(one) == default(other)
+}

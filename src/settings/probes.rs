@@ -1,0 +1,484 @@
+//! Completes a profile by probing the program. A probe runs only if its answer is needed and not declared.
+
+use std::collections::BTreeMap;
+
+use sibcheck_checkers::Claim;
+use sibcheck_programs::{
+    driver::{Inconclusive, NodeNames, Prober, Program, Undetected, Vocabulary},
+    program_under_test::{
+        Experiment, Logging, ProgramUnderTest, may_follow_leader, settle_time, size_runs,
+    },
+};
+use sibcheck_simulator::{
+    plans::{Shape, Time},
+    workloads::{Dialect, WorkloadName},
+};
+
+use super::{
+    SettingsError,
+    bounds::program_bounds,
+    claimed::Claimed,
+    facts::{Fact, Facts, Topic},
+    options::{NamedDialect, Options, Period, Profile, TimeMode},
+    resolved::Settings,
+    rules::{Case, Depth},
+    validation::{has_free_values, validate_names},
+};
+
+/// Observes a capability and enters it in the draft. Returns the evidence, or `None` if nothing had to be observed.
+type Probe = fn(&mut Probes, &mut Draft) -> Result<Option<String>, SettingsError>;
+
+/// The probes for one dialect. Each relies on those before it.
+const PROBES: [(Topic, Probe); 4] = [
+    (Topic::Nodes, Probes::cluster),
+    (Topic::Values, Probes::values),
+    (Topic::Time, Probes::time),
+    (Topic::Size, Probes::size),
+];
+
+/// A program, and what its dialects have in common.
+pub(crate) struct Probes {
+    profile: Profile,
+    depth: Depth,
+    program: Program,
+    prober: Prober,
+    /// The dialects that it speaks.
+    pub(crate) spoken: Vec<NamedDialect>,
+    /// The evidence for the extensions among them.
+    pub(crate) extensions: Vec<String>,
+    dialects_fact: Fact,
+    /// The results of the experiments on its storage.
+    storage: BTreeMap<Experiment, Result<bool, Inconclusive>>,
+    /// The bounds of the first dialect in which the nodes followed a leader. Their timers are the same in all dialects.
+    with_leader: Option<Shape>,
+    /// Whether an earlier dialect replaces disks. Later ones may have smaller quorums than the nodes are built for.
+    replaces_disks: bool,
+}
+
+/// What the probes have found out so far in one dialect.
+pub(crate) struct Draft {
+    /// The options as they were declared.
+    pub(crate) declared: Options,
+    pub(crate) program: Program,
+    shape: Shape,
+    pub(crate) vocabulary: Vocabulary,
+    /// Whether the program never becomes idle, and so runs in real time.
+    is_restless: bool,
+    /// Why its clock could not be virtualized, if that was tried.
+    pub(crate) clock_refused: Option<String>,
+}
+
+/// A program that is ready to be checked in one dialect.
+pub(crate) struct Prepared {
+    pub(crate) subject: ProgramUnderTest,
+    pub(crate) settings: Settings,
+    pub(crate) facts: Facts,
+    pub(crate) details: Draft,
+}
+
+impl Probes {
+    /// Looks the program up, and detects its dialects unless the profile has them.
+    pub(crate) fn new(
+        profile: &Profile,
+        mut program: Program,
+        depth: Depth,
+    ) -> Result<Self, SettingsError> {
+        let options = profile.options(None);
+        let nodes = program_bounds(&options, None)?.nodes;
+        // Otherwise the dialect may ask for more nodes.
+        if options.nodes.is_some() || nodes > 1 {
+            validate_names(&options, nodes)?;
+        }
+        options.configure(&mut program);
+        program
+            .look_up()
+            .map_err(|failure| SettingsError::Usage(failure.to_string()))?;
+        if options.has_namespaces() {
+            let created = program.create_namespaces(nodes.min(2), &program.folder);
+            created.map_err(|error| SettingsError::Machine(error.to_string()))?;
+        }
+        let mut probes = Self {
+            profile: profile.clone(),
+            depth,
+            prober: Prober::new(&program, nodes),
+            program,
+            spoken: profile
+                .only_dialect
+                .clone()
+                .map_or_else(|| profile.dialects.clone(), |only| vec![only]),
+            extensions: Vec::new(),
+            dialects_fact: Fact::Declared,
+            storage: BTreeMap::new(),
+            with_leader: None,
+            replaces_disks: false,
+        };
+        probes.prober.use_network(options.network());
+        if probes.spoken.is_empty() {
+            probes.detect(&options)?;
+        }
+        Ok(probes)
+    }
+
+    fn detect(&mut self, options: &Options) -> Result<(), SettingsError> {
+        // For real servers, each further dialect would take a new cluster.
+        let (prober, is_cheap) = (&mut self.prober, !options.has_namespaces());
+        let found = prober.dialects(
+            is_cheap && self.depth > Depth::Declared,
+            is_cheap && options.node_names.is_none(),
+        );
+        let mut found = found.map_err(|undetected| match undetected {
+            Undetected::Failed(failure) => SettingsError::Node(failure),
+            Undetected::NotJudged(why) => SettingsError::Usage(why.to_string()),
+        })?;
+        if is_cheap {
+            prober.add_tasks(&mut found);
+            if self.depth >= Depth::Fuzz {
+                self.extensions = prober.add_register_options(&mut found);
+                prober.add_quorum_options(&mut found);
+            }
+            prober.add_combined_tasks(&mut found);
+        }
+        // A program may fail under the names that were tried first.
+        let timeout = prober
+            .take_inconclusive()
+            .filter(|why| *why == Inconclusive::Timeout);
+        self.dialects_fact = timeout.map_or_else(
+            || Fact::Observed("the nodes responded to their requests".to_owned()),
+            Fact::Unknown,
+        );
+        self.program.names = prober.names().clone();
+        self.spoken = found.into_iter().map(NamedDialect::from).collect();
+        // A file's claim is meant for the first dialect that it fits.
+        let fits = |named: &&NamedDialect| program_bounds(options, Some(&named.dialect)).is_ok();
+        self.profile.dialects = self.spoken.iter().filter(fits).cloned().collect();
+        Ok(())
+    }
+
+    /// The program, with the names under which its nodes were detected.
+    pub(crate) const fn program(&self) -> &Program {
+        &self.program
+    }
+
+    /// The dialects to which the options apply, at least one. An overriding claim is meant for those that promise what the
+    /// first of them does.
+    pub(crate) fn dialects(&self) -> Result<Vec<NamedDialect>, SettingsError> {
+        let bounds = |named: &NamedDialect| {
+            program_bounds(
+                &self.profile.options(Some(&named.dialect)),
+                Some(&named.dialect),
+            )
+        };
+        let promise =
+            |named: &NamedDialect| Shape::of_program(named.dialect.clone(), Shape::NODES).claim;
+        let mut fitting = self.spoken.clone();
+        fitting.retain(|named| bounds(named).is_ok());
+        let Some(first) = fitting.first().map(promise) else {
+            return self
+                .spoken
+                .iter()
+                .map(bounds)
+                .collect::<Result<Vec<_>, _>>()
+                .map(|_| fitting);
+        };
+        fitting.retain(|named| self.profile.overrides.claim.is_none() || promise(named) == first);
+        Ok(fitting)
+    }
+
+    /// Finds out all that the profile leaves open in one dialect.
+    pub(crate) fn prepare(
+        &mut self,
+        named: &NamedDialect,
+        logging: Option<Logging>,
+    ) -> Result<Prepared, SettingsError> {
+        let dialect = &named.dialect;
+        let declared = self.profile.options(Some(dialect));
+        let mut draft = Draft {
+            program: Program {
+                dialect: dialect.clone(),
+                ..self.program.clone()
+            },
+            shape: program_bounds(&declared, Some(dialect))?,
+            declared,
+            vocabulary: Vocabulary::default(),
+            is_restless: false,
+            clock_refused: None,
+        };
+        draft.declared.configure(&mut draft.program);
+        self.prober.speak(dialect.clone());
+        let mut topics = BTreeMap::from([(Topic::Dialects, self.dialects_fact.clone())]);
+        for (topic, probe) in PROBES {
+            let evidence = if draft.declared.has_namespaces() {
+                None
+            } else {
+                probe(self, &mut draft)?
+            };
+            let fact = match (evidence, self.prober.take_inconclusive()) {
+                (None, _) => Fact::Declared,
+                (Some(_), Some(why @ Inconclusive::Timeout)) => Fact::Unknown(why),
+                (Some(evidence), _) => Fact::Observed(evidence),
+            };
+            topics.insert(topic, fact);
+        }
+        if draft.shape.has_leader() && !draft.is_restless && topics[&Topic::Time] != Fact::Declared
+        {
+            self.with_leader.get_or_insert_with(|| draft.shape.clone());
+        }
+        let command = self.profile.command_line().to_owned();
+        let mut subject = ProgramUnderTest::named(
+            draft.program.clone(),
+            command,
+            shell_words::quote(&named.name).into_owned(),
+        );
+        let mut schedule = draft.declared.schedule;
+        schedule.network = draft.declared.network();
+        subject.configure(schedule, logging);
+        if draft.is_restless {
+            subject.expect_real_time();
+        }
+        let mut options = draft.options();
+        options.replace_disks = self
+            .replaces_disks
+            .then_some(false)
+            .or(options.replace_disks);
+        let facts = Facts {
+            experiments: self.experiments(&subject, &options, &draft.shape),
+            options,
+            topics,
+        };
+        let settings = Settings::new(&facts, dialect, self.depth)?;
+        self.replaces_disks |= settings.replaces_disks;
+        Ok(Prepared {
+            subject,
+            settings,
+            facts,
+            details: draft,
+        })
+    }
+
+    /// Chooses the names of the nodes, and whether a store that defaults to one node gets three.
+    fn cluster(&mut self, draft: &mut Draft) -> Result<Option<String>, SettingsError> {
+        let Draft {
+            declared,
+            program,
+            shape,
+            ..
+        } = draft;
+        let dialect = &program.dialect;
+        let has_registers = matches!(dialect.base(), Dialect::LinKv | Dialect::Store(_));
+        let may_grow = shape.nodes == 1
+            && declared.nodes.is_none()
+            && (has_registers && self.profile.overrides.claim.is_none()
+                || self.depth == Depth::Init
+                    && dialect.has_shared_state()
+                    && (has_registers
+                        || declared.claim != Some(Claimed::Claim(Claim::Linearizable))));
+        let may_rename = declared.node_names.is_none()
+            && self.depth > Depth::Declared
+            && (dialect.is_maelstrom_workload() || *dialect.base() == Dialect::LinKv);
+        if may_rename && dialect.is_maelstrom_workload() {
+            program.names = NodeNames::from_zero();
+        }
+        let prober = &mut self.prober;
+        prober.set_cluster(
+            program.names.clone(),
+            if may_grow { Shape::NODES } else { shape.nodes },
+        );
+        let survey = if may_rename {
+            Some(prober.choose_names())
+        } else {
+            may_grow.then(|| prober.survey())
+        };
+        program.names = prober.names().clone();
+        let evidence = if may_grow && survey.unwrap_or_default().cooperates() {
+            *shape = program_bounds(
+                &Options {
+                    nodes: Some(Shape::NODES),
+                    ..declared.clone()
+                },
+                Some(dialect),
+            )?;
+            let state = if has_registers { "registers" } else { "state" };
+            format!("3, as they share their {state}; for another number: --nodes")
+        } else {
+            "1, as three exchanged no message, so replication is NOT checked; for that: --nodes 3, or --network namespaces".to_owned()
+        };
+        validate_names(declared, shape.nodes)?;
+        prober.set_cluster(program.names.clone(), shape.nodes);
+        Ok(may_grow.then_some(evidence))
+    }
+
+    /// Leaves out the keys, values and requests that the program does not accept.
+    #[expect(clippy::unnecessary_wraps, reason = "the signature of a probe")]
+    fn values(&mut self, draft: &mut Draft) -> Result<Option<String>, SettingsError> {
+        let Draft {
+            declared,
+            program,
+            shape,
+            vocabulary,
+            ..
+        } = draft;
+        if declared.leave_out.is_some() || !has_free_values(&program.dialect) {
+            return Ok(None);
+        }
+        *vocabulary = self.prober.vocabulary(|| !program.interrupt.is_raised());
+        for unsupported in &vocabulary.not_taken {
+            shape.left_out.insert(unsupported.kind);
+        }
+        if vocabulary.unknown.is_some() {
+            shape.left_out = shape.left_out.and_cas();
+        }
+        let untried = vocabulary
+            .not_taken
+            .iter()
+            .filter(|kind| !kind.was_tried())
+            .count();
+        Ok(Some(
+            match (vocabulary.not_taken.len() - untried, untried) {
+                (0, 0) => "all kinds were read back".to_owned(),
+                (failed, 0) => format!("{failed} of the kinds failed to be read back"),
+                (failed, _) => format!(
+                    "{failed} of the kinds failed to be read back, and {untried} are unknown"
+                ),
+            },
+        ))
+    }
+
+    /// The bounds of an earlier dialect whose leader this one shares.
+    fn same_leader(&self, draft: &Draft) -> Option<&Shape> {
+        self.with_leader.as_ref().filter(|earlier| {
+            earlier.nodes == draft.shape.nodes && may_follow_leader(&draft.program.dialect)
+        })
+    }
+
+    /// Chooses the kind of time, and measures the timers.
+    fn time(&mut self, draft: &mut Draft) -> Result<Option<String>, SettingsError> {
+        let earlier = self.same_leader(draft);
+        let Draft {
+            declared,
+            program,
+            shape,
+            ..
+        } = draft;
+        let requested = declared.time();
+        let is_virtual = requested == Some(Time::Virtual);
+        // `settle_time` refuses such a fault if there is no virtual time.
+        let needs_virtual = shape
+            .faults
+            .iter()
+            .any(|fault| fault.in_virtual_time().is_some());
+        if is_virtual && declared.period.and(declared.recovery).is_some() {
+            return Ok(None);
+        } else if let Some(earlier) = earlier.filter(|_| is_virtual || requested.is_none()) {
+            (shape.time, shape.period, shape.recovery) =
+                (earlier.time, earlier.period, earlier.recovery);
+        } else if self.prober.is_restless() && requested.is_none() && !needs_virtual {
+            draft.is_restless = true;
+            return Ok(Some("the nodes never became idle".to_owned()));
+        } else {
+            draft.clock_refused = settle_time(program, requested, shape).map_err(|needed| {
+                let faults: Vec<_> = needed.faults.iter().map(|fault| fault.name()).collect();
+                SettingsError::Usage(format!(
+                    "{needed}; leave {} out of --faults",
+                    faults.join(" and ")
+                ))
+            })?;
+            // On the machine's clock a polling program is never idle. And a runtime that sleeps briefly before it starts a
+            // handler, as Go's does, looks idle too early: with one client for each node that is a timeout.
+            let is_steady =
+                declared.schedule.steady_for.is_some() && program.dialect.is_maelstrom_workload();
+            if (self.prober.is_busy_polling || is_steady)
+                && requested.is_none()
+                && draft.clock_refused.is_none()
+            {
+                shape.time = Time::Virtual;
+            }
+        }
+        shape.period = declared.period.map_or(shape.period, |period| period.0);
+        shape.recovery = declared.recovery.map_or(shape.recovery, |time| time.0);
+        let evidence = match &draft.clock_refused {
+            Some(why) => format!("unknown, since the clock cannot be virtualized: {why}"),
+            None if shape.has_leader() => "measured from heartbeats and failovers".to_owned(),
+            None if shape.period.is_some() => {
+                "measured from the messages that timers sent".to_owned()
+            }
+            None => "no timer sent a message".to_owned(),
+        };
+        Ok((is_virtual || requested.is_none()).then_some(evidence))
+    }
+
+    /// Chooses the size of runs.
+    #[expect(clippy::unnecessary_wraps, reason = "the signature of a probe")]
+    fn size(&mut self, draft: &mut Draft) -> Result<Option<String>, SettingsError> {
+        if draft.declared.has_size() || draft.is_restless {
+            return Ok(None);
+        }
+        if self
+            .same_leader(draft)
+            .is_none_or(|earlier| earlier.groups > 1)
+        {
+            size_runs(
+                &ProgramUnderTest::new(draft.program.clone()),
+                &mut draft.shape,
+            );
+        }
+        Ok(Some("in proportion to the program's start time".to_owned()))
+    }
+
+    /// Runs the experiments that the rules ask for.
+    fn experiments(
+        &mut self,
+        subject: &ProgramUnderTest,
+        options: &Options,
+        shape: &Shape,
+    ) -> BTreeMap<Experiment, Result<bool, Inconclusive>> {
+        let is_affordable = self.depth >= Depth::Check
+            && subject.real_time_because().is_none()
+            && shape.time != Time::Real
+            && shape.workload() != WorkloadName::Calls;
+        let mut results = self.storage.clone();
+        // Only dialects that share a leader's log are known to be equally durable.
+        results.retain(|experiment, _| *experiment != Experiment::Kill || shape.has_leader());
+        let experiment = &mut |experiment| {
+            if is_affordable || experiment == Experiment::Kill && !options.has_namespaces() {
+                results
+                    .entry(experiment)
+                    .or_insert_with(|| experiment.run(subject, shape));
+            }
+            results.get(&experiment) == Some(&Ok(true))
+        };
+        Case {
+            options,
+            dialect: subject.dialect(),
+            shape,
+            experiment,
+        }
+        .infer(self.depth);
+        self.storage.extend(
+            results
+                .iter()
+                .filter(|(experiment, _)| experiment.is_about_storage()),
+        );
+        results
+    }
+}
+
+impl Draft {
+    /// The declared options with all capabilities.
+    fn options(&self) -> Options {
+        let shape = &self.shape;
+        Options {
+            nodes: Some(shape.nodes),
+            node_names: Some(self.program.names.clone()),
+            time: Some(TimeMode(Some(shape.time))),
+            period: Some(Period(shape.period)),
+            recovery: Some(Period(shape.recovery)),
+            agrees_first: Some(shape.agrees_first),
+            ops: Some(shape.operations),
+            clients: Some(shape.clients),
+            keys: Some(shape.keys),
+            groups: Some(shape.groups),
+            leave_out: Some(shape.left_out),
+            ..self.declared.clone()
+        }
+    }
+}

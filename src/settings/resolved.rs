@@ -1,0 +1,139 @@
+//! The settings of a campaign, as a pure function of the facts.
+
+use sibcheck_campaign::{Assumptions, FaultLevel, WantedFaults, fault_levels, single_level};
+use sibcheck_checkers::{Claim, sorting::Order};
+use sibcheck_simulator::{
+    plans::{Guarantee, Shape},
+    simulation::FaultName,
+    workloads::Dialect,
+};
+
+use super::{
+    SettingsError,
+    bounds::program_bounds,
+    facts::Facts,
+    rules::{Case, Depth, Rule},
+};
+
+/// All that decides the plans of a campaign, apart from its seed and the subject's schedule.
+#[derive(Clone, Debug)]
+pub(crate) struct Settings {
+    pub(crate) shape: Shape,
+    /// The faults to inject.
+    pub(crate) faults: Vec<FaultName>,
+    /// Whether some plans of a search replace a disk.
+    pub(crate) replaces_disks: bool,
+    /// The reasons for the guarantees that were not declared.
+    pub(crate) inferred: Vec<&'static Rule>,
+    has_levels: bool,
+    bursts: bool,
+}
+
+impl Settings {
+    /// The settings for a built-in store, of which everything is known.
+    pub(crate) fn of_store(shape: Shape) -> Self {
+        Self {
+            faults: shape.faults.clone(),
+            replaces_disks: false,
+            inferred: Vec::new(),
+            has_levels: false,
+            bursts: shape.bursts,
+            shape,
+        }
+    }
+
+    /// The settings for a program.
+    pub(super) fn new(
+        facts: &Facts,
+        dialect: &Dialect,
+        depth: Depth,
+    ) -> Result<Self, SettingsError> {
+        let options = &facts.options;
+        let mut shape = program_bounds(options, Some(dialect))?;
+        let experiment = &mut |experiment| facts.experiments.get(&experiment) == Some(&Ok(true));
+        let inferred = Case {
+            options,
+            dialect,
+            shape: &shape,
+            experiment,
+        }
+        .infer(depth);
+        let wanted = options.faults.as_ref().or(options.survives.as_ref());
+        let mut faults = wanted.unwrap_or(&WantedFaults::Usual).of(&shape.faults);
+        let mut replaces_disks = options.replace_disks == Some(true) && shape.nodes > 1;
+        for rule in &inferred {
+            match rule.guarantee {
+                Guarantee::Quorum => shape.claim = Claim::Quorum,
+                Guarantee::ReplacedDisks => replaces_disks = true,
+                Guarantee::Survives(fault) => faults.push(fault),
+            }
+        }
+        faults.order();
+        shape.faults.extend(&faults);
+        shape.faults.order();
+        shape.faults.dedup();
+        Ok(Self {
+            shape,
+            faults,
+            replaces_disks,
+            inferred,
+            // A search mixes the faults by itself.
+            has_levels: !options.no_ladder && depth < Depth::Fuzz,
+            bursts: options.bursts,
+        })
+    }
+
+    /// The fault levels, without any runs.
+    pub(crate) fn levels(&self) -> Vec<FaultLevel> {
+        if self.has_levels {
+            fault_levels(
+                &WantedFaults::Named(self.faults.clone()),
+                &self.faults,
+                self.bursts,
+            )
+        } else {
+            single_level(self.faults.clone(), self.bursts)
+        }
+    }
+
+    /// The guarantees that a verdict must not rest on.
+    pub(crate) fn guesses(&self) -> Vec<Guarantee> {
+        self.inferred
+            .iter()
+            .filter(|rule| rule.is_guess)
+            .map(|rule| rule.guarantee)
+            .collect()
+    }
+
+    /// The same settings without any guess.
+    pub(crate) fn certain(&self) -> Self {
+        self.without(&self.guesses())
+    }
+
+    /// The guesses, and the faults that remain without them.
+    pub(crate) fn assumptions(&self) -> Assumptions {
+        let (guarantees, certain) = (self.guesses(), self.certain());
+        let disks = [FaultName::DiskLoss, FaultName::OldDisk]
+            .into_iter()
+            .filter(|_| certain.replaces_disks);
+        Assumptions {
+            certain_faults: certain.faults.iter().copied().chain(disks).collect(),
+            guarantees,
+        }
+    }
+
+    /// The same settings without those of these guarantees that were guessed.
+    pub(crate) fn without(&self, refuted: &[Guarantee]) -> Self {
+        let mut rest = self.clone();
+        for rule in rest.inferred.extract_if(.., |rule| {
+            rule.is_guess && refuted.contains(&rule.guarantee)
+        }) {
+            match rule.guarantee {
+                Guarantee::Quorum => rest.shape.claim = rest.shape.usual_claim(),
+                Guarantee::ReplacedDisks => rest.replaces_disks = false,
+                Guarantee::Survives(fault) => rest.faults.retain(|other| *other != fault),
+            }
+        }
+        rest
+    }
+}

@@ -1,0 +1,245 @@
+//! The rules by which undeclared promises are inferred. The manual's table is generated from them.
+
+use sibcheck_programs::program_under_test::Experiment;
+use sibcheck_simulator::{
+    plans::{
+        Guarantee::{self, Quorum, ReplacedDisks, Survives},
+        Shape, Time,
+    },
+    simulation::FaultName::{
+        ClientLoss, Clock, Crash, Duplicate, Leave, Loss, Pause, PowerLoss, Stop,
+    },
+    workloads::{
+        Dialect,
+        WorkloadName::{self, Registers, Siblings},
+    },
+};
+
+use super::{bounds::can_occur, options::Options};
+
+/// How much is inferred.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Depth {
+    /// Nothing.
+    Declared,
+    /// What does not distort a measurement of costs.
+    Measure,
+    /// What a short check has time for.
+    Check,
+    /// Everything.
+    Fuzz,
+    /// Everything, including whether a store that defaults to one node is replicated.
+    Init,
+}
+
+/// A reason to demand a guarantee that was not declared.
+#[derive(Debug)]
+pub(crate) struct Rule {
+    pub(crate) guarantee: Guarantee,
+    /// Whether correct stores often show the evidence without giving the guarantee. A failure that needs it is then
+    /// conditional.
+    pub(crate) is_guess: bool,
+    pub(crate) evidence: &'static str,
+    depth: Depth,
+    applies: fn(&mut Case<'_>) -> bool,
+}
+
+/// For each guarantee, the first rule that applies counts.
+#[rustfmt::skip]
+const RULES: &[Rule] = &[
+    Rule {
+        guarantee: Survives(Crash), is_guess: false, depth: Depth::Measure,
+        evidence: "a write survived a kill of all nodes right after its acknowledgement",
+        applies: |case| case.is_durable(),
+    },
+    Rule {
+        guarantee: Survives(Crash), is_guess: true, depth: Depth::Check,
+        evidence: "a write survived a clean restart of all nodes",
+        applies: |case| case.is_persistent(),
+    },
+    Rule {
+        guarantee: Survives(Crash), is_guess: true, depth: Depth::Fuzz,
+        evidence: "nodes with a leader sync files",
+        applies: |case| case.shape.has_leader() && case.is(Registers) && case.passes(Experiment::SyncsFiles),
+    },
+    Rule {
+        guarantee: Survives(Stop), is_guess: false, depth: Depth::Check,
+        evidence: "a write survived a clean restart right after its acknowledgement, but no kill",
+        applies: |case| !case.is_durable() && case.is_persistent() && case.passes(Experiment::Restart),
+    },
+    Rule {
+        guarantee: Survives(PowerLoss), is_guess: false, depth: Depth::Fuzz,
+        evidence: "a write survived a power loss of all nodes right after its acknowledgement",
+        applies: |case| case.is_durable() && case.passes(Experiment::PowerLoss),
+    },
+    Rule {
+        guarantee: Survives(PowerLoss), is_guess: true, depth: Depth::Fuzz,
+        evidence: "nodes with a leader persist their state, which consensus needs synced",
+        applies: |case| case.shape.has_leader() && case.is_persistent(),
+    },
+    Rule {
+        guarantee: Survives(PowerLoss), is_guess: true, depth: Depth::Fuzz,
+        evidence: "a write survived a power loss long after its acknowledgement",
+        applies: |case| case.is_persistent() && case.passes(Experiment::LatePowerLoss),
+    },
+    Rule {
+        guarantee: Survives(ClientLoss), is_guess: false, depth: Depth::Measure,
+        evidence: "nodes deduplicate retried writes",
+        applies: |case| case.dialect.retries_writes(),
+    },
+    Rule {
+        guarantee: Survives(Duplicate), is_guess: false, depth: Depth::Measure,
+        evidence: "nodes deduplicate retried writes",
+        applies: |case| case.dialect.retries_writes(),
+    },
+    Rule {
+        guarantee: Survives(Clock), is_guess: false, depth: Depth::Check,
+        evidence: "a node of a store of siblings read its clock during a write",
+        applies: |case| case.is(Siblings) && case.passes(Experiment::ReadsClock),
+    },
+    Rule {
+        guarantee: Survives(Leave), is_guess: false, depth: Depth::Check,
+        evidence: "a node accepted the request to join",
+        applies: |case| case.passes(Experiment::Join),
+    },
+    Rule {
+        guarantee: Survives(Duplicate), is_guess: false, depth: Depth::Fuzz,
+        evidence: "any network but Maelstrom's has it",
+        applies: |case| !case.dialect.is_maelstrom_workload(),
+    },
+    Rule {
+        guarantee: Survives(Loss), is_guess: false, depth: Depth::Fuzz,
+        evidence: "any network but Maelstrom's has it",
+        applies: |case| !case.dialect.is_maelstrom_workload(),
+    },
+    Rule {
+        guarantee: Survives(Pause), is_guess: false, depth: Depth::Fuzz,
+        evidence: "any process can be paused",
+        applies: |_| true,
+    },
+    Rule {
+        guarantee: ReplacedDisks, is_guess: true, depth: Depth::Fuzz,
+        evidence: "nodes of a persistent store of siblings can join",
+        applies: |case| case.is(Siblings) && case.is_persistent() && case.passes(Experiment::Join),
+    },
+    Rule {
+        guarantee: ReplacedDisks, is_guess: true, depth: Depth::Fuzz,
+        evidence: "nodes with a leader can join, and a write survived the loss of each disk in turn",
+        applies: |case| case.shape.has_leader() && case.shape.nodes > 2 && case.is_persistent()
+            && case.passes(Experiment::Join) && case.passes(Experiment::DiskLosses),
+    },
+    Rule {
+        guarantee: Quorum, is_guess: true, depth: Depth::Check,
+        evidence: "it held without faults and in a partition",
+        applies: |case| case.passes(Experiment::Quorum) && case.passes(Experiment::QuorumInPartition),
+    },
+    Rule {
+        guarantee: Quorum, is_guess: true, depth: Depth::Fuzz,
+        evidence: "it held without faults, though not in a partition",
+        applies: |case| case.passes(Experiment::Quorum),
+    },
+];
+
+/// A program in one dialect, to which the rules are applied.
+pub(super) struct Case<'a> {
+    pub(super) options: &'a Options,
+    pub(super) dialect: &'a Dialect,
+    pub(super) shape: &'a Shape,
+    /// Returns whether the program passes an experiment. It is asked only for those that a rule depends on.
+    pub(super) experiment: &'a mut dyn FnMut(Experiment) -> bool,
+}
+
+impl Case<'_> {
+    /// The rules that apply.
+    pub(super) fn infer(mut self, depth: Depth) -> Vec<&'static Rule> {
+        let mut inferred: Vec<&Rule> = Vec::new();
+        for rule in RULES.iter().filter(|rule| rule.depth <= depth) {
+            let is_new = inferred
+                .iter()
+                .all(|earlier| earlier.guarantee != rule.guarantee);
+            if is_new && self.is_open(rule.guarantee) && (rule.applies)(&mut self) {
+                inferred.push(rule);
+            }
+        }
+        inferred
+    }
+
+    /// Whether a guarantee can be tested, and the options neither declare nor disclaim it.
+    fn is_open(&self, guarantee: Guarantee) -> bool {
+        let Self { options, shape, .. } = *self;
+        let has_open_faults =
+            options.faults.is_none() && options.survives.is_none() && !options.no_ladder;
+        let is_virtual = shape.time == Time::Virtual;
+        match guarantee {
+            Survives(fault) => {
+                has_open_faults
+                    && can_occur(fault, options, shape)
+                    && (is_virtual || fault.in_virtual_time().is_none())
+            }
+            // Stronger claims may rely on a node's own disk.
+            ReplacedDisks => {
+                has_open_faults
+                    && is_virtual
+                    && can_occur(Leave, options, shape)
+                    && options.replace_disks.is_none()
+                    && options.claim.is_none()
+                    && !shape.replica_monotonic
+            }
+            Quorum => {
+                self.is(Siblings)
+                    && shape.nodes > 1
+                    && options.claim.is_none()
+                    && !shape.faults.iter().any(|fault| fault.loses_disks())
+            }
+        }
+    }
+
+    fn is(&self, workload: WorkloadName) -> bool {
+        self.shape.workload() == workload
+    }
+
+    fn passes(&mut self, experiment: Experiment) -> bool {
+        (self.experiment)(experiment)
+    }
+
+    fn is_durable(&mut self) -> bool {
+        (self.shape.has_leader() || self.passes(Experiment::LateRestart))
+            && self.passes(Experiment::Kill)
+    }
+
+    fn is_persistent(&mut self) -> bool {
+        self.is_durable() || self.passes(Experiment::LateRestart)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_has_the_table_of_rules() {
+        let row = |rule: &Rule| {
+            let by = if rule.depth < Depth::Fuzz {
+                "both"
+            } else {
+                "`fuzz`"
+            };
+            let failure = if rule.is_guess {
+                "conditional"
+            } else {
+                "violation"
+            };
+            format!(
+                "| {} | {} | {by} | {failure} |\n",
+                rule.guarantee, rule.evidence
+            )
+        };
+        let table = format!("--- |\n{}\n", RULES.iter().map(row).collect::<String>());
+        let manual =
+            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/guide/fuzz.md"));
+        assert!(
+            manual.unwrap().contains(&table),
+            "docs/guide/fuzz.md should have:\n{table}"
+        );
+    }
+}

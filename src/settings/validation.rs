@@ -1,0 +1,203 @@
+//! Refuses options that contradict each other or their subject.
+
+use sibcheck_campaign::WantedFaults;
+use sibcheck_checkers::{Claim, outside::Outside, transactions::Level};
+use sibcheck_process::Namespaces;
+use sibcheck_simulator::{
+    plans::{Shape, Time},
+    simulation::FaultName,
+    with_words,
+    workloads::{AnySchema, Dialect, Schema as _, WorkloadName, siblings::Contexts},
+};
+use sibcheck_stores::StoreName;
+
+use super::{SettingsError, claimed::Claimed, options::Options, refuse};
+
+/// Whether a dialect can tell a node to leave its cluster.
+pub(super) fn has_membership(dialect: &Dialect) -> bool {
+    with_words!(dialect.words(), W, schema => schema.members().is_some())
+}
+
+/// Whether unusual keys and values are sent in a dialect.
+pub(super) fn has_free_values(dialect: &Dialect) -> bool {
+    with_words!(dialect.words(), W, schema => schema.sends_anything())
+}
+
+/// Checks the options against the bounds that follow from them.
+pub(super) fn validate(options: &Options, shape: &Shape) -> Result<(), SettingsError> {
+    let Shape {
+        groups,
+        clients,
+        keys,
+        ..
+    } = *shape;
+    refuse!(
+        groups > clients.min(keys),
+        "--groups {groups}: each group needs a client and a key, and there are {clients} clients and {keys} keys; add \
+         --clients and --keys"
+    );
+    refuse!(
+        options.schedule.steady_for.is_some() && options.faults == Some(WantedFaults::All),
+        "--steady-for has no faults but partition and reorder; leave all out of --faults"
+    );
+    for fault in options.named_faults() {
+        validate_fault(*fault, options, shape)?;
+    }
+    if options.has_namespaces() {
+        validate_namespaces(options, shape)?;
+    }
+    match (shape.store, &shape.program) {
+        (Some(store), None) => validate_store(store, options, shape),
+        (None, Some(dialect)) => validate_dialect(dialect, options, shape),
+        _ => Ok(()),
+    }
+}
+
+fn validate_fault(fault: FaultName, options: &Options, shape: &Shape) -> Result<(), SettingsError> {
+    let name = fault.name();
+    refuse!(
+        fault.needs_peers() && shape.nodes < 2,
+        "--faults {name} needs at least two nodes, and there is one; add --nodes 3 or drop it"
+    );
+    refuse!(
+        options.schedule.steady_for.is_some() && !fault.is_harmless(),
+        "--steady-for has no faults but partition and reorder; leave {name} out of --faults"
+    );
+    refuse!(
+        !options.network().supports(fault),
+        "--network namespaces cannot inject the fault {name}; it has partition, pause, stop, crash, disk-loss, old-disk, \
+         leave and client-loss"
+    );
+    let Some(store) = shape.store else {
+        return Ok(());
+    };
+    refuse!(
+        fault == FaultName::ServiceLoss,
+        "--faults {name} is for programs (--bin): a reference store asks no services; drop it"
+    );
+    refuse!(
+        fault.is_of_programs(),
+        "--faults {name} is for programs (--bin): a reference store loses what it has not synced in every crash; name crash \
+         instead"
+    );
+    refuse!(
+        fault == FaultName::Leave && !store.members_change(),
+        "--faults leave needs a store whose nodes can leave and join; drop it"
+    );
+    refuse!(
+        fault == FaultName::OldDisk && !store.notices_old_disks(),
+        "--faults old-disk: a node of this store cannot notice an old copy of its disk, which lacks votes and entries on \
+         which others rely; name disk-loss instead"
+    );
+    refuse!(
+        fault.loses_disks() && store.spare_disks(shape.nodes) == 0,
+        "--faults {name} needs a store that answers only what is on two disks, such as raft on three nodes or \
+         dynamo:3-2-2-blocking; use that one, or drop {name}"
+    );
+    Ok(())
+}
+
+fn validate_namespaces(options: &Options, shape: &Shape) -> Result<(), SettingsError> {
+    for (flag, is_given) in [
+        (
+            "--time",
+            options.time().is_some_and(|time| time != Time::Real),
+        ),
+        ("--period", shape.period.is_some()),
+        ("--latency", shape.conditions.latency.is_some()),
+        ("--bursts", options.bursts),
+        ("--steady-for", options.schedule.steady_for.is_some()),
+        ("--replace-disks", options.replace_disks == Some(true)),
+    ] {
+        refuse!(
+            is_given,
+            "--network namespaces has real time and real latencies; leave {flag} out"
+        );
+    }
+    let max = Namespaces::MAX_NODES;
+    refuse!(
+        shape.nodes > max,
+        "--network namespaces has room for {max} nodes; lower --nodes"
+    );
+    Ok(())
+}
+
+fn list(claims: &[Claim]) -> String {
+    let names: Vec<_> = claims.iter().map(|claim| claim.name()).collect();
+    names.join(", ")
+}
+
+fn validate_store(store: StoreName, options: &Options, shape: &Shape) -> Result<(), SettingsError> {
+    let mut claims = shape.claims();
+    // No client of a store in this process says how old a response may be.
+    claims.retain(|claim| *claim != Claim::BoundedStaleness);
+    let monotonic = shape.replica_monotonic && shape.workload() != WorkloadName::Siblings;
+    refuse!(
+        monotonic || !claims.contains(&shape.claim),
+        "the store {store} is a {} and is judged by {}: correct --claim{}",
+        shape.workload().object(),
+        list(&claims),
+        if monotonic {
+            ", and leave out --replica-monotonic"
+        } else {
+            ""
+        }
+    );
+    let is_its_own = |level| store.takes_transactions() && level == Level::STRICT_SERIALIZABLE;
+    refuse!(
+        matches!(options.claim, Some(Claimed::Level(level)) if !is_its_own(level))
+            || options.max_txn_length.is_some(),
+        "the store {store} takes no other isolation level and no --max-txn-length; raft:2pc and those named txn:… do"
+    );
+    Ok(())
+}
+
+fn validate_dialect(
+    dialect: &Dialect,
+    options: &Options,
+    shape: &Shape,
+) -> Result<(), SettingsError> {
+    let (name, object, claim) = (Outside(dialect), dialect.workload().object(), shape.claim);
+    refuse!(
+        options.named_faults().contains(&FaultName::Leave) && !has_membership(dialect),
+        "--faults leave: the dialect {name} does not say how a node is told to leave; describe it under [members] in a file \
+         (docs/reference/dialect-files.md), or drop it"
+    );
+    refuse!(
+        options.claim.is_some() && !shape.claims().contains(&claim),
+        "--claim {claim} makes no sense of a {object}, which the dialect {name} speaks of: it is judged by {}; leave --claim out",
+        list(&shape.claims())
+    );
+    refuse!(
+        shape.replica_monotonic && dialect.workload() == WorkloadName::Registers,
+        "--replica-monotonic speaks of siblings, and the dialect {name} of a {object}: leave it out"
+    );
+    refuse!(
+        shape.conditions.big_values.is_some() && !has_free_values(dialect),
+        "--big-values: writes in the dialect {name} hold no texts; leave it out"
+    );
+    if shape.conditions.mixes_contexts {
+        refuse!(
+            !matches!(dialect.words(), AnySchema::Siblings(schema) if schema.contexts() == Contexts::Carried),
+            "--mix-contexts: clients of the dialect {name} pass no contexts back; leave it out"
+        );
+        refuse!(
+            shape.keys < 2,
+            "--mix-contexts needs several keys: use --keys 2 or more"
+        );
+    }
+    Ok(())
+}
+
+/// If the node names are listed one by one, there must be one for each node.
+pub(super) fn validate_names(options: &Options, nodes: u32) -> Result<(), SettingsError> {
+    if let Some(names) = &options.node_names
+        && let Some(count) = names.count()
+    {
+        refuse!(
+            count != nodes as usize,
+            "--node-names lists {count} names for {nodes} nodes; add --nodes {count}"
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,82 @@
+//! Why a check from a Rust test did not pass.
+
+use std::fmt;
+
+use sibcheck_checkers::Outcome;
+
+/// The kind of a [`Problem`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ProblemKind {
+    /// The claim was violated.
+    Violation,
+    /// A node of a program died, broke the protocol or never responded, and nothing was violated until then.
+    NodeFailure,
+    /// The check could not be made, or too little was exercised to say that the claim holds.
+    Inconclusive,
+}
+
+/// Why a check did not hold. Its text is meant for people; [`fmt::Debug`] gives the same, so that `unwrap()` shows it.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Problem {
+    /// Violated, or unknown if too little was exercised to say that the claim holds. A failed node counts as violated
+    /// here; [`Problem::kind`] tells the two apart.
+    pub outcome: Outcome,
+    pub(super) kind: ProblemKind,
+    pub(super) text: String,
+    pub(super) seed: Option<u64>,
+    pub(super) plan: Option<String>,
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.write_str(&self.text)
+    }
+}
+
+impl fmt::Debug for Problem {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "\n{self}")
+    }
+}
+
+impl std::error::Error for Problem {}
+
+impl Problem {
+    pub(super) fn new(outcome: Outcome, text: String) -> Self {
+        let kind = if outcome == Outcome::Violated {
+            ProblemKind::Violation
+        } else {
+            ProblemKind::Inconclusive
+        };
+        Self {
+            outcome,
+            kind,
+            text,
+            seed: None,
+            plan: None,
+        }
+    }
+
+    pub(super) fn unknown(why: impl fmt::Display) -> Self {
+        Self::new(
+            Outcome::Unknown,
+            format!("sibcheck cannot say whether this holds: {why}"),
+        )
+    }
+
+    /// What went wrong.
+    pub const fn kind(&self) -> ProblemKind {
+        self.kind
+    }
+
+    /// The seed of the failing run, for [`Check::seed`](super::Check::seed).
+    pub fn seed(&self) -> Option<u64> {
+        self.seed
+    }
+
+    /// The shrunk plan of the failing run as JSON, for [`Check::replay`](super::Check::replay).
+    pub fn plan(&self) -> Option<&str> {
+        self.plan.as_deref()
+    }
+}

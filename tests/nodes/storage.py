@@ -1,0 +1,76 @@
+"""Registers on one node, with several degrees of durability: storage.py CLASS [FILE THAT LOGS STARTS]."""
+
+import json
+import os
+import signal
+import sys
+from pathlib import Path
+
+from event_loop import Node
+
+DATA = Path("data")
+
+
+class Memory(Node):
+    def __init__(self):
+        self.data = json.loads(DATA.read_text()) if DATA.exists() else {}
+
+    def save(self):
+        Path("new").write_text(json.dumps(self.data))
+        os.replace("new", DATA)
+
+    def store(self, key, value):
+        self.data[key] = value
+
+    def on_read(self, request):
+        key = json.dumps(request.get("key"))
+        self.reply(request, **({"value": self.data[key]} if key in self.data else {"code": 20}))
+
+    def on_write(self, request):
+        self.store(json.dumps(request["key"]), request["value"])
+        self.reply(request)
+
+
+class KeepsFirstValue(Memory):
+    def store(self, key, value):
+        self.data.setdefault(key, value)
+
+
+class SavesOnStop(Memory):
+    def __init__(self):
+        super().__init__()
+        signal.signal(signal.SIGTERM, self.stop)
+
+    def stop(self, *_):
+        self.save()
+        os._exit(0)
+
+
+class NeedsCleanStop(SavesOnStop):
+    def __init__(self):
+        Path("lock").touch(exist_ok=False)
+        super().__init__()
+
+    def save(self):
+        super().save()
+        os.remove("lock")
+
+
+class SavesOnlyNewKeys(Memory):
+    def store(self, key, value):
+        is_new = key not in self.data
+        super().store(key, value)
+        if is_new:
+            self.save()
+
+
+class CannotRestart(Memory):
+    def __init__(self):
+        Path("lock").touch(exist_ok=False)
+        super().__init__()
+
+
+for log in sys.argv[2:]:
+    with open(log, "a") as file:
+        print("start", file=file)
+globals()[sys.argv[1]]().run()

@@ -1,0 +1,129 @@
+//! A failure that needs an undeclared promise is shown, but is no accusation.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::fs;
+
+use serde_json::Value as Json;
+
+use crate::support::{empty_folder, have, run_line, storage_project};
+
+fn on_storage(command: &str, class: &str) -> String {
+    format!(
+        "{command} --bin 'python3 storage.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas --ops 40 --seed 1 --runs 8 --shrink-for 1s"
+    )
+}
+
+fn on_served(store: &str) -> String {
+    format!(
+        "fuzz --bin '{} node --store {store}' --nodes 5 --seed 1 --ops 100 --shrink-for 0s",
+        env!("CARGO_BIN_EXE_sibcheck")
+    )
+}
+
+#[test]
+fn the_printed_lines_declare_and_disclaim_a_kill() {
+    if !have("python3") {
+        return;
+    }
+    for (class, declared) in [("SavesOnStop", 1), ("NeedsCleanStop", 4)] {
+        let folder = storage_project(&format!("conditional-{class}"));
+        let check = on_storage("check", class);
+        let said = run_line(&folder, &format!("{check} --format json"));
+        let report: Json = serde_json::from_str(&said.expect(3, &[]).stdout).unwrap();
+        let [found, rest] = [0, 1].map(|at| &report["stores"][at]);
+        assert_eq!([&found["outcome"], &rest["outcome"]], ["unknown", "valid"]);
+        assert!(found["violation"].is_null() && found["failure"].is_null());
+        let found = &found["conditional"];
+        let repeat = found["command"]
+            .as_str()
+            .unwrap()
+            .replacen("sibcheck ", "", 1)
+            + " --shrink-for 0s";
+        for line in [
+            on_storage("fuzz", class),
+            repeat.clone(),
+            format!("{repeat} --format junit"),
+            format!("{repeat} --format markdown"),
+        ] {
+            let said = run_line(&folder, &line);
+            said.expect(3, &["needs the fault crash", "to declare", "to disclaim"]);
+            for accusation in ["program: VIOLATED", "FAILED", "<failure", "| VIOLATED"] {
+                assert!(!format!("{said:?}").contains(accusation), "{said:?}");
+            }
+        }
+        let replay = format!(
+            "replay --bin 'python3 storage.py {class}' {}/plan.json",
+            found["saved_in"].as_str().unwrap()
+        );
+        for (choice, checked, replayed) in [("disclaim", 0, 3), ("declare", declared, declared)] {
+            fs::write(
+                folder.join("sibcheck.toml"),
+                found["conditions"][0][choice]["line"].as_str().unwrap(),
+            )
+            .unwrap();
+            run_line(&folder, &check).expect(checked, &[]);
+            run_line(&folder, &replay).expect(replayed, &[]);
+        }
+    }
+}
+
+#[test]
+fn init_declares_no_guess_and_shards_merge_as_unknown() {
+    if !have("python3") {
+        return;
+    }
+    let folder = storage_project("conditional-init");
+    for part in [1, 2] {
+        run_line(
+            &folder,
+            &format!(
+                "{} --shard {part}/2 --format json --output {part}.json",
+                on_storage("check", "SavesOnStop")
+            ),
+        );
+    }
+    run_line(&folder, "merge 1.json 2.json").expect(3, &["the fault crash"]);
+    run_line(
+        &folder,
+        "init --bin 'python3 storage.py SavesOnStop' --ops 40",
+    )
+    .expect(
+        0,
+        &["TODO: add \"crash\"", "faults = [\"pause\", \"stop\"]"],
+    );
+    run_line(&folder, "check --seed 1 --runs 8").expect(0, &[]);
+}
+
+#[test]
+fn an_observed_promise_is_demanded_even_with_runs_and_a_failed_probe_is_unknown() {
+    if !have("python3") {
+        return;
+    }
+    let folder = storage_project("conditional-observed");
+    run_line(&folder, &on_storage("check", "SavesOnlyNewKeys")).expect(1, &["survived a kill"]);
+    run_line(&folder, &on_storage("check", "CannotRestart")).expect(0, &["persistence is unknown"]);
+}
+
+#[test]
+fn sloppy_quorums_violate_only_a_declared_claim() {
+    let folder = empty_folder("conditional-sloppy");
+    let fuzz = on_served("dynamo:3-2-2-sloppy") + " --dialect dvv --faults partition --runs 16";
+    run_line(&folder, &fuzz).expect(
+        3,
+        &[
+            "UNKNOWN",
+            "claim = \"quorum\"",
+            "claim = \"eventual\"",
+            " 1. at ",
+        ],
+    );
+    run_line(&folder, &format!("{fuzz} --claim quorum --first")).expect(1, &[]);
+}
+
+#[test]
+fn a_guess_does_not_hide_a_violation() {
+    let fuzz = on_served("faulty:repair-overwrites") + " --dialect dvv --runs 16 --first";
+    run_line(&empty_folder("conditional-hidden"), &fuzz).expect(1, &["VIOLATED (claim eventual"]);
+}
