@@ -19,7 +19,7 @@ use std::{
 
 use serde_json::Value as Json;
 use sibcheck_base::files;
-use sibcheck_campaign::{Observed, RunError, Subject};
+use sibcheck_campaign::{Assumptions, Observed, RunError, Subject};
 use sibcheck_checkers::{
     Anomaly, AnyJudged, Claim, History, Invariant, Object, Outcome,
     format::{AnyHistory, FormatError, read_recorded},
@@ -322,7 +322,7 @@ impl Saved {
             })?;
             let subject = ProgramUnderTest::for_replay(program, file)
                 .map_err(|error| self.malformed(&error))?;
-            subject.run(&file.plan, Purpose::Search)
+            Assumptions::replay(&subject, file, Purpose::Search)
         } else {
             let store = file
                 .store

@@ -1,6 +1,7 @@
 //! What the result of a check rests on, besides its runs.
 
 use serde::{Deserialize, Serialize};
+use sibcheck_simulator::simulation::FaultName;
 
 /// The declarations, unknowns and assumptions behind a result.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -9,6 +10,8 @@ pub struct Basis {
     pub profile: Option<String>,
     /// What probes left unknown or the runs left out, a sentence each.
     pub warnings: Vec<String>,
+    /// The faults that nobody requested. If one had no effect, that is only a warning.
+    pub inferred_faults: Vec<FaultName>,
     /// The undeclared promises that the finding needs. With any, the finding is conditional and the result unknown.
     pub conditions: Vec<Condition>,
 }

@@ -27,6 +27,14 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
         caveats.push("replication was not tested on a single node: add --nodes 3".to_owned());
     }
     let coverage = checked.coverage();
+    if checked.outcome() == Outcome::Valid {
+        caveats.extend(
+            coverage
+                .gaps()
+                .iter()
+                .map(|gap| format!("not tested: {gap}")),
+        );
+    }
     if coverage.has_no_peer_traffic()
         && !coverage.needs_no_messages()
         && checked.outcome() == Outcome::Valid

@@ -201,9 +201,16 @@ impl Checked {
         }
     }
 
+    /// What was requested but not exercised.
+    fn gaps(&self) -> Vec<Gap> {
+        let mut gaps = self.coverage().gaps();
+        gaps.retain(|gap| !matches!(gap, Gap::Faults(_, faults) if faults.iter().all(|fault| self.basis.inferred_faults.contains(fault))));
+        gaps
+    }
+
     /// What was requested but not exercised, one sentence each.
     pub fn untested(&self) -> Vec<String> {
-        self.coverage().gaps().iter().map(Gap::to_string).collect()
+        self.gaps().iter().map(Gap::to_string).collect()
     }
 
     /// Advice on how to exercise what is still untested.
@@ -211,7 +218,7 @@ impl Checked {
         let more = self.shape.operations.saturating_mul(20).max(2_000);
         let program = self.program.as_ref();
         let time = program.map(|program| program.time);
-        let gaps = self.coverage().gaps();
+        let gaps = self.gaps();
         let first = gaps.first()?;
         if let Some(error) = program.and_then(|program| program.first_error.as_ref())
             && matches!(first, Gap::Writes | Gap::Reads)

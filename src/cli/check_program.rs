@@ -8,7 +8,10 @@ use sibcheck_programs::{
     program_under_test::{Logging, ProgramCampaign},
 };
 use sibcheck_reports::{Checked, Oddity, ProgramFigures, Report};
-use sibcheck_simulator::plans::{Guarantee, Shape};
+use sibcheck_simulator::{
+    plans::{Guarantee, Shape},
+    simulation::FaultName,
+};
 
 use super::{
     Failure, bin,
@@ -110,6 +113,7 @@ fn check_dialect(
         "fault levels",
         prepared.settings.levels().iter().map(|level| level.name),
     )?;
+    let mut runs = Vec::new();
     loop {
         let settings = prepared.settings.without(refuted);
         let mut campaign = ProgramCampaign::new(
@@ -154,11 +158,11 @@ fn check_dialect(
             return Ok((repeat, budget.runs.clone()));
         }
         report.checked.push(checked);
+        if runs.is_empty() {
+            runs.extend(campaign.rungs.iter().map(|level| level.planned));
+        }
         if result.refuted.is_empty() || is_interrupted {
-            return Ok((
-                repeat,
-                campaign.rungs.iter().map(|level| level.planned).collect(),
-            ));
+            return Ok((repeat, runs));
         }
         refuted.extend(result.refuted);
     }
@@ -260,6 +264,16 @@ pub(super) fn add_figures<'c>(
     };
     let tolerated = subject.tolerated().into_iter();
     (checked.basis.profile, checked.basis.warnings) = (program.flags.clone(), facts.unknowns());
+    let own = program.profile.by_dialect.get(subject.dialect().name());
+    let lacks_fault = matches!(own.and(declared.survives.as_ref()), Some(WantedFaults::Named(faults))
+        if faults.iter().any(|fault| *fault != FaultName::Leave && !prepared.settings.faults.contains(fault)));
+    if lacks_fault || declared.replace_disks == Some(true) && nodes == 1 {
+        checked
+            .basis
+            .warnings
+            .push("not all declared faults can occur in this cluster".to_owned());
+    }
+    checked.basis.inferred_faults = prepared.settings.inferred_faults();
     checked.program.insert(ProgramFigures {
         command_line: subject.command_line().to_owned(),
         names_flag: details.program.names.flag(),

@@ -18,9 +18,9 @@ use sibcheck_reports::{
     conform::{CaseResult, Conformed, Ran, Report},
 };
 use sibcheck_simulator::{
-    plans::{Kinds, Shape, demands},
+    plans::{Kinds, Shape, Step, demands},
     protocol::Case,
-    workloads::Dialect,
+    workloads::{Act, AnySchema, Dialect, Schema as _},
 };
 
 use crate::{
@@ -172,7 +172,16 @@ fn check_demands(
     shape: &Shape,
     report: &mut Report,
 ) -> Result<(), Failure> {
-    for demand in demands(subject.dialect(), shape) {
+    let mut demands = demands(subject.dialect(), shape);
+    if let (AnySchema::Registers(schema), true) =
+        (subject.dialect().words(), shape.left_out.has_cas())
+    {
+        let schema = schema.without_cas();
+        let is_cas =
+            |step: &Step| matches!(step.act, Act::Registers(act) if schema.lacks(act).is_some());
+        demands.retain(|demand| !demand.plan.clients.iter().flatten().any(is_cas));
+    }
+    for demand in demands {
         let observed = match subject.run(&demand.plan, Purpose::Repeat) {
             Ok(observed) => observed,
             Err(RunError::Machine(why)) => return Err(Failure::machine(why)),

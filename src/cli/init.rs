@@ -102,7 +102,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
         flag("profile", &path.to_string_lossy())
     };
     output::tell(&format!(
-        "\nwrote {file}; review its claim and faults, then run: sibcheck check{}",
+        "\nwrote {file}; review its claim, faults and TODOs, then run: sibcheck check{}",
         Outside(selection)
     ));
     Ok(Exit::Holds)

@@ -111,10 +111,7 @@ fn shrink(
         Err(RunError::Machine(why)) => return Some(Err(Failure::machine(why))),
         _ => return None,
     };
-    let needs = Assumptions {
-        guarantees: setup.assumes,
-        ..Assumptions::default()
-    };
+    let needs = Assumptions::of_saved(setup.assumes);
     let failure = FirstFailure {
         seed: plan.network.seed,
         command: String::new(),
@@ -184,7 +181,14 @@ impl Arguments {
         let sources: Vec<(PathBuf, &[Selected])> = match (&self.paths[..], &selected[..]) {
             ([], [Selected { has_file: true, .. }, ..]) => {
                 let kept = selected.chunks(1).map(|one| (one[0].plans(), one));
-                kept.filter(|(plans, _)| plans.exists()).collect()
+                let (kept, absent): (Vec<_>, Vec<_>) = kept.partition(|(plans, _)| plans.exists());
+                for (plans, _) in absent {
+                    output::tell(&format!(
+                        "no kept plans in {}",
+                        sibcheck_checkers::outside::path(&plans)
+                    ));
+                }
+                kept
             }
             ([], _) if Path::new(PLANS_FOLDER).exists() => vec![(PLANS_FOLDER.into(), &selected)],
             ([], _) => {

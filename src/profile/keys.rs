@@ -79,7 +79,7 @@ fn boolean(value: &DeValue<'_>) -> Result<bool, String> {
 
 /// Reads a string that is not blank.
 pub(super) fn text(value: &DeValue<'_>) -> Result<String, String> {
-    let text = value.as_str().ok_or("it is a string in quotes")?;
+    let text = value.as_str().ok_or("expected a string in quotes")?;
     (!text.trim().is_empty())
         .then(|| text.to_owned())
         .ok_or_else(|| "it is empty; give a value, or remove the key".to_owned())

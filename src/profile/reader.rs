@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use sibcheck_simulator::workloads::Dialect;
 use toml::{
     Spanned,
     de::{DeString, DeTable, DeValue},
@@ -212,15 +213,12 @@ impl Reader<'_> {
                 .dialects
                 .iter()
                 .any(|listed| listed.dialect.name() == name);
-            if !is_listed
-                && name
-                    .parse::<sibcheck_simulator::workloads::Dialect>()
-                    .is_err()
-            {
-                return Err(self.error(
-                    key.span().start,
-                    format!("there is no dialect {name:?}; use the name of one of the dialects"),
-                ));
+            let may_be_detected = profile.dialects.is_empty() && name.parse::<Dialect>().is_ok();
+            if !is_listed && !may_be_detected {
+                let what = format!(
+                    "there is no dialect {name:?} in dialects; add it there, or correct the name"
+                );
+                return Err(self.error(key.span().start, what));
             }
             self.options(
                 table,

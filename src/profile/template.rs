@@ -113,9 +113,9 @@ fn declarations(one: &Prepared, all: &[Prepared]) -> Options {
                     .iter()
                     .any(|other| other.settings.faults.contains(fault))
     };
-    options.survives = Some(WantedFaults::Named(
-        FaultName::ALL.into_iter().filter(survives).collect(),
-    ));
+    options.survives.get_or_insert_with(|| {
+        WantedFaults::Named(FaultName::ALL.into_iter().filter(survives).collect())
+    });
     options.claim = options
         .claim
         .or(match one.subject.dialect().transactions() {
@@ -152,7 +152,7 @@ fn heading(key: &str, prepared: &[Prepared]) -> Vec<String> {
                 .to_owned()
         }
         "claim" => "The claim: the default for this dialect and number of nodes.".to_owned(),
-        "faults" => "The faults that it survives. No others are injected.".to_owned(),
+        "faults" => "The faults that it must survive. No others are injected.".to_owned(),
         _ => return Vec::new(),
     }];
     let rules = prepared.iter().flat_map(|one| &one.settings.inferred);

@@ -170,6 +170,20 @@ impl Probes {
         };
         let promise =
             |named: &NamedDialect| Shape::of_program(named.dialect.clone(), Shape::NODES).claim;
+        // Flags may select among the declared dialects, but the file must fit each of them.
+        if self.dialects_fact == Fact::Declared && self.profile.only_dialect.is_none() {
+            let file = Profile {
+                overrides: Options::default(),
+                ..self.profile.clone()
+            };
+            for NamedDialect { dialect, .. } in &self.spoken {
+                program_bounds(&file.options(Some(dialect)), Some(dialect)).map_err(|error| {
+                    SettingsError::Usage(format!(
+                        "the profile does not fit its dialect {dialect}: {error}"
+                    ))
+                })?;
+            }
+        }
         let mut fitting = self.spoken.clone();
         fitting.retain(|named| bounds(named).is_ok());
         let Some(first) = fitting.first().map(promise) else {
@@ -236,9 +250,10 @@ impl Probes {
             subject.expect_real_time();
         }
         let mut options = draft.options();
+        let own = self.profile.by_dialect.get(dialect.name());
         options.replace_disks = self
             .replaces_disks
-            .then_some(false)
+            .then(|| own.is_some_and(|own| own.replace_disks == Some(true)))
             .or(options.replace_disks);
         let facts = Facts {
             experiments: self.experiments(&subject, &options, &draft.shape),

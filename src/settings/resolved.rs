@@ -96,6 +96,16 @@ impl Settings {
         }
     }
 
+    /// The faults that are neither declared nor defaults.
+    pub(crate) fn inferred_faults(&self) -> Vec<FaultName> {
+        let is_inferred = |fault: &FaultName| {
+            self.inferred
+                .iter()
+                .any(|rule| rule.guarantee.permits(*fault))
+        };
+        self.faults.iter().copied().filter(is_inferred).collect()
+    }
+
     /// The guarantees that a verdict must not rest on.
     pub(crate) fn guesses(&self) -> Vec<Guarantee> {
         self.inferred
@@ -131,7 +141,10 @@ impl Settings {
             match rule.guarantee {
                 Guarantee::Quorum => rest.shape.claim = rest.shape.usual_claim(),
                 Guarantee::ReplacedDisks => rest.replaces_disks = false,
-                Guarantee::Survives(fault) => rest.faults.retain(|other| *other != fault),
+                Guarantee::Survives(fault) => {
+                    rest.faults.retain(|other| *other != fault);
+                    rest.shape.faults.retain(|other| *other != fault);
+                }
             }
         }
         rest

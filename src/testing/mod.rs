@@ -56,8 +56,8 @@ use std::{
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignOn, Effort, FirstFailure, Gap, Observed, Purpose, Subject, reproduce_and_shrink,
-    single_level,
+    Assumptions, CampaignOn, Effort, FirstFailure, Gap, Observed, Purpose, Subject,
+    reproduce_and_shrink, single_level,
 };
 use sibcheck_checkers::{
     AnyJudged, Judged, Object, Promise,
@@ -226,13 +226,13 @@ impl Check {
         if self.isolation.is_some() {
             return Err(Problem::unknown(NO_TRANSACTIONS));
         }
-        if let Some(PlanFile { plan, .. }) = self.saved_plan()? {
-            if plan.program.is_some() || plan.workload() != shape.workload() {
+        if let Some(file) = self.saved_plan()? {
+            if file.plan.program.is_some() || file.plan.workload() != shape.workload() {
                 return Err(Problem::unknown(
                     "the plan to replay was made for another kind of node",
                 ));
             }
-            return self.run_saved(&subject, plan);
+            return self.run_saved(&subject, file);
         }
         // The built-in store survives these, but a user's nodes need not.
         shape
@@ -353,10 +353,15 @@ impl Check {
     }
 
     /// Runs a saved plan once.
-    fn run_saved<S: Subject>(&self, subject: &S, plan: Plan) -> Result<Tally, Problem> {
-        let observed = subject
-            .run(&plan, Purpose::Repeat)
-            .map_err(Problem::unknown)?;
+    fn run_saved<S: Subject>(&self, subject: &S, mut file: PlanFile) -> Result<Tally, Problem> {
+        let observed =
+            Assumptions::replay(subject, &mut file, Purpose::Repeat).map_err(Problem::unknown)?;
+        if let Some(guarantee) = file.setup.assumes.first() {
+            return Err(Problem::unknown(format_args!(
+                "the plan fails only under {guarantee}; to demand that, remove its setup.assumes"
+            )));
+        }
+        let plan = file.plan;
         if observed.is_finding() {
             return Err(self.problem(subject, plan.network.seed, plan, &observed));
         }

@@ -42,7 +42,7 @@ impl Check {
                 )));
             }
             let subject = ProgramUnderTest::for_replay(program, &file).map_err(Problem::unknown)?;
-            return self.run_saved(&subject, file.plan);
+            return self.run_saved(&subject, file);
         }
         let dialect = NamedDialect::from(dialect);
         let profile = Profile {

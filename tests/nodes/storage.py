@@ -37,13 +37,10 @@ class KeepsFirstValue(Memory):
 
 
 class SavesOnStop(Memory):
-    def __init__(self):
-        super().__init__()
-        signal.signal(signal.SIGTERM, self.stop)
-
-    def stop(self, *_):
+    def run(self):
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
+        super().run()
         self.save()
-        os._exit(0)
 
 
 class NeedsCleanStop(SavesOnStop):

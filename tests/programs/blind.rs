@@ -33,7 +33,6 @@ fn served_bugs_are_found_with_what_is_inferred() {
     let cases = [
         ("merge-equal-values", "VIOLATED"),
         ("reconcile-one-parent", "dominance"),
-        ("ack-before-durable", "inferred the fault crash"),
         ("wall-clock-dots", "inferred the fault clock"),
     ];
     of_each(&cases, |(bug, words)| {
@@ -96,9 +95,9 @@ fn two_phase_commit_is_searched_where_nodes_offer_it() {
 
 #[test]
 fn a_replaced_disk_reveals_reused_dots() {
-    let options = "--runs 60 --ops 100 --dialect dvv-full";
+    let options = "--runs 6 --ops 100 --dialect dvv-full";
     fuzz("disk-forgotten", &served("faulty:disk-forgotten"), options)
-        .expect(1, &["VIOLATED", "inferred the fault disk-loss"]);
+        .expect(3, &["needs the fault disk-loss", "replace-disks = true"]);
 }
 
 #[test]
@@ -132,9 +131,8 @@ fn a_plain_raft_gets_power_losses_but_keeps_its_disks_and_its_dialect() {
 
 #[test]
 fn a_lost_disk_reveals_a_second_vote() {
-    let options = "--runs 200 --ops 100 --dialect lin-kv+join";
-    fuzz("double-vote", &served("faulty:double-vote"), options)
-        .expect(1, &["VIOLATED", "inferred the fault disk-loss"]);
+    let options = "--runs 200 --ops 100 --dialect lin-kv+join --replace-disks";
+    fuzz("double-vote", &served("faulty:double-vote"), options).expect(1, &["VIOLATED"]);
 }
 
 #[test]

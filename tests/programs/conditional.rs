@@ -11,7 +11,7 @@ use crate::support::{empty_folder, have, run_line, storage_project};
 
 fn on_storage(command: &str, class: &str) -> String {
     format!(
-        "{command} --bin 'python3 storage.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas --ops 40 --seed 1 --runs 8 --shrink-for 1s"
+        "{command} --bin 'python3 storage.py {class}' --dialect lin-kv --nodes 1 --leave-out all,cas --ops 40 --seed 1 --runs 24 --shrink-for 1s"
     )
 }
 
@@ -48,7 +48,7 @@ fn the_printed_lines_declare_and_disclaim_a_kill() {
             format!("{repeat} --format markdown"),
         ] {
             let said = run_line(&folder, &line);
-            said.expect(3, &["needs the fault crash", "to declare", "to disclaim"]);
+            let said = said.expect(3, &["needs the fault crash", "to declare", "to disclaim"]);
             for accusation in ["program: VIOLATED", "FAILED", "<failure", "| VIOLATED"] {
                 assert!(!format!("{said:?}").contains(accusation), "{said:?}");
             }
@@ -57,6 +57,8 @@ fn the_printed_lines_declare_and_disclaim_a_kill() {
             "replay --bin 'python3 storage.py {class}' {}/plan.json",
             found["saved_in"].as_str().unwrap()
         );
+        let broken = replay.replace(&format!("storage.py {class}"), "storage.py NoSuchClass");
+        run_line(&folder, &broken).expect(4, &[]);
         for (choice, checked, replayed) in [("disclaim", 0, 3), ("declare", declared, declared)] {
             fs::write(
                 folder.join("sibcheck.toml"),
@@ -109,7 +111,7 @@ fn an_observed_promise_is_demanded_even_with_runs_and_a_failed_probe_is_unknown(
 #[test]
 fn sloppy_quorums_violate_only_a_declared_claim() {
     let folder = empty_folder("conditional-sloppy");
-    let fuzz = on_served("dynamo:3-2-2-sloppy") + " --dialect dvv --faults partition --runs 16";
+    let fuzz = on_served("dynamo:3-2-2-sloppy") + " --dialect dvv --faults partition --runs 8";
     run_line(&folder, &fuzz).expect(
         3,
         &[

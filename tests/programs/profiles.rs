@@ -30,7 +30,7 @@ fn a_full_profile_is_not_probed_and_gives_the_same_plans_with_any_jobs_or_shard(
             fs::write(folder.join("starts"), "").unwrap();
             let line = format!("{command} --seed 1 --runs 3");
             let said = run_line(&folder, &line);
-            said.expect(0, &[&format!("sibcheck {line} --verbose")]);
+            let said = said.expect(0, &[&format!("sibcheck {line} --verbose")]);
             assert!(said.stderr.contains("using the profile sibcheck.toml"));
             assert_eq!(read("starts").lines().count(), 3);
         }
@@ -79,7 +79,7 @@ fn a_kept_failure_fails_until_its_program_is_fixed() {
     )
     .expect(2, &["another plan"]);
     let before = run_line(&folder, "replay");
-    before.expect(1, &["at n0"]);
+    let before = before.expect(1, &["at n0"]);
 
     let kept = folder.join("sibcheck-plans/bad/stale.json");
     let mut plan: Json = serde_json::from_slice(&fs::read(&kept).unwrap()).unwrap();
@@ -155,6 +155,10 @@ fn errors_in_a_profile_have_a_place_and_a_remedy() {
         ),
         ("[dialect.vx]", "there is no dialect \"vx\""),
         ("[program.'../x']", "only letters"),
+        (
+            "dialects = ['dvv-full']\n[dialect.dvv]",
+            "no dialect \"dvv\" in dialects",
+        ),
         ("version = 2\nlater = 1", "newer sibcheck"),
         ("command = \"", "line 1, column"),
         ("", "no command"),
@@ -162,4 +166,10 @@ fn errors_in_a_profile_have_a_place_and_a_remedy() {
         fs::write(folder.join("sibcheck.toml"), text).unwrap();
         run_line(&folder, "check").expect(2, &["sibcheck.toml: ", message]);
     }
+    fs::write(
+        folder.join("sibcheck.toml"),
+        "command = 'false'\ndialects = ['vc', 'dvv']\ndialect.dvv.claim = 'serializable'",
+    )
+    .unwrap();
+    run_line(&folder, "check").expect(2, &["does not fit its dialect dvv"]);
 }

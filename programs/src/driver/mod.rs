@@ -55,7 +55,7 @@ use std::{
 };
 
 use compact_str::CompactString;
-use serde_json::{Value as Json, json};
+use serde_json::json;
 use sibcheck_base::time::nanos;
 use sibcheck_campaign::{SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS};
 use sibcheck_clocks::Actor;

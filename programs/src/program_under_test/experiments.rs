@@ -154,9 +154,11 @@ fn run(subject: &ProgramUnderTest, plan: &Plan) -> Result<CheckedRun, Inconclusi
     }
 }
 
-/// Whether a plan's claim holds.
+/// Whether a plan's claim holds by means of messages between the nodes.
 fn holds(subject: &ProgramUnderTest, plan: &Plan) -> Result<bool, Inconclusive> {
-    match run(subject, plan)?.told.outcome() {
+    let checked = run(subject, plan)?;
+    match checked.told.outcome() {
+        _ if checked.run.traffic.between == 0 => Ok(false),
         Outcome::Unknown => Err(Inconclusive::Unavailable),
         outcome => Ok(outcome == Outcome::Valid),
     }

@@ -2,11 +2,11 @@
 
 use sibcheck_checkers_core::Claim;
 use sibcheck_simulator::{
-    plans::{Guarantee, Plan},
+    plans::{Guarantee, Plan, PlanFile},
     simulation::FaultName,
 };
 
-use super::{Observed, Purpose, Subject};
+use super::{Observed, Purpose, RunError, Subject};
 
 /// What plans demand of a subject although it was neither declared nor observed.
 #[derive(Clone, Debug, Default)]
@@ -18,6 +18,40 @@ pub struct Assumptions {
 }
 
 impl Assumptions {
+    /// The assumptions of a saved plan. Shrinking may have turned an assumed fault into another one that takes a node down.
+    pub fn of_saved(guarantees: Vec<Guarantee>) -> Self {
+        let is_certain = |fault: &FaultName| {
+            !fault.loses_disks()
+                && !matches!(
+                    fault,
+                    FaultName::PowerLoss | FaultName::Crash | FaultName::Stop | FaultName::Pause
+                )
+        };
+        Self {
+            guarantees,
+            certain_faults: FaultName::ALL.into_iter().filter(is_certain).collect(),
+        }
+    }
+
+    /// Runs a saved plan, and leaves only the assumptions that its failure needs.
+    ///
+    /// # Errors
+    ///
+    /// As [`Subject::run`].
+    pub fn replay(
+        subject: &impl Subject,
+        file: &mut PlanFile,
+        purpose: Purpose,
+    ) -> Result<Observed, RunError> {
+        let mut observed = subject.run(&file.plan, purpose)?;
+        let mut needs = Self::of_saved(std::mem::take(&mut file.setup.assumes));
+        if observed.is_finding() {
+            needs.narrow(subject, &mut file.plan, &mut observed);
+            file.setup.assumes = needs.guarantees;
+        }
+        Ok(observed)
+    }
+
     /// The guarantees that a plan demands.
     pub fn used_by(&self, plan: &Plan) -> Vec<Guarantee> {
         let is_used = |guarantee: &Guarantee| {

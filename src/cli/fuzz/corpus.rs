@@ -28,6 +28,8 @@ use crate::{
 /// A folder of plans. As an iterator it reads those that were there at the start.
 pub(super) struct Corpus {
     folder: PathBuf,
+    /// The name of the store or dialect, and the command line of a program.
+    names: (String, String),
     store: Option<Store>,
     dialect: Option<Dialect>,
     unread: Vec<PathBuf>,
@@ -82,10 +84,21 @@ impl Corpus {
         }
         Ok(Self {
             folder,
+            names: (name, command_line.to_owned()),
             store,
             dialect: shape.program.clone(),
             unread,
         })
+    }
+
+    /// Opens the same subject's folder for other settings.
+    pub(super) fn with_settings(&self, settings: &Settings) -> Result<Self, Failure> {
+        Self::open(
+            self.folder.parent().unwrap_or(&self.folder),
+            (&self.names.0, &self.names.1),
+            self.store,
+            settings,
+        )
     }
 
     /// Saves a plan, unless it is there already.

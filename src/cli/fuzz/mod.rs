@@ -195,7 +195,7 @@ impl Session<'_> {
                 .flat_map(|(target, _)| target.refuted.clone())
                 .collect();
             let target = &mut targets[at];
-            target.withdraw(&refuted);
+            target.withdraw(&refuted)?;
             let has_new_behaviour = target.run_batch(self)?;
             let has_found =
                 target.has_certain_finding() || !self.has_limit() && !target.refuted.is_empty();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_campaign::{Assumptions, CampaignOn, FirstFailure, Observed, Search, Subject};
+use sibcheck_campaign::{CampaignOn, FirstFailure, Observed, Search, Subject};
 use sibcheck_reports::Checked;
 use sibcheck_simulator::plans::{Guarantee, fewest_runs};
 
@@ -84,11 +84,11 @@ impl<'s, S: Subject> Target<'s, S> {
     }
 
     /// Searches on without guesses that a finding has refuted, since more such findings would hide violations.
-    pub(super) fn withdraw(&mut self, refuted: &[Guarantee]) {
+    pub(super) fn withdraw(&mut self, refuted: &[Guarantee]) -> Result<(), Failure> {
         let is_new = |guess: &Guarantee| refuted.contains(guess) && !self.refuted.contains(guess);
         let new: Vec<_> = self.settings.guesses().into_iter().filter(is_new).collect();
         if new.is_empty() {
-            return;
+            return Ok(());
         }
         self.refuted.extend(new);
         let rest = self.settings.without(&self.refuted);
@@ -96,7 +96,11 @@ impl<'s, S: Subject> Target<'s, S> {
         self.search.replaces_disks = rest.replaces_disks;
         self.search.campaign.shape.claim = rest.shape.claim;
         let level = &mut self.search.campaign.rungs[0];
-        (level.own, level.faults) = (rest.faults.clone(), rest.faults);
+        (level.own, level.faults) = (rest.faults.clone(), rest.faults.clone());
+        if let Some(corpus) = &mut self.corpus {
+            *corpus = corpus.with_settings(&rest)?;
+        }
+        Ok(())
     }
 
     pub(super) const fn campaign(&self) -> &CampaignOn<'s, S> {
@@ -139,15 +143,7 @@ impl<'s, S: Subject> Target<'s, S> {
         let time_left = session
             .time_left()
             .filter(|_| !self.campaign().subject.has_long_runs());
-        let refuted = Assumptions {
-            guarantees: self.refuted.clone(),
-            ..Assumptions::default()
-        };
-        let mut saved = self
-            .corpus
-            .iter_mut()
-            .flatten()
-            .filter(|plan| refuted.used_by(plan).is_empty());
+        let mut saved = self.corpus.iter_mut().flatten();
         let mut run = || self.search.run_batch(&mut saved, limit, &should_stop);
         let batch = match time_left {
             Some(left) => session
@@ -167,7 +163,7 @@ impl<'s, S: Subject> Target<'s, S> {
         self.elapsed += watch.elapsed();
         for failure in batch.failures {
             if !(session.stops_at_first && self.has_certain_finding()) {
-                self.add_failure(session, failure);
+                self.add_failure(session, failure)?;
             }
         }
         Ok(!batch.kept.is_empty())
@@ -179,7 +175,11 @@ impl<'s, S: Subject> Target<'s, S> {
     }
 
     /// Counts a failure with the finding that shares an anomaly with it, or shrinks and saves it as a new one.
-    fn add_failure(&mut self, session: &Session<'_>, mut failure: FirstFailure) {
+    fn add_failure(
+        &mut self,
+        session: &Session<'_>,
+        mut failure: FirstFailure,
+    ) -> Result<(), Failure> {
         let subject = self.campaign().subject;
         let needs = self.settings.assumptions().needed_by(
             subject,
@@ -198,7 +198,7 @@ impl<'s, S: Subject> Target<'s, S> {
         };
         if let Some(known) = self.findings.iter_mut().find(is_known) {
             known.runs += 1;
-            return;
+            return Ok(());
         }
         let handling = Handling {
             results: &session.budget.results,
@@ -207,7 +207,7 @@ impl<'s, S: Subject> Target<'s, S> {
         };
         failure.command.clone_from(&session.command);
         let finding = handling.follow_up(subject, failure, needs);
-        self.withdraw(&finding.needs.guarantees);
+        self.withdraw(&finding.needs.guarantees)?;
         causes.extend(
             finding
                 .proof
@@ -222,6 +222,7 @@ impl<'s, S: Subject> Target<'s, S> {
             runs: 1,
             finding,
         });
+        Ok(())
     }
 
     /// The results for the report: one entry for each finding, or one if there is none.
