@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use sibcheck_campaign::{CheckedRun, RunError, Subject};
+use sibcheck_campaign::{CheckedRun, Observed, RunError, Subject};
 use sibcheck_checkers_core::{Claim, Outcome, history::Status};
 use sibcheck_simulator::{
     plans::{Conditions, Kinds, Plan, SeededChoices, Shape, Step, generate},
@@ -140,7 +140,7 @@ const fn power_loss(node: u32) -> FaultKind {
 }
 
 /// Runs a plan within a time limit, since nodes may start ever more threads.
-fn run(subject: &ProgramUnderTest, plan: &Plan) -> Result<CheckedRun, Inconclusive> {
+fn observe(subject: &ProgramUnderTest, plan: &Plan) -> Result<Observed, Inconclusive> {
     let program = &subject.program;
     let attempt = || subject.attempt(plan, Purpose::Shrink, 0, &subject.known());
     match program
@@ -148,10 +148,18 @@ fn run(subject: &ProgramUnderTest, plan: &Plan) -> Result<CheckedRun, Inconclusi
         .within(program.start_patience + TIME_LIMIT, attempt)
     {
         Ok((observed, _)) if observed.judged.run.machine_was_busy => Err(Inconclusive::Timeout),
-        Ok((observed, _)) if observed.failure.is_none() => Ok(observed.judged),
+        Ok((observed, _)) => Ok(observed),
         Err(RunError::Interrupted) => Err(Inconclusive::Timeout),
         _ => Err(Inconclusive::NodeFailure),
     }
+}
+
+/// Runs a plan in which no node may fail.
+fn run(subject: &ProgramUnderTest, plan: &Plan) -> Result<CheckedRun, Inconclusive> {
+    let observed = observe(subject, plan)?;
+    observed
+        .failure
+        .map_or(Ok(observed.judged), |_| Err(Inconclusive::NodeFailure))
 }
 
 /// Whether a plan's claim holds by means of messages between the nodes.
@@ -243,7 +251,9 @@ fn syncs_files(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconc
         let mut faulty = plan.clone();
         add_fault(&mut faulty, fault, age_ns);
         add_read(&mut faulty, plan.timeout_ns);
-        Ok(run(subject, &faulty)?
+        // The count is taken when the fault strikes, whatever becomes of the nodes afterwards.
+        Ok(observe(subject, &faulty)?
+            .judged
             .run
             .faults
             .first()
