@@ -39,6 +39,9 @@ pub struct Setting {
 }
 
 impl Basis {
+    /// The label of the row that explains a condition.
+    pub(super) const UNDECLARED: &str = "undeclared";
+
     /// Whether the finding needs an undeclared promise.
     pub const fn is_conditional(&self) -> bool {
         !self.conditions.is_empty()
@@ -50,7 +53,7 @@ impl Basis {
         self.conditions.iter().flat_map(move |condition| {
             let Condition { needs, evidence, .. } = condition;
             [
-                ("undeclared", format!("this failure needs {needs}, which the store may not promise; it was tried since {evidence}")),
+                (Self::UNDECLARED, format!("this failure needs {needs}, which the store may not promise; it was tried since {evidence}")),
                 ("to declare", both(&condition.declare)),
                 ("to disclaim", both(&condition.disclaim)),
             ]

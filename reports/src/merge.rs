@@ -189,6 +189,11 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
         if at < end {
             checked.tally.add(&part.tally);
             checked.elapsed += part.elapsed;
+            for warning in &part.basis.warnings {
+                if !checked.basis.warnings.contains(warning) {
+                    checked.basis.warnings.push(warning.clone());
+                }
+            }
         }
         if let (Some(figures), Some(more), true) = (&mut checked.program, &part.program, at > 0) {
             figures.add(more, at < end);

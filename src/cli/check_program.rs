@@ -113,7 +113,7 @@ fn check_dialect(
         "fault levels",
         prepared.settings.levels().iter().map(|level| level.name),
     )?;
-    let mut runs = Vec::new();
+    let (mut runs, first, mut first_repeat) = (Vec::new(), report.checked.len(), None);
     loop {
         let settings = prepared.settings.without(refuted);
         let mut campaign = ProgramCampaign::new(
@@ -151,19 +151,28 @@ fn check_dialect(
                 .replaces_disks
                 .then(|| "only fuzz replaces disks".to_owned()),
         );
-        if budget.shard != Shard::WHOLE {
-            // Parts are merged by their bounds, with one result for each dialect.
-            checked.shape = campaign.shape;
+        if budget.shard == Shard::WHOLE {
             report.checked.push(checked);
-            return Ok((repeat, budget.runs.clone()));
+        } else if report.checked.len() == first
+            || checked.proof.is_some() && result.refuted.is_empty()
+        {
+            // Parts are merged by their bounds, with one result for each dialect: the most severe.
+            checked.shape = prepared.settings.shape.clone();
+            report.checked.truncate(first);
+            report.checked.push(checked);
+            runs.clone_from(&budget.runs);
         }
-        report.checked.push(checked);
         if runs.is_empty() {
             runs.extend(campaign.rungs.iter().map(|level| level.planned));
         }
         if result.refuted.is_empty() || is_interrupted {
-            return Ok((repeat, runs));
+            if budget.shard != Shard::WHOLE {
+                // The next dialect must start alike in all parts.
+                refuted.clear();
+            }
+            return Ok((first_repeat.unwrap_or(repeat), runs));
         }
+        first_repeat.get_or_insert(repeat);
         refuted.extend(result.refuted);
     }
 }

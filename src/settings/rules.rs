@@ -49,12 +49,12 @@ pub(crate) struct Rule {
 const RULES: &[Rule] = &[
     Rule {
         guarantee: Survives(Crash), is_guess: false, depth: Depth::Measure,
-        evidence: "a write survived a kill of all nodes right after its acknowledgement",
+        evidence: "writes survived a kill of all nodes right after their acknowledgement",
         applies: |case| case.is_durable(),
     },
     Rule {
         guarantee: Survives(Crash), is_guess: true, depth: Depth::Check,
-        evidence: "a write survived a clean restart of all nodes",
+        evidence: "a write survived a clean restart of all nodes, but not each survived a kill",
         applies: |case| case.is_persistent(),
     },
     Rule {
@@ -64,12 +64,12 @@ const RULES: &[Rule] = &[
     },
     Rule {
         guarantee: Survives(Stop), is_guess: false, depth: Depth::Check,
-        evidence: "a write survived a clean restart right after its acknowledgement, but no kill",
+        evidence: "writes survived a clean restart right after their acknowledgement, but no kill",
         applies: |case| !case.is_durable() && case.is_persistent() && case.passes(Experiment::Restart),
     },
     Rule {
         guarantee: Survives(PowerLoss), is_guess: false, depth: Depth::Fuzz,
-        evidence: "a write survived a power loss of all nodes right after its acknowledgement",
+        evidence: "writes survived a power loss of all nodes right after their acknowledgement",
         applies: |case| case.is_durable() && case.passes(Experiment::PowerLoss),
     },
     Rule {

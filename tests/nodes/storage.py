@@ -53,6 +53,16 @@ class NeedsCleanStop(SavesOnStop):
         os.remove("lock")
 
 
+class SavesInBatches(SavesOnStop):
+    writes = 0
+
+    def store(self, key, value):
+        super().store(key, value)
+        if self.writes % 10 == 0:
+            self.save()
+        self.writes += 1
+
+
 class SavesOnlyNewKeys(Memory):
     def store(self, key, value):
         is_new = key not in self.data

@@ -105,6 +105,7 @@ fn an_observed_promise_is_demanded_even_with_runs_and_a_failed_probe_is_unknown(
     }
     let folder = storage_project("conditional-observed");
     run_line(&folder, &on_storage("check", "SavesOnlyNewKeys")).expect(1, &["survived a kill"]);
+    run_line(&folder, &on_storage("check", "SavesInBatches")).expect(3, &["needs the fault crash"]);
     run_line(&folder, &on_storage("check", "CannotRestart")).expect(0, &["persistence is unknown"]);
 }
 

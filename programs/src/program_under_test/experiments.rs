@@ -80,18 +80,20 @@ impl Experiment {
             claim: Claim::Quorum,
             ..shape.clone()
         };
+        let later = |fault, delay| survives(subject, writing_plan(shape, 1)?, fault, delay);
+        // A store that saves in batches cannot have ended one after both numbers of writes.
+        let at_once = |fault| {
+            (1..=2).try_fold(true, |held, writes| {
+                Ok(held && survives(subject, writing_plan(shape, writes)?, fault, |_| 0)?)
+            })
+        };
         match self {
-            Self::LateRestart => survives(subject, shape, stop, |_| 1),
-            Self::Restart => survives(subject, shape, stop, |_| 0),
+            Self::LateRestart => later(stop, |_| 1),
+            Self::Restart => at_once(stop),
             Self::Kill => probe(Prober::survives_crashes),
-            Self::LatePowerLoss => survives(subject, shape, power_loss, |_| 1),
-            Self::PowerLoss => survives(subject, shape, power_loss, |_| 0),
-            Self::DiskLosses => survives(
-                subject,
-                shape,
-                |node| FaultKind::DiskLoss { node },
-                |node| node + 1,
-            ),
+            Self::LatePowerLoss => later(power_loss, |_| 1),
+            Self::PowerLoss => at_once(power_loss),
+            Self::DiskLosses => later(|node| FaultKind::DiskLoss { node }, |node| node + 1),
             Self::SyncsFiles => syncs_files(subject, shape),
             Self::ReadsClock => reads_clock(subject, shape),
             Self::Join => probe(Prober::accepts_membership_changes),
@@ -172,8 +174,8 @@ fn holds(subject: &ProgramUnderTest, plan: &Plan) -> Result<bool, Inconclusive> 
     }
 }
 
-/// A plan with a single write.
-fn one_write(shape: &Shape) -> Result<Plan, Inconclusive> {
+/// A plan with so many writes in a row at one node.
+fn writing_plan(shape: &Shape, count: usize) -> Result<Plan, Inconclusive> {
     let mut plan = quiet_plan(shape, 0);
     let is_write = |step: &&Step| step.act.values().len() == 1 && step.act.operations() == 1;
     let steps = || plan.clients.iter().flatten();
@@ -181,10 +183,17 @@ fn one_write(shape: &Shape) -> Result<Plan, Inconclusive> {
         .next()
         .zip(steps().find(is_write))
         .ok_or(Inconclusive::Unavailable)?;
-    plan.clients = vec![vec![Step {
-        think_ns: first.think_ns,
-        ..write.clone()
-    }]];
+    let delays = std::iter::once(first.think_ns).chain(std::iter::repeat(Nanos::ZERO));
+    let writes = steps().filter(is_write).zip(delays).take(count);
+    plan.clients = vec![
+        writes
+            .map(|(step, think_ns)| Step {
+                think_ns,
+                node: write.node,
+                ..step.clone()
+            })
+            .collect(),
+    ];
     plan.claim = shape.usual_claim();
     Ok(plan)
 }
@@ -210,14 +219,13 @@ fn add_read(plan: &mut Plan, delay: Nanos) {
     plan.clients.push(vec![read]);
 }
 
-/// Whether a write survives a fault of each node, which comes `delay` settling times after the acknowledgement.
+/// Whether a plan's writes survive a fault of each node, which comes `delay` settling times after the last acknowledgement.
 fn survives(
     subject: &ProgramUnderTest,
-    shape: &Shape,
+    mut plan: Plan,
     fault: fn(u32) -> FaultKind,
     delay: fn(u32) -> u32,
 ) -> Result<bool, Inconclusive> {
-    let mut plan = one_write(shape)?;
     let (written, settle) = (run(subject, &plan)?.run.healed, plan.settle_ns);
     for node in 0..plan.nodes {
         add_fault(
@@ -235,7 +243,7 @@ fn survives(
     };
     if checked.violates(None) {
         Ok(false)
-    } else if succeeded().next() == Some(true)
+    } else if succeeded().take(plan.clients[0].len()).all(|ok| ok)
         && succeeded().skip(checked.run.first_final_read).any(|ok| ok)
     {
         Ok(true)
@@ -245,7 +253,7 @@ fn survives(
 }
 
 fn syncs_files(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
-    let plan = one_write(shape)?;
+    let plan = writing_plan(shape, 1)?;
     let age_ns = plan.clients[0][0].think_ns + plan.timeout_ns;
     let files_lost = |fault| {
         let mut faulty = plan.clone();
@@ -266,7 +274,7 @@ fn syncs_files(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconc
 }
 
 fn reads_clock(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
-    let mut plan = one_write(shape)?;
+    let mut plan = writing_plan(shape, 1)?;
     let Step { node, think_ns, .. } = plan.clients[0][0];
     plan.faults = vec![Fault {
         what: FaultKind::Clock {

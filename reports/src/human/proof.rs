@@ -9,7 +9,7 @@ use sibcheck_checkers::{
 use sibcheck_programs::program_under_test::Repeats;
 use sibcheck_simulator::plans::Time;
 
-use crate::{Checked, Proof};
+use crate::{Basis, Checked, Proof};
 
 use super::judged::{Others, lead_and_others, paragraphs};
 use super::text::{count, first_lines, height, indented, row, wrapped};
@@ -133,10 +133,10 @@ fn write_origin(out: &mut String, proof: &Proof, checked: &Checked, width: usize
         }
         Err(why) => writeln!(out, "  not saved: {}", Outside(why))?,
     }
-    for (at, (label, text)) in checked.basis.rows().enumerate() {
+    for (label, text) in checked.basis.rows() {
         // The settings after each sentence are to be copied, so they are not wrapped.
-        match at % 3 {
-            0 => writeln!(out, "{}", row(label, &text, width))?,
+        match label {
+            Basis::UNDECLARED => writeln!(out, "{}", row(label, &text, width))?,
             _ => writeln!(out, "  {label:<12}{text}")?,
         }
     }

@@ -326,24 +326,25 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         Ok((true, returned.iter().any(|value| !value.is_null())))
     }
 
-    /// Writes a value to a fixed key or, with `is_read`, checks that it is still there. Tries one node after the other,
+    /// Writes a value to a numbered key or, with `is_read`, checks that it is still there. Tries one node after the other,
     /// since they may still have to elect a leader.
     pub(super) fn write_or_read_back(
         &mut self,
         cluster: &mut Cluster,
+        key: usize,
         is_read: bool,
     ) -> Result<bool, ProbeError> {
-        let nodes = cluster.names().len();
+        let (nodes, first) = (cluster.names().len(), self.target);
         for attempt in 0..ROUNDS * nodes {
-            self.target = attempt % nodes;
-            let steps = self.codec.trial(0, 0);
+            self.target = (first + attempt) % nodes;
+            let steps = self.codec.trial(0, key as u64);
             let Some((step, ask)) = steps
                 .into_iter()
                 .find(|(step, _)| (*step == "read") == is_read)
             else {
                 return Ok(false);
             };
-            let done = self.request(cluster, step, W::plain_key(FIRST_FRESH_KEY), ask)?;
+            let done = self.request(cluster, step, W::plain_key(FIRST_FRESH_KEY + key), ask)?;
             if done.is_ok_and(|returned| {
                 !is_read || check_returned::<W>(&returned, &self.values[0]).is_ok()
             }) {
