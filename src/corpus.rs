@@ -28,6 +28,7 @@ use sibcheck_checkers::{
     outside,
     sorting::Order,
 };
+use sibcheck_libraries::{Language, Script};
 use sibcheck_programs::{
     driver::{NodeFailure, Program},
     program_under_test::{ProgramUnderTest, Purpose},
@@ -56,8 +57,13 @@ pub const LOG_EXTENSION: &str = "stderr";
 /// The list of programs for the plans of each folder.
 pub const PROGRAMS_FILE: &str = "programs.toml";
 
+/// The file in which `check` saves the script of a finding in a library.
+pub(crate) const SCRIPT_FILE: &str = "script.json";
+
 /// Files in the corpus that are not cases.
-const FOR_PEOPLE: [&str; 6] = [
+const FOR_PEOPLE: [&str; 8] = [
+    Language::Python.test_file(),
+    Language::JavaScript.test_file(),
     crate::profile::FILE_NAME,
     "README.md",
     VERDICT_FILE,
@@ -216,6 +222,9 @@ impl Saved {
         match self.kind {
             Kind::Plan => {
                 let text = self.text(files::Kind::Plan)?;
+                if Script::read(&text).is_ok() {
+                    return Err(self.malformed(&"it is a script for a library; add --library FILE"));
+                }
                 if !text.contains("\"sibcheck_plan\"") && is_history(&self.path) {
                     return self.judge_history();
                 }

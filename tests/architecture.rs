@@ -132,12 +132,13 @@ fn what_must_not_be_there_is_not_there() {
 }
 
 /// Every crate by its folder, with the crates that it may use, directly or through those.
-const CRATES: [(&str, &[&str]); 16] = [
+const CRATES: [(&str, &[&str]); 17] = [
     ("base", &[]),
     ("checkers/core", &["base"]),
     ("checkers", &["checkers/core"]),
     ("oracles", &["checkers/core"]),
     ("stores/clocks", &["base"]),
+    ("libraries", &["stores/clocks"]),
     ("stores", &["stores/clocks"]),
     ("simulator", &["checkers/core", "stores"]),
     ("simulator/built-in", &["simulator"]),
@@ -146,7 +147,7 @@ const CRATES: [(&str, &[&str]); 16] = [
     ("programs/ptrace", &[]),
     ("programs/process", &["base", "programs/ptrace"]),
     ("programs", &["programs/process", "simulator/campaign"]),
-    ("reports", &["checkers", "programs"]),
+    ("reports", &["checkers", "libraries", "programs"]),
     ("stores/demo", &["reports"]),
     (".", &["oracles", "stores/demo", "stores/server"]),
 ];

@@ -16,6 +16,7 @@ mod dynamo;
 mod findings;
 mod fuzz;
 mod guide;
+mod libraries;
 mod namespaces;
 mod node;
 mod page;

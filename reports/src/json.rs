@@ -38,6 +38,7 @@ impl Writer for JsonReport {
     fn add(&mut self, content: ReportContent<'_>) -> String {
         line(&match content {
             ReportContent::Check(report) => check(report),
+            ReportContent::Library(report) => report.to_json(),
             ReportContent::Conform(report) => conform(report),
             ReportContent::Replay(replayed) => replay(replayed),
             ReportContent::Failure(failed) => failure(failed),

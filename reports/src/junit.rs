@@ -23,10 +23,11 @@ use quick_junit::{
 use crate::exit::Failure;
 
 use super::{
-    Checked, Found, Judgement, Proof, Replayed, Report, Verified,
+    Checked, Found, Judgement, LibraryReport, Proof, Replayed, Report, Verified,
     caveats::caveats,
     conform::{self, CaseResult},
     levels::Levels,
+    summary::{self, End, Item},
     writer::{ReportContent, Writer},
 };
 
@@ -49,6 +50,7 @@ impl Writer for JunitReport {
                     self.suites.push(suite);
                 }
             }
+            ReportContent::Library(report) => self.suites.push(library(report)),
             ReportContent::Conform(report) => self.suites.push(conform(report)),
             ReportContent::Replay(replayed) => self.suites.push(replay(replayed)),
             ReportContent::Verify(verified, remarks) => self.suites.push(verify(verified, remarks)),
@@ -363,6 +365,34 @@ fn claims<A: Object>(history: &Arc<History<A>>, verdicts: &ByClaim<A>) -> Vec<Te
     verdicts.verdicts().iter().map(case).collect()
 }
 
+fn library(report: &LibraryReport) -> TestSuite {
+    let mut suite = TestSuite::new(Outside(&report.adapter).to_string());
+    suite.add_property(property("model", &report.contract.model));
+    suite.add_properties(
+        report
+            .rows()
+            .iter()
+            .map(|(label, text)| property(label, text)),
+    );
+    for Item {
+        name,
+        end,
+        line,
+        details,
+    } in summary::library(report)
+    {
+        let all = format!("{line}\n{details}");
+        suite.add_test_case(match end {
+            End::Judged(Outcome::Valid) => passed(&name),
+            End::Judged(Outcome::Violated) => {
+                unsuccessful(&name, NonSuccessKind::Failure, "verdict", &all)
+            }
+            _ => unsuccessful(&name, NonSuccessKind::Error, end.word(), &all),
+        });
+    }
+    suite
+}
+
 fn replay(replayed: &Replayed) -> TestSuite {
     let mut suite = TestSuite::new("replay");
     for (case, judged) in &replayed.judged {
@@ -370,6 +400,7 @@ fn replay(replayed: &Replayed) -> TestSuite {
         let expected = judged.expected.as_ref();
         let expected = expected.map_or_else(String::new, |what| format!("; expected: {what}"));
         let mut all = vec![format!("{}{expected}", judged.found)];
+        all.extend(replayed.scripts.get(&case.path).map(ToString::to_string));
         if let Some(evidence) = &judged.evidence {
             all.extend(evidence.violations().iter().map(describe));
             let unknown = evidence.unknown().iter();

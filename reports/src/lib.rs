@@ -36,6 +36,8 @@ mod junit;
 mod kept;
 mod levels;
 #[cfg(feature = "command-line")]
+mod library;
+#[cfg(feature = "command-line")]
 mod markdown;
 #[cfg(feature = "command-line")]
 mod merge;
@@ -66,6 +68,7 @@ pub use {
     basis::{Basis, Condition, Setting},
     checked::{Checked, Oddity, ProgramFigures, Proof, Report, SCHEMA_VERSION},
     format::{FORMATS, Format},
+    library::{LibraryFinding, LibraryReport},
     merge::{Merged, merge},
     replayed::Replayed,
     verified::{Found, Judgement, Source, Verified},

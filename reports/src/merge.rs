@@ -12,7 +12,7 @@ use sibcheck_checkers::{outside, sorting::Order};
 
 use crate::exit::Exit;
 
-use super::{Checked, Oddity, ProgramFigures, Report, json, part::Part};
+use super::{Checked, Oddity, ProgramFigures, Report, json, library, part::Part};
 
 /// The report on a whole.
 #[derive(Debug)]
@@ -62,6 +62,12 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
         return Err("there is no report".to_owned());
     };
     let (report, exit) = match &first.part.command {
+        Some(command) if first.report.get("library").is_some() => library::merge(
+            parts
+                .iter()
+                .map(|read| (&read.report, exit(read.part.exit))),
+            command,
+        ),
         Some(command) => check(&parts, command),
         None => replay(&parts),
     };

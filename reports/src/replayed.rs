@@ -1,8 +1,9 @@
 //! The results of `sibcheck replay`, for reports.
 
-use std::path::PathBuf;
+use std::{collections::BTreeMap, path::PathBuf};
 
 use sibcheck_campaign::Shard;
+use sibcheck_libraries::Finding;
 
 use crate::{
     cases::{CaseFile, Judged},
@@ -16,11 +17,21 @@ pub struct Replayed {
     pub judged: Vec<(CaseFile, Judged)>,
     /// The cases that could not be judged, and why.
     pub unreadable: Vec<(PathBuf, Failure)>,
+    /// The evidence for the cases that are scripts for a library.
+    pub scripts: BTreeMap<PathBuf, Finding>,
     /// Which part of the cases this is.
     pub shard: Shard,
 }
 
 impl Replayed {
+    /// The proof of a script that failed; empty for any other case.
+    pub(super) fn script_proof(&self, case: &CaseFile) -> String {
+        self.scripts
+            .get(&case.path)
+            .map(ToString::to_string)
+            .unwrap_or_default()
+    }
+
     /// How the process should exit.
     pub fn exit(&self) -> Exit {
         let verdicts = self.judged.iter().map(|(_, judged)| {

@@ -10,8 +10,8 @@ use sibcheck_checkers::{
 use crate::exit::Exit;
 
 use super::{
-    Checked, Found, Replayed, Report, Verified, caveats::caveats, conform, human, levels::Levels,
-    unchecked::Unchecked, writer::ReportContent,
+    Checked, Found, LibraryFinding, LibraryReport, Replayed, Report, Verified, caveats::caveats,
+    conform, human, levels::Levels, unchecked::Unchecked, writer::ReportContent,
 };
 
 /// The width of proofs in columns.
@@ -68,6 +68,7 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
             }));
             items
         }
+        ReportContent::Library(report) => library(report),
         ReportContent::Conform(report) => vec![conform(report)],
         ReportContent::Replay(replayed) => replay(replayed),
         ReportContent::Verify(verified, _) => vec![verify(verified)],
@@ -191,6 +192,38 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
     }
 }
 
+/// An item for each finding, or one if there is none.
+pub(super) fn library(report: &LibraryReport) -> Vec<Item> {
+    let (name, repeat) = (
+        Outside(&report.adapter),
+        format!("repeat with: {}", Outside(report.repeat())),
+    );
+    let item = |found: &LibraryFinding| Item {
+        name: format!("{name} ({})", found.finding.kind),
+        end: if found.finding.is_violation() {
+            End::Judged(Outcome::Violated)
+        } else {
+            End::Failed
+        },
+        line: found.finding.headline(),
+        details: found.details() + &repeat,
+    };
+    if !report.findings.is_empty() {
+        return report.findings.iter().map(item).collect();
+    }
+    let rows: Vec<_> = report
+        .rows()
+        .iter()
+        .map(|(label, text)| format!("{label}: {text}"))
+        .collect();
+    vec![Item {
+        name: name.to_string(),
+        end: report.outcome().map_or(End::Failed, End::Judged),
+        line: rows.join("; "),
+        details: repeat,
+    }]
+}
+
 fn verify(verified: &Verified) -> Item {
     let name = path(&verified.file).to_string();
     let judgement = match &verified.judgement {
@@ -266,7 +299,7 @@ fn replay(replayed: &Replayed) -> Vec<Item> {
                 _ => Outcome::Violated,
             }),
             line: first_line(&format!("{}{expected}", judged.found)),
-            details: evidence.map_or_else(String::new, verdict),
+            details: evidence.map_or_else(|| replayed.script_proof(case), verdict),
         }
     });
     let unreadable = replayed.unreadable.iter().map(|(file, failure)| Item {

@@ -11,6 +11,7 @@ use super::{
     check_flags::Arguments,
     check_program::check_programs,
     conduct::Conductor,
+    library::search::{Mode, search},
     results::{can_save, print_report},
     runs::{self, Budget},
     selection::{flag, no_profile_flag},
@@ -25,6 +26,9 @@ const RUNS: u64 = 2_000;
 const DEFAULT_STORES: [&str; 4] = ["versioned", "dotted", "dynamo", "raft"];
 
 pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
+    if let Some(adapter) = arguments.library.adapter() {
+        return search(adapter, Mode::Check, &arguments.budget, &arguments.format);
+    }
     let report = match &arguments.programs()?[..] {
         [] => check_stores(&arguments.store, &arguments.options()?, &arguments.budget)?,
         programs => check_programs(programs, &arguments.budget, None)?,

@@ -11,6 +11,7 @@ use sibcheck_stores::Store;
 use super::{
     Failure,
     format::GivenFormat,
+    library::LibraryFlags,
     lists,
     profile_flags::ProfileFlags,
     runs::Budget,
@@ -47,6 +48,9 @@ pub(super) struct Arguments {
 
     #[command(flatten)]
     pub(super) selection: Selection,
+
+    #[command(flatten)]
+    pub(super) library: LibraryFlags,
 
     #[command(flatten)]
     declared: ProfileFlags,

@@ -3,8 +3,9 @@
 use clap::{Arg, Command};
 
 /// The options of `-h`, each with a description that fits one line.
-const COMMON: [(&str, &str); 11] = [
+const COMMON: [(&str, &str); 12] = [
     ("bin", "The node program to check, with its arguments"),
+    ("library", "The adapter of a clock, store or CRDT to check"),
     ("store", "A built-in store to check (see `sibcheck stores`)"),
     (
         "dialect",
@@ -70,6 +71,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
             "patience_ms",
             "start_patience",
             "node_names",
+            "call_timeout",
         ],
     ),
     ("Output", &["output", "diagram", "results", "save_first"]),

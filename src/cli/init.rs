@@ -3,27 +3,37 @@
 use std::path::{Path, PathBuf};
 
 use clap::{ArgGroup, Args};
-use sibcheck_base::files::{self, IfEmpty};
+use sibcheck_base::files::IfEmpty;
 use sibcheck_campaign::{Purpose, Subject as _};
 use sibcheck_checkers::outside::{self, Outside};
+use sibcheck_libraries::{Language, Model};
 use sibcheck_simulator::plans::Shape;
 
 use super::{
-    Exit, Failure, bin, output, profile_flags::ProfileFlags, selection::flag, signals::listen,
+    Exit, Failure, bin, library::library_flag, output, profile_flags::ProfileFlags,
+    selection::flag, signals::listen,
 };
 use crate::{
     profile::{FILE_NAME, template, values::is_dialect_file},
     settings::{Depth, Prepared, Profile, SettingsError},
 };
 
-/// Probe a program once, and declare it in sibcheck.toml
+/// Declare a program in sibcheck.toml, or start a library's adapter
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("program").multiple(true))]
 #[command(after_help = "Example: sibcheck init --bin 'python3 node.py' --nodes 3")]
 pub(super) struct Arguments {
     /// The node program: its command line, as a shell would split it
-    #[arg(long, value_name = "COMMAND")]
-    bin: String,
+    #[arg(long, value_name = "COMMAND", required_unless_present = "library")]
+    bin: Option<String>,
+
+    /// Write this adapter for a library instead: .py or .mjs
+    #[arg(long, value_name = "FILE", value_parser = super::format::file)]
+    library: Option<PathBuf>,
+
+    /// Its model: clock, siblings, counter, set, map, list, opaque
+    #[arg(long, default_value = "clock", conflicts_with = "bin")]
+    model: Model,
 
     /// The file to write
     #[arg(long, value_name = "FILE", default_value = FILE_NAME, value_parser = super::format::file)]
@@ -38,6 +48,10 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
+    if let Some(adapter) = &arguments.library {
+        return write_adapter(adapter, arguments.model, arguments.force);
+    }
+    let command = arguments.bin.clone().unwrap_or_default();
     let (path, file) = (&arguments.profile, outside::path(&arguments.profile));
     let refuse_existing = || match path.symlink_metadata() {
         Ok(_) if !arguments.force => Err(Failure::usage(format!(
@@ -49,7 +63,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
     let mut shared = arguments.declared.options()?;
     shared.survives = shared.faults.take();
     let profile = Profile {
-        command: Some((arguments.bin.clone(), PathBuf::new())),
+        command: Some((command.clone(), PathBuf::new())),
         only_dialect: arguments.declared.dialect.clone(),
         shared,
         ..Profile::default()
@@ -80,7 +94,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
         }
     }
     // Paths are the words that starting the program has made absolute.
-    let words = shell_words::split(&arguments.bin)
+    let words = shell_words::split(&command)
         .unwrap_or_default()
         .into_iter()
         .zip(&probes.program().argv);
@@ -93,8 +107,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
     });
     let text = template(&shell_words::join(words), &names, &prepared);
     refuse_existing()?;
-    files::write(path, |out| out.write_all(text.as_bytes()))
-        .map_err(|error| Failure::machine(format!("failed to write {file}: {error}")))?;
+    output::write_file(path, &text)?;
     output::print(&text)?;
     let selection = if path == Path::new(FILE_NAME) {
         String::new()
@@ -104,6 +117,30 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
     output::tell(&format!(
         "\nwrote {file}; review its claim, faults and TODOs, then run: sibcheck check{}",
         Outside(selection)
+    ));
+    Ok(Exit::Holds)
+}
+
+/// Writes an adapter to fill in.
+fn write_adapter(path: &Path, model: Model, overwrites: bool) -> Result<Exit, Failure> {
+    let file = outside::path(path);
+    let language = Language::of(path).filter(|language| {
+        *language == Language::Python || path.extension() == Some("mjs".as_ref())
+    });
+    let language = language.ok_or_else(|| {
+        Failure::usage(format!(
+            "{file}: the name of a new adapter ends in .py or .mjs"
+        ))
+    })?;
+    if path.symlink_metadata().is_ok() && !overwrites {
+        return Err(Failure::usage(format!(
+            "{file} exists; name a new file, or add --force to overwrite it"
+        )));
+    }
+    output::write_file(path, &language.template(model))?;
+    output::tell(&format!(
+        "wrote {file} for --model {model}\nfill it in, then run: sibcheck check{}",
+        Outside(library_flag(path))
     ));
     Ok(Exit::Holds)
 }

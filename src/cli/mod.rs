@@ -19,6 +19,7 @@ mod generate_siblings;
 mod generate_transactions;
 mod init;
 mod keep;
+mod library;
 mod lists;
 mod maelstrom;
 mod man;
@@ -60,7 +61,8 @@ pub use sibcheck_reports::exit::{Exit, Failure};
 #[command(version, propagate_version = true, max_term_width = 100)]
 #[command(mut_subcommand("check", check_help::arrange))]
 #[command(mut_subcommand("fuzz", |command| fuzz::adapt(check_help::arrange(command))))]
-#[command(mut_subcommand("init", |command| check_help::shorten(command, &["profile", "force"])))]
+#[command(mut_subcommand("init", |command| check_help::shorten(command, &["profile", "force", "library", "model"])))]
+#[command(mut_subcommands(library::restrict))]
 #[command(after_help = "\
 Examples:
   sibcheck check                               check the reference stores
@@ -69,6 +71,7 @@ Examples:
   sibcheck fuzz --bin ./my-node --nodes 3      search it until Ctrl-C
   sibcheck test -w broadcast --bin ./my-node   the same with Maelstrom's options
   sibcheck init --bin ./my-node --nodes 3      declare it in sibcheck.toml
+  sibcheck check --library adapter.py          check a clock, store or CRDT class
   sibcheck verify history.edn                  check a recorded history
   sibcheck replay corpora/                     rerun saved cases
 

@@ -126,6 +126,13 @@ fn columns() -> Option<usize> {
 /// Text in wider columns would be hard to read.
 const WIDEST: usize = 100;
 
+/// Writes a file whole or not at all.
+pub(super) fn write_file(path: &Path, text: &str) -> Result<(), Failure> {
+    files::write(path, |out| out.write_all(text.as_bytes())).map_err(|error| {
+        Failure::machine(format!("failed to write {}: {error}", outside::path(path)))
+    })
+}
+
 /// Text in narrower columns would be unreadable.
 const NARROWEST: usize = 40;
 

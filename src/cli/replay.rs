@@ -16,6 +16,7 @@ use super::{
     Exit, Failure,
     finding::Handling,
     format::GivenFormat,
+    library::{LibraryFlags, replay::ScriptRunner, scripts_folder},
     output,
     profile_flags::NetworkFlags,
     programs::{Programs, Replayer},
@@ -46,6 +47,9 @@ pub(super) struct Arguments {
 
     #[command(flatten)]
     selection: Selection,
+
+    #[command(flatten)]
+    library: LibraryFlags,
 
     /// A TOML file that names the program for the plans of each folder, as in "python" = "python3 node.py";
     /// folders are given from where the file is
@@ -132,6 +136,17 @@ fn shrink(
 impl Arguments {
     /// The paths to replay, each with the programs for its plans. Nodes get folders in `folder`.
     fn sources(&self, folder: &Path) -> Result<Vec<(PathBuf, Programs)>, Failure> {
+        if let Some(adapter) = self.library.adapter() {
+            let kept = Some(scripts_folder(&adapter.path))
+                .filter(|kept| self.paths.is_empty() && kept.exists());
+            return Ok(self
+                .paths
+                .iter()
+                .cloned()
+                .chain(kept)
+                .map(|path| (path, Programs([].into())))
+                .collect());
+        }
         let overrides = Options {
             node_names: self.node_names.clone(),
             network: self.setup.network,
@@ -211,7 +226,14 @@ impl Arguments {
 pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     let folder = Temporary::of_process("replay");
     let sources = arguments.sources(folder.path())?;
-    let listening = arguments.shrink.then(listen).transpose()?;
+    let mut library = arguments
+        .library
+        .adapter()
+        .map(ScriptRunner::new)
+        .transpose()?;
+    let listening = (arguments.shrink && library.is_none())
+        .then(listen)
+        .transpose()?;
     let mut replayed = Replayed {
         shard: arguments.shard,
         ..Replayed::default()
@@ -242,10 +264,30 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
             };
             case.path = shrink(&case.path, replayer, handling).unwrap_or(Ok(case.path))?;
         }
+        let verdict = if let Some(library) = &mut library {
+            if arguments.shrink {
+                case.path = library
+                    .shrink(
+                        &case.path,
+                        &arguments.results,
+                        arguments.shrink_for.map(Into::into),
+                    )
+                    .unwrap_or(case.path);
+            }
+            library.judge(&case.path).map(|(verdict, finding)| {
+                replayed
+                    .scripts
+                    .extend(finding.map(|finding| (case.path.clone(), finding)));
+                verdict
+            })
+        } else {
+            case.judge_on(&|file| Some(replayer?.adapt(file)))
+                .map_err(to_failure)
+        };
         // One bad file must not hide the verdicts of the others.
-        match case.judge_on(&|file| Some(replayer?.adapt(file))) {
+        match verdict {
             Ok(verdict) => replayed.judged.push((case.into(), verdict)),
-            Err(error) => replayed.unreadable.push((case.path, to_failure(error))),
+            Err(failure) => replayed.unreadable.push((case.path, failure)),
         }
     }
     let is_empty = replayed.judged.is_empty() && replayed.unreadable.is_empty();

@@ -110,6 +110,21 @@ fn write(
             plan_file(original.clone(), assumes, subject)?,
         ));
     }
+    // A complete folder of another run gets no first run.
+    write_folder(results, name, &files, |folder| {
+        !found.is_repeatable
+            && folder.join("plan.json").exists()
+            && !folder.join(FIRST_SEEN).exists()
+    })
+}
+
+/// Writes files into the first folder of this name, with or without a number, that holds nothing else under their names.
+pub(super) fn write_folder(
+    results: &Path,
+    name: &str,
+    files: &[File],
+    is_foreign: impl Fn(&Path) -> bool,
+) -> io::Result<PathBuf> {
     let name = name.replace(':', "-");
     for attempt in 1u32.. {
         let folder = results.join(if attempt == 1 {
@@ -121,14 +136,10 @@ fn write(
             let path = folder.join(file);
             path.exists() && !is_page(file) && !files::holds(&path, content).unwrap_or(false)
         };
-        // A complete folder of another run gets no first run.
-        let is_foreign = !found.is_repeatable
-            && folder.join("plan.json").exists()
-            && !folder.join(FIRST_SEEN).exists();
-        if is_foreign || files.iter().any(differs) {
+        if is_foreign(&folder) || files.iter().any(differs) {
             continue;
         }
-        for (file, content) in &files {
+        for (file, content) in files {
             let path = folder.join(file);
             if !path.exists() || is_page(file) {
                 files::in_folder(path.parent().unwrap_or(&folder), || {

@@ -113,6 +113,7 @@ impl Replayed {
     fn current(&self) -> current::Replayed {
         let cases = self.judged.iter().cloned();
         current::Replayed {
+            scripts: [].into(),
             judged: cases.map(|(case, judged)| (case.into(), judged)).collect(),
             unreadable: self.unreadable.clone(),
             shard: self.shard,

@@ -12,6 +12,7 @@ use sibcheck_checkers::{
     judge,
 };
 use sibcheck_clocks::{Dot, VectorClock};
+use sibcheck_libraries::Script;
 use sibcheck_server::Server;
 use sibcheck_simulator::{
     plans::{read_plan, write_plan},
@@ -68,6 +69,12 @@ fn files(text: &str) {
     // This only checks that parsing does not panic.
     let _ = Case::parse(text);
     let _ = crate::profile::parse(text, "".as_ref(), |_, _| Ok(Dialect::Vc.into()));
+    if let Ok(script) = Script::read(text) {
+        assert!(
+            Script::read(&script.to_json()).is_ok_and(|again| again == script),
+            "a script changed in a round trip"
+        );
+    }
     if let Ok(plan) = read_plan(text) {
         let mut saved = Vec::new();
         let written = write_plan(&plan, &mut saved);

@@ -36,6 +36,7 @@
 //! environment gives another one, and `SIBCHECK_RUNS` the number of runs.
 
 mod cluster;
+mod library;
 mod problem;
 #[cfg(feature = "programs")]
 mod program;
@@ -45,6 +46,9 @@ pub use problem::{Problem, ProblemKind};
 pub use replica::{Replica, Value};
 pub use sibcheck_campaign::Tally;
 pub use sibcheck_checkers::{Claim, Outcome, transactions::Level};
+pub use sibcheck_libraries::{
+    Contexts, Contract, Crdt, Delivery, Library, Model, Operation, Policy, SiblingStore, Statistics,
+};
 pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 
 use std::{
@@ -396,6 +400,30 @@ impl Check {
         }
     }
 
+    /// Saves the plan and the page of a failure, and says where.
+    fn save(&self, subject: String, number: u64, plan: &[u8], html: &str) -> String {
+        let name = test().unwrap_or(subject);
+        let name = name.replace(|c: char| !c.is_alphanumeric() && c != '_', "-");
+        let folder = self
+            .results
+            .clone()
+            .unwrap_or_else(|| Path::new("target").join("sibcheck"));
+        let [page, file] = ["html", "json"]
+            .map(|extension| folder.join(format!("{name}-seed-{number}.{extension}")));
+        let saved = fs::create_dir_all(&folder).and_then(|()| {
+            fs::write(&file, plan)?;
+            fs::write(&page, html)
+        });
+        match saved {
+            Ok(()) => format!(
+                "a picture of it is in {}\n  its plan, for Check::replay, is in {}",
+                outside::path(&page),
+                outside::path(&file)
+            ),
+            Err(error) => format!("its picture was not saved: {error}"),
+        }
+    }
+
     /// Saves and describes a failing run. The number tells its files from those of other runs.
     fn problem<S: Subject>(
         &self,
@@ -410,27 +438,9 @@ impl Check {
         }
         plan.violated = observed.judged.gravest().map(InvariantName);
         let mut json = Vec::new();
-        let name = test().unwrap_or_else(|| subject.name());
-        let name = name.replace(|c: char| !c.is_alphanumeric() && c != '_', "-");
-        let folder = self
-            .results
-            .clone()
-            .unwrap_or_else(|| Path::new("target").join("sibcheck"));
-        let [page, file] = ["html", "json"]
-            .map(|extension| folder.join(format!("{name}-seed-{number}.{extension}")));
-        let saved = subject.plan_file(plan).write(&mut json).and_then(|()| {
-            fs::create_dir_all(&folder)?;
-            fs::write(&file, &json)?;
-            fs::write(&page, page::of_run(observed))
-        });
-        let saved = match saved {
-            Ok(()) => format!(
-                "a picture of it is in {}\n  its plan, for Check::replay, is in {}",
-                outside::path(&page),
-                outside::path(&file)
-            ),
-            Err(error) => format!("its picture was not saved: {error}"),
-        };
+        // Writing to memory cannot fail.
+        let _ = subject.plan_file(plan).write(&mut json);
+        let saved = self.save(subject.name(), number, &json, &page::of_run(observed));
         Problem {
             kind: if observed.is_violation() {
                 ProblemKind::Violation

@@ -10,7 +10,7 @@ use sibcheck_checkers::Outcome;
 pub enum ProblemKind {
     /// The claim was violated.
     Violation,
-    /// A node of a program died, broke the protocol or never responded, and nothing was violated until then.
+    /// A node of a program died, broke the protocol or never responded, or a library panicked, and nothing was violated until then.
     NodeFailure,
     /// The check could not be made, or too little was exercised to say that the claim holds.
     Inconclusive,

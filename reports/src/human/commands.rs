@@ -1,6 +1,6 @@
 //! The results of commands as text.
 
-use super::{check, conform, passed, replay, verify};
+use super::{check, conform, library, passed, replay, verify};
 use crate::exit::Exit;
 use crate::writer::{Canvas, Page, ReportContent, Writer};
 
@@ -27,11 +27,12 @@ impl Writer for Human {
             ReportContent::Check(report) => {
                 check::write_check(&mut text, report, verbose, (canvas, width))
             }
+            ReportContent::Library(report) => library::write_library(&mut text, report, width),
             ReportContent::Conform(report) => {
                 conform::write_conform(&mut text, report, width.max(20))
             }
             ReportContent::Replay(replayed) => {
-                replay::write_replay(&mut text, &replayed.judged, (canvas, width))
+                replay::write_replay(&mut text, replayed, (canvas, width))
             }
             ReportContent::Verify(verified, remarks) => {
                 verify::write_verified(&mut text, (verified, remarks), canvas, width)

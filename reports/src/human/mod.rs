@@ -12,6 +12,8 @@ mod diagram;
 pub(super) mod figures;
 mod judged;
 #[cfg(feature = "command-line")]
+mod library;
+#[cfg(feature = "command-line")]
 mod passed;
 #[cfg(feature = "command-line")]
 mod proof;

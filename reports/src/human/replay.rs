@@ -8,7 +8,8 @@ use sibcheck_checkers::{
 };
 
 use crate::{
-    cases::{CaseFile, Judged, Kind},
+    Replayed,
+    cases::{CaseFile, Kind},
     writer::Canvas,
 };
 
@@ -22,9 +23,10 @@ use super::{
 /// the others, and for a single case.
 pub(super) fn write_replay(
     out: &mut String,
-    cases: &[(CaseFile, Judged)],
+    replayed: &Replayed,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
+    let cases = &replayed.judged;
     let path = |case: &CaseFile| outside::path(&case.path).to_string();
     let widest = cases
         .iter()
@@ -49,6 +51,7 @@ pub(super) fn write_replay(
             }
             _ => writeln!(out)?,
         }
+        out.push_str(&replayed.script_proof(case));
         if let Some(evidence) = &judged.evidence
             && (!judged.as_expected || cases.len() == 1)
         {

@@ -8,9 +8,9 @@ use sibcheck_checkers::{
     sorting::Order,
 };
 
-use super::{Part, check, document, proof, text, title};
+use super::{Part, check, document, library, proof, text, title};
 use crate::{
-    Found, Report, Verified,
+    Found, LibraryReport, Report, Verified,
     conform::{self, CaseResult},
     writer::{ReportContent, Writer},
 };
@@ -25,9 +25,18 @@ impl Writer for HtmlReport {
     fn add(&mut self, content: ReportContent<'_>) -> String {
         match content {
             ReportContent::Check(report) => self.parts.extend(of_report(report)),
+            ReportContent::Library(report) => self.parts.extend(of_library(report)),
             ReportContent::Conform(report) => self.parts.push(of_conformance(report)),
             ReportContent::Replay(replayed) => {
                 for (case, judged) in &replayed.judged {
+                    if let Some(finding) = replayed.scripts.get(&case.path) {
+                        self.parts.push(library::part(
+                            &case.path.to_string_lossy(),
+                            finding,
+                            self.parts.len(),
+                        ));
+                        continue;
+                    }
                     let content = html! {
                         @if let Some(evidence) = &judged.evidence {
                             (proof::judged(&**evidence, &judged.trace, self.parts.len()))
@@ -110,6 +119,21 @@ fn of_report(report: &Report) -> Vec<Part> {
         last.content = content;
     }
     parts
+}
+
+fn of_library(report: &LibraryReport) -> impl Iterator<Item = Part> {
+    let findings = report.findings.iter().enumerate();
+    findings
+        .map(|(at, found)| library::part(&report.adapter, &found.finding, at))
+        .chain([Part {
+            subject: Outside(&report.adapter).to_string(),
+            title: format!("A library of the model {}", report.contract.model),
+            outcome: report.outcome(),
+            content: html! {
+                ul { @for (label, text) in report.rows() { li { (label) ": " (text) } } }
+                p.command { "Repeat it with " code { (Outside(report.repeat())) } }
+            },
+        }])
 }
 
 fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {

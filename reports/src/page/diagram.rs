@@ -25,14 +25,14 @@ pub(super) fn diagram(scene: &Scene, name: &str, label: &str) -> Markup {
         svg class=(class) viewBox={ "0 0 " (width) " " (height) } width=(width) height=(height)
             role="group" aria-label=(label) xmlns="http://www.w3.org/2000/svg" {
             (markers(name))
-            @for (at, lane) in picture.lanes.iter().enumerate() { (self::lane(lane, layout.lanes[at], height)) }
+            @for (at, lane) in picture.lanes.iter().enumerate() { (self::lane(lane, layout.lanes[at], height, scene.is_script)) }
             @for (span, place) in picture.spans.iter().zip(&layout.spans) { (self::span(span, *place, picture, &layout)) }
             @for bar in &picture.bars { (leader(bar, picture, &layout)) }
             @for (at, bar) in picture.bars.iter().enumerate() { (asks(at, bar, picture, &layout)) }
             @for (arrow, place) in picture.arrows.iter().zip(&layout.arrows) {
                 (self::arrow(arrow, *place, picture, &layout, name))
             }
-            @for (at, bar) in picture.bars.iter().enumerate() { (self::bar(at, bar, picture, &layout, name)) }
+            @for (at, bar) in picture.bars.iter().enumerate() { (self::bar(at, bar, scene, &layout, name)) }
             @for label in &layout.labels { (self::label(label)) }
             @for (relation, place) in picture.relations.iter().zip(&layout.tracks) {
                 (self::relation(relation, *place, &layout, name))
@@ -53,7 +53,7 @@ fn markers(name: &str) -> Markup {
     }
 }
 
-fn lane(lane: &Lane, middle: i32, height: i32) -> Markup {
+fn lane(lane: &Lane, middle: i32, height: i32, is_replica: bool) -> Markup {
     let name = Outside(&lane.name).to_string();
     let class = if lane.is_node() {
         "lane node"
@@ -64,7 +64,7 @@ fn lane(lane: &Lane, middle: i32, height: i32) -> Markup {
         g class=(class) data-find=(name) {
             path d={ "M" (middle) " " (HEAD - 18) "V" (height - 8) } {}
             text x=(middle) y="18" { (short(&name, 16)) }
-            text class="kind" x=(middle) y="34" { @if lane.is_node() { "node" } @else { "client" } }
+            text class="kind" x=(middle) y="34" { @if is_replica { "replica" } @else if lane.is_node() { "node" } @else { "client" } }
             title { (name) }
         }
     }
@@ -188,7 +188,8 @@ fn asks(at: usize, bar: &Bar, picture: &Picture, layout: &Layout) -> Markup {
     }
 }
 
-fn bar(at: usize, bar: &Bar, picture: &Picture, layout: &Layout, name: &str) -> Markup {
+fn bar(at: usize, bar: &Bar, scene: &Scene, layout: &Layout, name: &str) -> Markup {
+    let picture = &scene.picture;
     let (top, bottom) = layout.bars[at];
     let (middle, half, text) = (
         layout.lanes[bar.lane],
@@ -223,7 +224,7 @@ fn bar(at: usize, bar: &Bar, picture: &Picture, layout: &Layout, name: &str) -> 
             circle class={ "number" @if bar.expected.is_some() { " wrong" } } cx=(layout.numbers) cy=(height) r="11" {}
             text class={ "number" @if bar.expected.is_some() { " wrong" } } x=(layout.numbers) y=(height + 4) { (number) }
         }
-        text class="time" x=(layout.numbers + 17) y=(top + 9) { (picture.time(bar.begin)) }
+        @if !scene.is_script { text class="time" x=(layout.numbers + 17) y=(top + 9) { (picture.time(bar.begin)) } }
     }
 }
 

@@ -12,6 +12,7 @@ mod diagram;
 mod graph;
 mod layout;
 mod legend;
+mod library;
 mod plot;
 mod proof;
 mod rows;
@@ -21,6 +22,7 @@ mod timeline;
 
 #[cfg(feature = "command-line")]
 pub use commands::{HtmlReport, of_findings};
+pub use library::of_script;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use sibcheck_campaign::{CheckedRun, Observed};

@@ -135,6 +135,8 @@ pub(crate) struct Scene {
     pub(crate) states: Vec<(usize, TimeNs, Vec<String>)>,
     /// How many messages the nodes sent to each other in the whole run.
     pub(crate) messages: usize,
+    /// Whether the lanes are replicas of a library, whose steps have no times.
+    pub(crate) is_script: bool,
 }
 
 impl Scene {
@@ -172,6 +174,7 @@ impl Scene {
             labels,
             states: states.collect(),
             messages: all,
+            is_script: false,
             picture: Picture {
                 clock: steps.clock,
                 bars: steps.bars(judged, &place),

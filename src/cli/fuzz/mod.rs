@@ -19,6 +19,7 @@ use super::{
     check_flags,
     check_program::{add_figures, list_unchecked},
     conduct::inference,
+    library::search::{Mode, search},
     output,
     results::{can_save, print_report},
     runs::Budget,
@@ -215,6 +216,14 @@ pub(super) fn fuzz(arguments: &Arguments) -> Result<Exit, Failure> {
         return Err(Failure::usage(
             "fuzz takes no --save-first, and one number for --runs; `sibcheck check` takes more",
         ));
+    }
+    if let Some(adapter) = check.library.adapter() {
+        let mode = if arguments.first {
+            Mode::FuzzUntilFirst
+        } else {
+            Mode::Fuzz
+        };
+        return search(adapter, mode, budget, &check.format);
     }
     let programs = check.programs()?;
     can_save(&budget.results)?;

@@ -1,0 +1,37 @@
+// A text of Yjs: npm install yjs
+import * as Y from "yjs";
+
+function create(node) {
+  const doc = new Y.Doc();
+  // A random id would keep failures from repeating.
+  doc.clientID = Number(node.slice(1));
+  return doc;
+}
+
+function edit(doc, change) {
+  let update = null;
+  const record = (bytes) => (update = bytes);
+  doc.on("update", record);
+  change(doc.getText("text"));
+  doc.off("update", record);
+  return update;
+}
+
+export default {
+  model: "list",
+  new: create,
+  insert: (doc, n, value) => edit(doc, (text) => text.insert(n % (text.length + 1), value)),
+  remove: (doc, n) => edit(doc, (text) => text.length && text.delete(n % text.length, 1)),
+  read: (doc) => doc.getText("text").toString(),
+  apply: (doc, update) => update && Y.applyUpdate(doc, update),
+  state: (doc) => Y.encodeStateAsUpdate(doc),
+  diff: (doc, other) => Y.encodeStateAsUpdate(doc, Y.encodeStateVector(other)),
+  merge: (doc, state) => Y.applyUpdate(doc, state),
+  save: (doc) => Y.encodeStateAsUpdate(doc),
+  load(node, saved) {
+    const doc = create("n0");
+    Y.applyUpdate(doc, saved);
+    doc.clientID = Number(node.slice(1));
+    return doc;
+  },
+};

@@ -1,0 +1,465 @@
+//! Runs a script, and turns a failing one into a small, explained finding.
+
+use std::{fmt, time::Duration};
+
+use serde_json::Value as Json;
+use sibcheck_base::{
+    outside::{Outside, OutsideLines},
+    stopwatch::Stopwatch,
+};
+
+use crate::{
+    assertion::{Mismatch, Test, check_distinct, normalize},
+    contract::{Contract, MAX_REPLICAS, Model},
+    generate::{generate, seeded},
+    models::{compile, name},
+    program::{Argument, Call, Crash, Event, LibraryError, Machine, Program, Target},
+    script::{Action, Context, Script},
+    shrink::shrink,
+};
+
+/// How often a shrunk script is run again, since libraries use time and randomness.
+const REPLAYS: u32 = 5;
+
+/// An option is suggested if so many scripts, or those that fit in the time, pass under it.
+const OPTION_SCRIPTS: u64 = 200;
+const OPTION_TIME: Duration = Duration::from_secs(1);
+
+/// The most characters of a value in a message.
+const MAX_SHOWN: usize = 200;
+
+/// What went wrong in a call.
+#[derive(Clone, Debug)]
+pub(crate) enum Failure {
+    Mismatch(Mismatch),
+    Crash(Crash),
+}
+
+impl Failure {
+    pub(crate) const fn kind(&self) -> &'static str {
+        match self {
+            Self::Mismatch(mismatch) => mismatch.law,
+            Self::Crash(crash) => crash.kind,
+        }
+    }
+}
+
+/// The results of a program, up to its first failure.
+#[derive(Clone, Debug)]
+pub(crate) struct Run {
+    pub(crate) results: Vec<Json>,
+    /// With the position of its call.
+    pub(crate) failure: Option<(usize, Failure)>,
+}
+
+impl Run {
+    pub(crate) fn of(
+        machine: &mut dyn Machine,
+        program: &Program<'_>,
+        expects_hang: bool,
+    ) -> Result<Self, LibraryError> {
+        let execution = machine.execute(&program.calls, expects_hang)?;
+        let (mut results, model) = (execution.results, machine.contract().model);
+        for (at, (call, assertion)) in program.assertions.iter().enumerate().take(results.len()) {
+            if !normalize(model, &mut results[at]) {
+                let function = program.calls[*call].function;
+                return Err(LibraryError::Adapter(format!(
+                    "{function} returned {}, but {}",
+                    shown(&results[at]),
+                    model.describe(function)
+                )));
+            }
+            if let Some(mismatch) = check_distinct(model, &results[at])
+                .or_else(|| assertion.check(&results[at], &results))
+            {
+                results.truncate(at + 1);
+                return Ok(Self {
+                    results,
+                    failure: Some((*call, Failure::Mismatch(mismatch))),
+                });
+            }
+        }
+        Ok(Self {
+            results,
+            failure: execution
+                .crash
+                .map(|crash| (crash.call, Failure::Crash(crash))),
+        })
+    }
+
+    pub(crate) fn kind(&self) -> Option<&'static str> {
+        self.failure.as_ref().map(|(_, failure)| failure.kind())
+    }
+}
+
+/// A wrong result, or a call that did not return.
+#[derive(Clone, Debug)]
+pub struct Finding {
+    /// The violated law, or how the call failed.
+    pub kind: &'static str,
+    /// What is wrong, in a sentence.
+    pub summary: String,
+    /// The script that shows it.
+    pub script: Script,
+    /// Its steps, up to the failing one.
+    pub events: Vec<Event>,
+    /// The failing call.
+    pub call: String,
+    /// The expected and the actual result, if the call returned.
+    pub values: Option<(Json, Json)>,
+    /// The library's traceback, if it did not.
+    pub traceback: String,
+    /// The option of the contract under which the script passes.
+    pub permitted_by: Option<String>,
+    /// The number of steps before shrinking.
+    pub original_steps: usize,
+    /// In how many of how many replays it occurred again.
+    pub replays: Option<(u32, u32)>,
+    /// The position of the failing call, and what went wrong.
+    #[cfg_attr(
+        not(feature = "hosts"),
+        allow(dead_code, reason = "only adapters get standalone tests")
+    )]
+    pub(crate) failure: (usize, Failure),
+}
+
+/// The result of a saved script.
+#[derive(Debug)]
+pub enum Replay {
+    /// All of its steps ran and passed.
+    Passed,
+    /// Nothing failed, but it proves nothing, for this reason.
+    Inconclusive(String),
+    /// It failed.
+    Failed(Box<Finding>),
+}
+
+/// Runs a saved script.
+///
+/// # Errors
+///
+/// When the adapter has another model, or cannot be used.
+pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, LibraryError> {
+    let contract = machine.contract().clone();
+    contract.validate().map_err(LibraryError::Adapter)?;
+    if script.model != contract.model {
+        return Err(LibraryError::Adapter(format!(
+            "the script is for the model {}, and the adapter has {}",
+            script.model, contract.model
+        )));
+    }
+    let program = compile(script, &contract);
+    let run = Run::of(machine, &program, false)?;
+    Ok(
+        match (
+            Finding::new(script, &contract, run),
+            program.skipped.first(),
+        ) {
+            (Some(finding), _) => Replay::Failed(Box::new(finding)),
+            (None, Some(step)) => Replay::Inconclusive(format!(
+                "the adapter's functions and options do not allow step {}",
+                step + 1
+            )),
+            (None, None) if script.steps.is_empty() => {
+                Replay::Inconclusive("it has no steps".to_owned())
+            }
+            (None, None) => Replay::Passed,
+        },
+    )
+}
+
+impl Finding {
+    /// Describes the failure of a run, if it has one.
+    pub(crate) fn new(script: &Script, contract: &Contract, run: Run) -> Option<Self> {
+        let ((at, failure), program) = (run.failure?, compile(script, contract));
+        let call = &program.calls[at];
+        let mut events: Vec<_> = (0..=call.step)
+            .map(|step| event(script, step, &program))
+            .collect();
+        for ((read, _), result) in program.assertions.iter().zip(&run.results) {
+            let Call {
+                function,
+                step,
+                arguments,
+                ..
+            } = &program.calls[*read];
+            let key = Argument::Text(name('k', script.steps[*step].key));
+            if *function == "read" && arguments.get(1).is_none_or(|own| *own == key) {
+                events[*step].result = Some(shown(result));
+            }
+        }
+        let (summary, values, traceback) = match &failure {
+            Failure::Mismatch(Mismatch {
+                why,
+                expected,
+                test,
+                ..
+            }) => {
+                let summary = match test {
+                    Test::SameAs(other) => format!(
+                        "{why}, after steps {} and {}",
+                        program.calls[program.assertions[*other].0].step + 1,
+                        call.step + 1
+                    ),
+                    _ => why.clone(),
+                };
+                (
+                    summary,
+                    Some((expected.clone(), run.results.last()?.clone())),
+                    String::new(),
+                )
+            }
+            Failure::Crash(crash) => (crash.message.clone(), None, crash.traceback.clone()),
+        };
+        Some(Self {
+            kind: failure.kind(),
+            summary,
+            script: script.filtered(|step, _| step <= call.step),
+            events,
+            call: source(call, script.model, &Json::to_string),
+            values,
+            traceback,
+            permitted_by: None,
+            original_steps: call.step + 1,
+            replays: None,
+            failure: (at, failure),
+        })
+    }
+
+    /// The usual time limit for shrinking.
+    pub const SHRINK_TIME: Duration = Duration::from_secs(10);
+
+    /// Runs the allowed steps of another script, and returns its finding if that is of the same kind.
+    fn attempt(
+        &self,
+        machine: &mut dyn Machine,
+        script: &Script,
+        expects_hang: bool,
+    ) -> Result<Option<Self>, LibraryError> {
+        let contract = machine.contract().clone();
+        let skipped = compile(script, &contract).skipped;
+        let script = script.filtered(|at, _| !skipped.contains(&at));
+        let run = Run::of(machine, &compile(&script, &contract), expects_hang)?;
+        Ok(Self::new(&script, &contract, run).filter(|finding| finding.kind == self.kind))
+    }
+
+    /// Shrinks it until nothing helps or the time is over.
+    #[must_use]
+    pub fn minimized(&self, machine: &mut dyn Machine, is_over: &dyn Fn() -> bool) -> Self {
+        let mut smallest = self.clone();
+        let fails = &mut |script: &Script| {
+            smallest = self.attempt(machine, script, self.is_hang()).ok()??;
+            Some(smallest.script.clone())
+        };
+        shrink(self.script.clone(), fails, is_over);
+        Self {
+            original_steps: self.original_steps,
+            ..smallest
+        }
+    }
+
+    /// Shrinks it, replays it in a new process, and looks for an option that permits it.
+    #[must_use]
+    pub fn shrunk(self, machine: &mut dyn Machine, is_over: &dyn Fn() -> bool) -> Self {
+        let (contract, is_hang) = (machine.contract().clone(), self.is_hang());
+        let smallest = self.minimized(machine, is_over);
+        machine.restart();
+        let runs = if is_hang { 1 } else { REPLAYS };
+        let again =
+            (0..runs).filter_map(|_| self.attempt(machine, &smallest.script, false).transpose());
+        let Ok(again) = again.collect::<Result<Vec<_>, _>>() else {
+            return smallest;
+        };
+        let failed = u32::try_from(again.len()).unwrap_or(runs);
+        // A short wait may have taken a slow call for a hang.
+        let mut finding =
+            again
+                .into_iter()
+                .next()
+                .unwrap_or(if is_hang { self.clone() } else { smallest });
+        (finding.original_steps, finding.replays) = (self.original_steps, Some((failed, runs)));
+        let passes =
+            |(_, relaxed): &(_, Contract)| failed == runs && finding.is_permitted(machine, relaxed);
+        finding.permitted_by = contract
+            .relaxations()
+            .into_iter()
+            .find(passes)
+            .map(|(option, _)| option.to_owned());
+        finding
+    }
+
+    /// Whether another contract lets this script pass, and others too.
+    fn is_permitted(&self, machine: &mut dyn Machine, contract: &Contract) -> bool {
+        let watch = Stopwatch::start();
+        let seeds = (0..OPTION_SCRIPTS).take_while(|_| watch.elapsed() < OPTION_TIME);
+        let others = seeds.map(|seed| generate(contract, &mut seeded(seed), false).1);
+        std::iter::once(compile(&self.script, contract))
+            .chain(others)
+            .all(|program| {
+                Run::of(machine, &program, self.is_hang()).is_ok_and(|run| run.failure.is_none())
+            })
+    }
+
+    /// Whether the library returned a wrong result, as opposed to none.
+    pub const fn is_violation(&self) -> bool {
+        self.values.is_some()
+    }
+
+    /// Whether a call did not return in time.
+    pub fn is_hang(&self) -> bool {
+        self.kind == "hang"
+    }
+
+    /// The kind and the summary.
+    pub fn headline(&self) -> String {
+        let (first, rest) = self.kind.split_at(1);
+        format!(
+            "{}{rest}: {}.",
+            first.to_uppercase(),
+            Outside(self.summary.trim_end_matches('.'))
+        )
+    }
+}
+
+/// The steps and the failing call, without the headline.
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (number, event) in (1..).zip(&self.events) {
+            let result = event.result.as_ref().map(|result| format!(" → {result}"));
+            writeln!(
+                f,
+                "    {number}. n{}: {}{}",
+                event.replica + 1,
+                Outside(&event.text),
+                Outside(result.unwrap_or_default())
+            )?;
+        }
+        writeln!(f, "  call        {}", Outside(&self.call))?;
+        if let Some((expected, actual)) = &self.values {
+            writeln!(
+                f,
+                "  expected    {}\n  actual      {}",
+                Outside(shown(expected)),
+                Outside(shown(actual))
+            )?;
+        }
+        for line in self.traceback.lines() {
+            writeln!(f, "    {}", OutsideLines(line))?;
+        }
+        if let Some(option) = &self.permitted_by {
+            writeln!(f, "  permitted   by {option}, if the library means that")?;
+        }
+        if self.original_steps > self.events.len() {
+            writeln!(
+                f,
+                "  shrunk      from {} steps to {}",
+                self.original_steps,
+                self.events.len()
+            )?;
+        }
+        if let Some((failed, runs)) = self.replays.filter(|(failed, runs)| failed < runs) {
+            writeln!(
+                f,
+                "  reproduced  in {failed} of {runs} replays (time, randomness or global state)"
+            )?;
+        }
+        Ok(())
+    }
+}
+
+fn shown(value: &Json) -> String {
+    let text = value.to_string();
+    text.char_indices()
+        .nth(MAX_SHOWN)
+        .map_or(text.clone(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+/// The name of a variable: that of a replica, or one with the number of the step that set it.
+pub(crate) fn variable_name(variable: usize, model: Model) -> String {
+    match (variable.checked_sub(MAX_REPLICAS), model) {
+        _ if variable == crate::models::TEMPORARY => "received".to_owned(),
+        (None, Model::Clock) => "empty".to_owned(),
+        (None, _) => format!("n{}", variable + 1),
+        (Some(step), Model::Clock) => format!("clock{}", step + 1),
+        (Some(step), _) => format!("step{}", step + 1),
+    }
+}
+
+/// A call as source code, given how values are written.
+pub(crate) fn source(call: &Call<'_>, model: Model, literal: &dyn Fn(&Json) -> String) -> String {
+    let argument = |argument: &Argument| match argument {
+        Argument::Variable(variable) => variable_name(*variable, model),
+        Argument::Text(text) => format!("{text:?}"),
+        Argument::Value([value]) => literal(value),
+    };
+    let arguments: Vec<_> = call.arguments.iter().map(argument).collect();
+    format!("{}({})", call.function, arguments.join(", "))
+}
+
+/// Describes a step.
+fn event(script: &Script, at: usize, program: &Program<'_>) -> Event {
+    let (step, model) = (&script.steps[at], script.model);
+    let of_key = if model == Model::Siblings {
+        format!(" of {}", name('k', step.key))
+    } else {
+        String::new()
+    };
+    let values_of = |function: &str| {
+        let call = program.calls.iter().find(|call| {
+            call.step == at && call.function == function && call.target != Target::Report
+        });
+        call.cloned().map_or_else(String::new, |mut call| {
+            call.arguments.retain(|argument| {
+                !matches!(
+                    argument,
+                    Argument::Variable(_) | Argument::Value([Json::Null])
+                )
+            });
+            source(&call, model, &Json::to_string)
+        })
+    };
+    let text = match &step.action {
+        _ if program.skipped.contains(&at) => "(not allowed by the adapter)".to_owned(),
+        Action::Update { n: n @ 1.., .. } if model == Model::Clock => {
+            format!("increment {} times", n + 1)
+        }
+        Action::Update {
+            function, context, ..
+        } => match context {
+            Context::Current => values_of(function),
+            Context::Blind => format!("{} with no context", values_of(function)),
+            Context::Of(source) => format!(
+                "{} with the context of step {}",
+                values_of(function),
+                source + 1
+            ),
+        },
+        Action::Context => format!("take the context{of_key}"),
+        Action::Export => format!("take the state{of_key}"),
+        Action::Deliver(source) if model == Model::Clock => format!("merge clock{}", source + 1),
+        Action::Deliver(source) if script.steps[*source].action == Action::Export => {
+            format!("merge the state of step {}", source + 1)
+        }
+        Action::Deliver(source) => format!("apply the update of step {}", source + 1),
+        Action::Merge(peer) if model == Model::Clock => format!("merge n{}'s clock", peer + 1),
+        Action::Merge(peer) => format!("merge n{}'s state{of_key}", peer + 1),
+        Action::Diff(peer) => format!("merge a diff from n{}", peer + 1),
+        Action::Reload => "save and load".to_owned(),
+        Action::Decode(_) => values_of("from_counters"),
+    };
+    let source = match step.action {
+        Action::Deliver(source)
+        | Action::Update {
+            context: Context::Of(source),
+            ..
+        } => Some((script.steps[source].replica, source)),
+        Action::Merge(peer) | Action::Diff(peer) => Some((peer, at)),
+        _ => None,
+    };
+    Event {
+        replica: step.replica,
+        text,
+        source,
+        result: (model == Model::Clock).then(|| format!("clock{}", at + 1)),
+    }
+}

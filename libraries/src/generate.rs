@@ -1,0 +1,254 @@
+//! Draws scripts. Most are short and narrow, which finds most bugs; some are long or wide, for caps and overflows.
+//!
+//! Each script has its own mix of steps (swarm testing), since an exchange of states repairs what a lost update broke.
+
+use sibcheck_base::random::{Purpose, Random};
+
+use crate::{
+    contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model},
+    models::Compiler,
+    program::Program,
+    script::{Action, Context, MAX_RUN, Script, Step},
+};
+
+/// Returns a number below its argument.
+pub(crate) type Choose<'a> = &'a mut dyn FnMut(usize) -> usize;
+
+/// The choices of a seed.
+pub(crate) fn seeded(seed: u64) -> impl FnMut(usize) -> usize {
+    let mut random = Random::new(seed, Purpose::Operations);
+    move |bound| usize::try_from(random.below(bound as u64)).unwrap_or(0)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Update,
+    Deliver,
+    Merge,
+    Diff,
+    Export,
+    Context,
+    Reload,
+    Decode,
+}
+
+struct Generator<'a, 'c> {
+    choose: Choose<'a>,
+    contract: &'c Contract,
+    compiler: Compiler<'c>,
+    steps: Vec<Step>,
+    replicas: usize,
+    /// The first so many replicas make updates.
+    authors: usize,
+    keys: usize,
+    /// The bound of positions and amounts.
+    range: usize,
+    mutators: Vec<&'c str>,
+    /// How many of four writes are blind, where that is allowed.
+    blind: usize,
+}
+
+/// Draws a script, and returns it with its program.
+pub(crate) fn generate<'c>(
+    contract: &'c Contract,
+    choose: Choose<'_>,
+    may_be_large: bool,
+) -> (Script, Program<'c>) {
+    let (replicas, length) = match choose(64) {
+        63 if may_be_large => (5 + choose(MAX_REPLICAS - 4), 20 + choose(60)),
+        // Each update is delivered to each replica at the end, which makes a script longer still.
+        62 if may_be_large => (
+            2 + choose(2),
+            60 + choose(if contract.has("apply") { 90 } else { 340 }),
+        ),
+        55..62 => (3 + choose(3), 10 + choose(40)),
+        _ => (2 + choose(2), 3 + choose(24)),
+    };
+    let replicas = replicas.min(contract.max_replicas);
+    let has_keys = matches!(contract.model, Model::Siblings | Model::Set | Model::Map);
+    let mut mutators = contract.mutators();
+    let main = mutators[0];
+    mutators.retain(|_| choose(4) < 3);
+    mutators.extend((mutators.is_empty() || contract.model != Model::Opaque).then_some(main));
+    let mut generator = Generator {
+        contract,
+        compiler: Compiler::new(contract),
+        steps: Vec::new(),
+        replicas,
+        authors: if choose(4) == 3 {
+            1 + choose(replicas)
+        } else {
+            replicas
+        },
+        keys: if has_keys {
+            [1, 1, 2, 2, MAX_KEYS][choose(5)].min(contract.max_keys)
+        } else {
+            1
+        },
+        range: [2, 4, 12, usize::try_from(MAX_RUN).unwrap_or(1)][choose(4)],
+        mutators,
+        blind: [0, 1, 1, 4][choose(4)],
+        choose,
+    };
+    let kinds = generator.kinds();
+    if replicas > 5 {
+        generator.gather();
+    }
+    for _ in 0..length {
+        let (kind, replica) = (generator.pick(&kinds), (generator.choose)(replicas));
+        generator.draw(kind.unwrap_or(Kind::Update), replica);
+    }
+    generator.converge();
+    (
+        Script::new(contract.model, generator.steps),
+        generator.compiler.finish(),
+    )
+}
+
+impl Generator<'_, '_> {
+    fn pick<T: Copy>(&mut self, items: &[T]) -> Option<T> {
+        items.get((self.choose)(items.len().max(1))).copied()
+    }
+
+    /// The kinds of steps in this script, each as often as its weight.
+    fn kinds(&mut self) -> Vec<Kind> {
+        let mut kinds = vec![Kind::Update; [4, 4, 8, 24][(self.choose)(4)]];
+        for (kind, functions, weight) in [
+            (Kind::Deliver, &["apply", "merge"][..], 4),
+            (Kind::Merge, &["state", "compare"], 3),
+            (Kind::Diff, &["diff"], 2),
+            (Kind::Export, &["state"], 1),
+            (Kind::Context, &["context"], 2),
+            (Kind::Reload, &["load"], 1),
+            (Kind::Decode, &["from_counters"], 1),
+        ] {
+            if functions.iter().any(|name| self.contract.has(name)) {
+                kinds.extend(vec![kind; weight * [1, 0, 2][(self.choose)(3)]]);
+            }
+        }
+        kinds
+    }
+
+    fn push(&mut self, replica: usize, key: usize, action: Action) -> bool {
+        let step = Step {
+            replica,
+            key,
+            action,
+        };
+        let is_allowed = self.compiler.push(&step);
+        self.steps.extend(is_allowed.then_some(step));
+        is_allowed
+    }
+
+    /// Draws an earlier step of some sort.
+    fn earlier(&mut self, fits: impl Fn(&Step) -> bool) -> Option<usize> {
+        let fitting: Vec<_> = (0..self.steps.len())
+            .filter(|at| fits(&self.steps[*at]))
+            .collect();
+        self.pick(&fitting)
+    }
+
+    fn draw(&mut self, kind: Kind, replica: usize) -> Option<bool> {
+        let (mut key, is_clock) = (
+            (self.choose)(self.keys),
+            self.contract.model == Model::Clock,
+        );
+        let peer = (replica + 1 + (self.choose)((self.replicas - 1).max(1))) % self.replicas;
+        let action = match kind {
+            Kind::Update => return Some(self.update(replica % self.authors, key)),
+            Kind::Deliver => {
+                let (missing, has_updates) =
+                    (self.compiler.missing(replica), self.contract.has("apply"));
+                let source = match (self.choose)(4) {
+                    0 if has_updates => missing.first().copied(),
+                    1 | 2 if has_updates => self.pick(&missing),
+                    _ => self.earlier(|step| {
+                        is_clock
+                            || step.action == Action::Export
+                            || has_updates && matches!(step.action, Action::Update { .. })
+                    }),
+                }?;
+                key = self.steps[source].key;
+                Action::Deliver(source)
+            }
+            Kind::Merge => Action::Merge(peer),
+            Kind::Diff => Action::Diff(peer),
+            Kind::Export => Action::Export,
+            Kind::Context => Action::Context,
+            Kind::Reload => Action::Reload,
+            // Just below the limits of the usual number types.
+            Kind::Decode => Action::Decode(
+                (1_u64 << self.pick(&[0, 0, 0, 7, 8, 15, 16, 24, 31, 32, 53, 63])?)
+                    .saturating_sub(2),
+            ),
+        };
+        Some(self.push(replica, key, action))
+    }
+
+    fn update(&mut self, replica: usize, key: usize) -> bool {
+        let function = self.mutators[(self.choose)(self.mutators.len())];
+        let n = match self.contract.model {
+            Model::Siblings | Model::Set | Model::Map => 0,
+            Model::Clock if (self.choose)(4) < 3 => 0,
+            _ => (self.choose)(self.range) as u64,
+        };
+        let context = match (self.choose)(4) {
+            _ if self.contract.model != Model::Siblings || !self.contract.has("context") => {
+                Context::Current
+            }
+            choice if choice < self.blind => Context::Blind,
+            3 => Context::Current,
+            _ => self
+                .earlier(|step| step.action == Action::Context && step.key == key)
+                .map_or(Context::Current, Context::Of),
+        };
+        let update = |context| Action::Update {
+            function: function.to_owned(),
+            n,
+            context,
+        };
+        self.push(replica, key, update(context))
+            || self.push(replica, key, update(Context::Current))
+    }
+
+    /// Lets a replica receive another one's state, by whatever the adapter has.
+    fn synchronize(&mut self, replica: usize, peer: usize, key: usize) -> bool {
+        self.push(replica, key, Action::Merge(peer)) || self.push(replica, key, Action::Diff(peer))
+    }
+
+    /// Brings an update of every replica to the first: either all concurrent, or each after the one before.
+    fn gather(&mut self) {
+        let is_chain = (self.choose)(2) == 1;
+        for replica in (1..self.replicas).rev() {
+            self.update(replica, 0);
+            self.synchronize(if is_chain { replica - 1 } else { 0 }, replica, 0);
+        }
+    }
+
+    /// Brings everything to the first few replicas. Each missing update is delivered once, since states would repair a loss.
+    fn converge(&mut self) {
+        let replicas = self.replicas.min(3);
+        if self.contract.has("apply") {
+            for replica in 0..replicas {
+                let mut missing = self.compiler.missing(replica);
+                for _ in 0..missing.len() * (self.choose)(2) {
+                    let source = missing.swap_remove((self.choose)(missing.len()));
+                    self.push(replica, 0, Action::Deliver(source));
+                }
+                for source in self.compiler.missing(replica) {
+                    self.push(replica, 0, Action::Deliver(source));
+                }
+            }
+        } else {
+            for key in 0..if self.contract.model == Model::Siblings {
+                self.keys
+            } else {
+                1
+            } {
+                for turn in 0..2 * (replicas - 1) {
+                    self.synchronize((turn + 1) % replicas, turn % replicas, key);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,109 @@
+"""Loads a Python adapter and executes calls on it. See docs/reference/library-protocol.md."""
+
+from __future__ import annotations
+
+import copy
+import faulthandler
+import importlib.util
+import json
+import os
+import signal
+import sys
+import traceback
+from collections.abc import Iterable, Mapping
+from importlib.machinery import PathFinder
+from typing import Any
+
+
+class Misuse(Exception):
+    """A function does not fit the adapter's model."""
+
+
+def load(path: str) -> dict[str, Any]:
+    """Imports the adapter, and returns its public names."""
+    installed, local = [*filter(None, sys.path)], [os.path.dirname(path), os.getcwd()]
+    # Local modules come first, unless the adapter has the name of an installed one.
+    shadows = PathFinder.find_spec(os.path.basename(path)[:-3], [p for p in installed if p not in local])
+    sys.path = installed + local if shadows else local + installed
+    spec = importlib.util.spec_from_file_location("sibcheck_adapter", path)
+    assert spec and spec.loader
+    module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+    try:
+        spec.loader.exec_module(module)
+    except Exception as error:
+        frames = [frame for frame in traceback.extract_tb(error.__traceback__) if not frame.filename.startswith("<")]
+        sys.exit("".join(traceback.format_list(frames[-3:]) + traceback.format_exception_only(type(error), error)))
+    return {name: value for name, value in vars(module).items() if not name.startswith("_")}
+
+
+def plain(value: Any) -> Any:
+    """Converts a collection that JSON does not know."""
+    if isinstance(value, Mapping):
+        return dict(value)
+    if isinstance(value, (set, frozenset)):
+        return sorted(value, key=repr)
+    if isinstance(value, Iterable):
+        return list(value)
+    raise TypeError(f"{value!r:.80} is no plain data")
+
+
+encode = json.JSONEncoder(default=plain, allow_nan=False).encode
+
+
+def snapshot(value: Any) -> Any:
+    """Copies a result, which later calls may change."""
+    if type(value) is str or type(value) is list and all([type(item) is str for item in value]):
+        return value[:]
+    try:
+        return json.loads(encode(value))
+    except (TypeError, ValueError) as error:
+        raise Misuse(error) from None
+
+
+def describe(error: BaseException, function: Any) -> dict[str, Any]:
+    """The fields of a response for a call that raised."""
+    frames = error.__traceback__ and error.__traceback__.tb_next
+    is_unfit = isinstance(error, TypeError) and frames is None or str(error) == "fill in the adapter"
+    return {
+        "message": str(error) if isinstance(error, Misuse) else f"{type(error).__name__}: {error}"[:300],
+        "traceback": "".join(traceback.format_exception(type(error), error, frames, limit=-12)),
+        "misuse": isinstance(error, Misuse) or is_unfit or function is copy.deepcopy,
+    }
+
+
+def serve(adapter: dict[str, Any]) -> None:
+    """Declares the adapter's contract, and responds to each line of calls."""
+    functions = {name: value for name, value in adapter.items() if callable(value)}
+    if functions.get("copy") is copy.copy:
+        del functions["copy"]
+    options = {name: value for name, value in adapter.items() if type(value) in (str, int, bool)}
+    responses = open(3, "w", buffering=1, closefd=False)
+    print(encode({**options, "operations": adapter.get("operations", []), "functions": [*functions]}), file=responses)
+    functions.setdefault("copy", copy.deepcopy)
+    constructors = {"increment", "merge", "from_counters"} if options.get("model") == "clock" else {"new", "load"}
+    variables: dict[int, Any] = {}
+    for line in requests:
+        results: list[Any] = []
+        failure = None
+        for at, (name, target, arguments) in enumerate(json.loads(line)):
+            try:
+                value = functions[name](
+                    *[a if type(a) is str else variables[a] if type(a) is int else a[0] for a in arguments]
+                )
+                if target is True:
+                    results.append(snapshot(value))
+                elif target is not False:
+                    if value is None and name in constructors:
+                        raise Misuse("it returned None")
+                    variables[target] = value
+            except BaseException as error:  # A panic in a Rust extension is no Exception.
+                failure = {"call": at, **describe(error, functions[name])}
+                break
+        responses.write(encode({"results": results, "error": failure}) + "\n")
+
+
+requests = open(os.dup(0), "rb")
+os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+faulthandler.enable()
+faulthandler.register(signal.SIGINT, chain=True)
+serve(load(sys.argv.pop()))

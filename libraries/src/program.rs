@@ -1,0 +1,138 @@
+//! Programs: the calls of a script on numbered variables, and the machines that execute them.
+
+use std::rc::Rc;
+
+use serde::{Serialize, Serializer, ser::SerializeSeq};
+use serde_json::Value as Json;
+
+use crate::{assertion::Assertion, contract::Contract};
+
+/// A variable in the adapter's process. The first ones hold the replicas.
+pub(crate) type Variable = usize;
+
+/// An argument of a call.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(untagged)]
+pub(crate) enum Argument {
+    /// The object in a variable.
+    Variable(Variable),
+    /// A string.
+    Text(Rc<str>),
+    /// Any other value, in an array that tells it from a variable.
+    Value([Json; 1]),
+}
+
+impl Argument {
+    pub(crate) fn value(value: impl Into<Json>) -> Self {
+        Self::Value([value.into()])
+    }
+}
+
+/// What becomes of the result of a call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    Discard,
+    Store(Variable),
+    /// It is sent to the harness.
+    Report,
+}
+
+/// A call of an adapter's function.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Call<'c> {
+    pub(crate) function: &'c str,
+    pub(crate) target: Target,
+    pub(crate) arguments: Vec<Argument>,
+    /// The position of its step.
+    pub(crate) step: usize,
+}
+
+impl Serialize for Call<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut call = serializer.serialize_seq(Some(3))?;
+        call.serialize_element(self.function)?;
+        match self.target {
+            Target::Store(variable) => call.serialize_element(&variable)?,
+            target => call.serialize_element(&(target == Target::Report))?,
+        }
+        call.serialize_element(&self.arguments)?;
+        call.end()
+    }
+}
+
+/// A step as a report shows it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Event {
+    /// The position of its replica.
+    pub replica: usize,
+    /// What happened.
+    pub text: String,
+    /// The replica from which it received something, and the step at which that was taken.
+    pub source: Option<(usize, usize)>,
+    /// What the replica returned afterwards.
+    pub result: Option<String>,
+}
+
+/// The calls of a script, with an assertion for each reported result.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Program<'c> {
+    pub(crate) calls: Vec<Call<'c>>,
+    /// Each with the position of its call.
+    pub(crate) assertions: Vec<(usize, Assertion)>,
+    /// The steps that were left out, since the contract does not allow them.
+    pub(crate) skipped: Vec<usize>,
+    /// The number of assertions that involve concurrent updates.
+    pub(crate) concurrent: u64,
+}
+
+/// The reported results of calls, up to the first that did not return.
+#[derive(Debug, Default)]
+pub struct Execution {
+    pub(crate) results: Vec<Json>,
+    pub(crate) crash: Option<Crash>,
+}
+
+/// A call that did not return.
+#[derive(Clone, Debug)]
+pub(crate) struct Crash {
+    pub(crate) call: usize,
+    /// `exception`, `panic`, `crash` or `hang`.
+    pub(crate) kind: &'static str,
+    /// The error in a line.
+    pub(crate) message: String,
+    pub(crate) traceback: String,
+}
+
+/// Why a library could not be checked.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum LibraryError {
+    /// The adapter cannot be loaded, or does not fit its model.
+    #[error("{0}")]
+    Adapter(String),
+    /// An operating system call failed.
+    #[error("{0}")]
+    Machine(String),
+    /// This process was asked to end.
+    #[error("interrupted")]
+    Interrupted,
+}
+
+/// Executes calls on a library.
+pub trait Machine {
+    /// What the library offers and promises.
+    fn contract(&self) -> &Contract;
+
+    /// Executes calls. If a hang is `expected`, it is assumed after a short wait.
+    ///
+    /// # Errors
+    ///
+    /// When the adapter is at fault, and not its library.
+    fn execute(
+        &mut self,
+        calls: &[Call<'_>],
+        expects_hang: bool,
+    ) -> Result<Execution, LibraryError>;
+
+    /// Discards the library's global state, where that is possible.
+    fn restart(&mut self) {}
+}

@@ -1,0 +1,198 @@
+//! Scripts: what replicas do and receive, independent of any library.
+
+use serde::{Deserialize, Serialize};
+use sibcheck_base::outside;
+
+use crate::contract::{MAX_KEYS, MAX_REPLICAS, Model};
+
+/// The most steps in a script.
+pub(crate) const MAX_STEPS: usize = 512;
+
+/// The longest run of increments in one step.
+pub(crate) const MAX_RUN: u64 = 300;
+
+/// The version of the file format.
+const VERSION: u32 = 1;
+
+/// A sequence of steps. Replicas, keys and steps are numbered from 0.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Script {
+    #[serde(rename = "sibcheck_script")]
+    version: u32,
+    pub(crate) model: Model,
+    pub(crate) steps: Vec<Step>,
+}
+
+/// Something that happens at one replica.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Step {
+    pub(crate) replica: usize,
+    pub(crate) key: usize,
+    pub(crate) action: Action,
+}
+
+/// What a step does.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub(crate) enum Action {
+    /// Calls a function that changes the replica. `n` is a position, or one less than an amount or a number of increments.
+    Update {
+        function: String,
+        n: u64,
+        context: Context,
+    },
+    /// Takes a context, for a later update.
+    Context,
+    /// Takes the state, for a later delivery.
+    Export,
+    /// Receives the update, state or clock of an earlier step.
+    Deliver(usize),
+    /// Merges the current state of a replica.
+    Merge(usize),
+    /// Merges what it lacks of a replica.
+    Diff(usize),
+    /// Is saved and loaded.
+    Reload,
+    /// Builds its clock from counters, with so many more events of its own.
+    Decode(u64),
+}
+
+/// The context of a write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Context {
+    /// All that the replica holds.
+    Current,
+    /// None.
+    Blind,
+    /// That of an earlier step.
+    Of(usize),
+}
+
+impl Step {
+    /// The earlier step that it depends on.
+    pub(crate) const fn source_mut(&mut self) -> Option<&mut usize> {
+        match &mut self.action {
+            Action::Deliver(step)
+            | Action::Update {
+                context: Context::Of(step),
+                ..
+            } => Some(step),
+            _ => None,
+        }
+    }
+
+    /// The replicas that it names.
+    pub(crate) fn replicas_mut(&mut self) -> impl Iterator<Item = &mut usize> {
+        let peer = match &mut self.action {
+            Action::Merge(peer) | Action::Diff(peer) => Some(peer),
+            _ => None,
+        };
+        peer.into_iter().chain([&mut self.replica])
+    }
+}
+
+/// Why a text is no script.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct ScriptError(String);
+
+impl Script {
+    pub(crate) const fn new(model: Model, steps: Vec<Step>) -> Self {
+        Self {
+            version: VERSION,
+            model,
+            steps,
+        }
+    }
+
+    /// Whether a file is meant to be a script.
+    pub fn is_in(text: &str) -> bool {
+        text.contains("\"sibcheck_script\"")
+    }
+
+    /// Reads and validates a saved script.
+    ///
+    /// # Errors
+    ///
+    /// With the place of what is wrong.
+    pub fn read(text: &str) -> Result<Self, ScriptError> {
+        #[derive(Deserialize)]
+        struct Version {
+            sibcheck_script: u32,
+        }
+        let syntax = |error: serde_json::Error| {
+            ScriptError(format!(
+                "line {}, column {}: {}",
+                error.line(),
+                error.column(),
+                outside::said(&error)
+            ))
+        };
+        if serde_json::from_str::<Version>(text)
+            .map_err(syntax)?
+            .sibcheck_script
+            != VERSION
+        {
+            return Err(ScriptError(format!(
+                "this build reads scripts of version {VERSION}; use a newer sibcheck"
+            )));
+        }
+        let mut script: Self = serde_json::from_str(text).map_err(syntax)?;
+        for (at, step) in script.steps.iter_mut().enumerate() {
+            if at >= MAX_STEPS
+                || step.key >= MAX_KEYS
+                || step.replicas_mut().any(|replica| *replica >= MAX_REPLICAS)
+                || step.source_mut().is_some_and(|source| *source >= at)
+                || matches!(step.action, Action::Update { n: MAX_RUN.., .. })
+            {
+                return Err(ScriptError(format!(
+                    "steps[{at}] is out of range: a script has up to {MAX_STEPS} steps, {MAX_REPLICAS} replicas and \
+                     {MAX_KEYS} keys, n is below {MAX_RUN}, and a step refers only to earlier ones"
+                )));
+            }
+        }
+        Ok(script)
+    }
+
+    /// The text that [`Script::read`] reads, with a line for each step.
+    pub fn to_json(&self) -> String {
+        let line = |step| format!("  {}", serde_json::to_string(step).unwrap_or_default());
+        let steps: Vec<_> = self.steps.iter().map(line).collect();
+        format!(
+            "{{\"sibcheck_script\": {VERSION}, \"model\": \"{}\", \"steps\": [\n{}\n]}}\n",
+            self.model,
+            steps.join(",\n")
+        )
+    }
+
+    /// What its steps do, without their order and arguments. Shrunk scripts that differ in it may show different bugs.
+    pub fn signature(&self) -> Vec<&str> {
+        let names = self.steps.iter().map(|step| match &step.action {
+            Action::Update { function, .. } => function,
+            Action::Context | Action::Export => "take",
+            Action::Deliver(_) => "deliver",
+            Action::Merge(_) | Action::Diff(_) => "merge",
+            Action::Reload | Action::Decode(_) => "load",
+        });
+        let mut names: Vec<&str> = names.collect();
+        names.sort_unstable();
+        names
+    }
+
+    /// The script with only some steps, and without those that depend on the others.
+    pub(crate) fn filtered(&self, mut keep: impl FnMut(usize, &Step) -> bool) -> Self {
+        let (mut steps, mut positions) = (Vec::new(), Vec::<Option<usize>>::new());
+        for (at, mut step) in self.steps.iter().cloned().enumerate() {
+            let is_kept = keep(at, &step)
+                && step
+                    .source_mut()
+                    .is_none_or(|source| positions[*source].map(|moved| *source = moved).is_some());
+            positions.push(is_kept.then_some(steps.len()));
+            steps.extend(is_kept.then_some(step));
+        }
+        Self::new(self.model, steps)
+    }
+}

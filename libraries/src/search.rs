@@ -1,0 +1,192 @@
+//! Runs the scripts of consecutive seeds in parallel. They are counted in order, so the number of threads changes no result.
+
+use std::{
+    collections::BTreeMap,
+    ops::Range,
+    sync::{Mutex, PoisonError},
+};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    contract::Contract,
+    finding::{Finding, Run},
+    generate::{Choose, generate, seeded},
+    program::{LibraryError, Machine},
+};
+
+/// After this many findings of one kind, a search returns no more of them.
+const MAX_FINDINGS_PER_KIND: u64 = 100;
+
+/// So many runs come before the first large script, which may take a slow library seconds.
+const SMALL_RUNS: u64 = 200;
+
+/// What scripts have exercised.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Statistics {
+    /// The number of scripts.
+    pub scripts: u64,
+    /// The number of calls of the library.
+    pub calls: u64,
+    /// The number of results that were compared.
+    pub comparisons: u64,
+    /// The number of those that involved concurrent updates.
+    pub concurrent: u64,
+    /// The number of scripts in which not all results were the same.
+    pub varied: u64,
+}
+
+impl Statistics {
+    /// Adds those of other scripts.
+    pub const fn add(&mut self, other: Self) {
+        self.scripts += other.scripts;
+        self.calls += other.calls;
+        self.comparisons += other.comparisons;
+        self.concurrent += other.concurrent;
+        self.varied += other.varied;
+    }
+
+    /// Why passing these scripts proves nothing, if it does not.
+    pub const fn gap(&self) -> Option<&'static str> {
+        if self.concurrent == 0 {
+            Some("no result after concurrent updates was compared")
+        } else if self.varied == 0 {
+            Some("no operation changed what was read")
+        } else {
+            None
+        }
+    }
+}
+
+type Trial = Result<(Statistics, Option<Finding>), LibraryError>;
+
+fn run_script(
+    machine: &mut dyn Machine,
+    contract: &Contract,
+    choose: Choose<'_>,
+    may_be_large: bool,
+) -> Trial {
+    let (script, program) = generate(contract, choose, may_be_large);
+    let run = Run::of(machine, &program, false)?;
+    let checked = program.assertions.iter().take(run.results.len());
+    let statistics = Statistics {
+        scripts: 1,
+        calls: program.calls.len() as u64,
+        comparisons: checked
+            .filter(|(_, assertion)| assertion.is_effective())
+            .count() as u64,
+        concurrent: program.concurrent,
+        varied: run.results.windows(2).any(|pair| pair[0] != pair[1]).into(),
+    };
+    Ok((statistics, Finding::new(&script, contract, run)))
+}
+
+/// Runs the script that any bytes stand for.
+pub(crate) fn check_bytes(
+    machine: &mut dyn Machine,
+    bytes: &[u8],
+) -> Result<Option<Finding>, LibraryError> {
+    let (contract, mut bytes) = (machine.contract().clone(), bytes.iter());
+    contract.validate().map_err(LibraryError::Adapter)?;
+    let choose = &mut |bound: usize| {
+        let taken = bytes
+            .by_ref()
+            .take(usize::from(bound > 1) + usize::from(bound > 256));
+        taken.fold(0, |number, byte| number << 8 | usize::from(*byte)) % bound
+    };
+    Ok(run_script(machine, &contract, choose, true)?.1)
+}
+
+/// A search that can be continued after a finding.
+#[derive(Debug)]
+pub struct Search {
+    seed: u64,
+    /// The runs that are not counted yet. Run `k` has the seed `seed + k`.
+    runs: Range<u64>,
+    /// The number of failed scripts for each kind of finding.
+    failures: BTreeMap<&'static str, u64>,
+    /// The totals of the counted runs.
+    pub statistics: Statistics,
+}
+
+impl Search {
+    /// The number of scripts in a default check.
+    pub const DEFAULT_SCRIPTS: u64 = 2_000;
+
+    /// A search over these runs.
+    pub fn new(seed: u64, runs: Range<u64>) -> Self {
+        Self {
+            seed,
+            runs,
+            failures: BTreeMap::new(),
+            statistics: Statistics::default(),
+        }
+    }
+
+    /// Runs scripts, with a thread for each machine, until one fails or `should_stop` is true.
+    ///
+    /// # Errors
+    ///
+    /// When the adapter cannot be used.
+    pub fn next_finding<M: Machine + Send>(
+        &mut self,
+        machines: &mut [M],
+        should_stop: &(dyn Fn(&Statistics) -> bool + Sync),
+    ) -> Result<Option<Finding>, LibraryError> {
+        let (seed, mut queue, mut finished, mut end) =
+            (self.seed, self.runs.clone(), BTreeMap::new(), None);
+        // Takes the result of a thread's run, and returns its next one.
+        let exchange = Mutex::new(|result: Option<(u64, Trial)>| {
+            finished.extend(result);
+            while end.is_none()
+                && let Some(trial) = finished.remove(&self.runs.start)
+            {
+                end = self.count(trial).transpose();
+            }
+            queue
+                .next()
+                .filter(|_| end.is_none() && !should_stop(&self.statistics))
+        });
+        let work = |machine: &mut M| {
+            let (contract, mut result) = (machine.contract().clone(), None);
+            let next = |result| exchange.lock().unwrap_or_else(PoisonError::into_inner)(result);
+            while let Some(run) = next(result) {
+                let choose = &mut seeded(seed.wrapping_add(run));
+                result = Some((
+                    run,
+                    run_script(machine, &contract, choose, run >= SMALL_RUNS),
+                ));
+            }
+        };
+        machines
+            .iter()
+            .try_for_each(|machine| machine.contract().validate())
+            .map_err(LibraryError::Adapter)?;
+        std::thread::scope(|scope| {
+            let mut machines = machines.iter_mut();
+            let first = machines.next();
+            for machine in machines {
+                scope.spawn(|| {
+                    work(machine);
+                    // A host dies with the thread that started it.
+                    machine.restart();
+                });
+            }
+            first.map(work);
+        });
+        end.transpose()
+    }
+
+    fn count(&mut self, trial: Trial) -> Result<Option<Finding>, LibraryError> {
+        let (statistics, finding) = trial?;
+        self.runs.start += 1;
+        self.statistics.add(statistics);
+        let finding = finding.filter(|finding| {
+            let failures = self.failures.entry(finding.kind).or_default();
+            *failures += 1;
+            *failures <= MAX_FINDINGS_PER_KIND
+        });
+        Ok(finding)
+    }
+}

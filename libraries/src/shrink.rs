@@ -1,0 +1,188 @@
+//! Shrinks a failing script: fewer steps, fewer replicas and keys, plainer steps.
+
+use std::collections::BTreeSet;
+
+use sibcheck_base::random::stable_hash;
+
+use crate::script::{Action, Context, Script, Step};
+
+/// Edits that cost the square of a script's length are tried up to this many steps.
+const MAX_STEPS_FOR_PAIRS: usize = 24;
+
+/// Runs a script, and returns the part of it that fails, if it does.
+pub(crate) type Fails<'a> = &'a mut dyn FnMut(&Script) -> Option<Script>;
+
+struct Shrinker<'a> {
+    best: Script,
+    fails: Fails<'a>,
+    is_over: &'a dyn Fn() -> bool,
+    tried: BTreeSet<u64>,
+}
+
+/// Returns the smallest failing script that is found before the time is over.
+pub(crate) fn shrink(script: Script, fails: Fails<'_>, is_over: &dyn Fn() -> bool) -> Script {
+    let mut shrinker = Shrinker {
+        best: script,
+        fails,
+        is_over,
+        tried: BTreeSet::new(),
+    };
+    while !is_over()
+        && (shrinker.remove_ranges()
+            || shrinker.rename()
+            || shrinker.simplify()
+            || shrinker.remove_and_edit())
+    {}
+    shrinker.best
+}
+
+impl Shrinker<'_> {
+    /// Adopts a script if it fails. None is tried twice, so edits cannot go in circles.
+    fn attempt(&mut self, script: &Script) -> bool {
+        let is_new = !(self.is_over)()
+            && *script != self.best
+            && self.tried.insert(stable_hash(&script.to_json()));
+        is_new
+            && (self.fails)(script)
+                .map(|smaller| self.best = smaller)
+                .is_some()
+    }
+
+    fn remove_ranges(&mut self) -> bool {
+        let before = self.best.steps.len();
+        let mut size = before.next_power_of_two() / 2;
+        while size > 0 {
+            for start in (0..self.best.steps.len()).step_by(size).rev() {
+                self.attempt(
+                    &self
+                        .best
+                        .filtered(|at, _| !(start..start + size).contains(&at)),
+                );
+            }
+            size /= 2;
+        }
+        self.best.steps.len() < before
+    }
+
+    /// Removes a replica, or gives a replica or key a lower number.
+    fn rename(&mut self) -> bool {
+        let script = self.best.clone();
+        let mut used = BTreeSet::new();
+        for mut step in script.steps.clone() {
+            used.insert(step.key);
+            used.extend(step.replicas_mut().map(|replica| *replica));
+        }
+        let free = (0..=used.len()).find(|number| !used.contains(number));
+        used.into_iter().rev().any(|old| {
+            self.attempt(&script.filtered(|_, step| step.replica != old))
+                || (0..3).chain(free).filter(|new| *new < old).any(|new| {
+                    let (mut replicas, mut keys) = (script.clone(), script.clone());
+                    let numbers = replicas.steps.iter_mut().flat_map(Step::replicas_mut);
+                    let numbers = numbers.chain(keys.steps.iter_mut().map(|step| &mut step.key));
+                    numbers
+                        .filter(|number| **number == old)
+                        .for_each(|number| *number = new);
+                    self.attempt(&replicas) || self.attempt(&keys)
+                })
+        })
+    }
+
+    fn simplify(&mut self) -> bool {
+        let script = self.best.clone();
+        (0..script.steps.len()).any(|at| {
+            plainer(&script, at).into_iter().any(|action| {
+                self.attempt(&with_step(
+                    &script,
+                    at,
+                    Step {
+                        action,
+                        ..script.steps[at]
+                    },
+                ))
+            })
+        })
+    }
+
+    /// Removes a step, and removes or changes another one to make up for it.
+    fn remove_and_edit(&mut self) -> bool {
+        let script = self.best.clone();
+        script.steps.len() <= MAX_STEPS_FOR_PAIRS
+            && (0..script.steps.len()).any(|removed| {
+                let shorter = script.filtered(|at, _| at != removed);
+                (0..shorter.steps.len()).any(|other| {
+                    self.attempt(&shorter.filtered(|at, _| at != other))
+                        || alternatives(&shorter.steps[other])
+                            .any(|step| self.attempt(&with_step(&shorter, other, step)))
+                })
+            })
+    }
+}
+
+fn with_step(script: &Script, at: usize, step: Step) -> Script {
+    let mut script = script.clone();
+    script.steps[at] = step;
+    script
+}
+
+/// Numbers below `n`, from 0 by halving the distance.
+fn smaller(n: u64) -> impl Iterator<Item = u64> {
+    (0..u64::BITS - n.leading_zeros()).map(move |shift| n - (n >> shift))
+}
+
+/// Plainer actions for a step.
+fn plainer(script: &Script, at: usize) -> Vec<Action> {
+    match &script.steps[at].action {
+        Action::Update {
+            function,
+            n,
+            context,
+        } => {
+            let update = |n, context| Action::Update {
+                function: function.clone(),
+                n,
+                context,
+            };
+            let blind = matches!(context, Context::Of(_)).then(|| update(*n, Context::Blind));
+            smaller(*n)
+                .map(|n| update(n, *context))
+                .chain([update(*n, Context::Current)])
+                .chain(blind)
+                .collect()
+        }
+        Action::Deliver(source) => vec![Action::Merge(script.steps[*source].replica)],
+        Action::Diff(peer) => vec![Action::Merge(*peer)],
+        Action::Decode(events) => smaller(*events).map(Action::Decode).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// The step at other replicas, with other peers, or with other numbers.
+fn alternatives(step: &Step) -> impl Iterator<Item = Step> {
+    let actions: Vec<_> = match &step.action {
+        Action::Update {
+            function,
+            n,
+            context,
+        } => {
+            let numbers = [0, 1, 2, n + 1, 2 * n + 1]
+                .into_iter()
+                .filter(|n| *n < crate::script::MAX_RUN);
+            numbers
+                .map(|n| Action::Update {
+                    function: function.clone(),
+                    n,
+                    context: *context,
+                })
+                .collect()
+        }
+        Action::Merge(_) | Action::Diff(_) | Action::Deliver(_) => {
+            (0..3).map(Action::Merge).collect()
+        }
+        _ => Vec::new(),
+    };
+    let moved = (0..3).map(|replica| Step {
+        replica,
+        ..step.clone()
+    });
+    moved.chain(actions.into_iter().map(|action| Step { action, ..*step }))
+}

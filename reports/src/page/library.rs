@@ -1,0 +1,113 @@
+//! A finding in a library: its script, with a lane for each replica.
+
+use std::collections::BTreeSet;
+
+use maud::html;
+use sibcheck_checkers::{
+    Outcome,
+    history::{Clock, OpId, Party, Status, TimeNs},
+    outside::Outside,
+};
+use sibcheck_libraries::Finding;
+
+use super::{Part, diagram::diagram, document, text};
+use crate::picture::{Arrow, Bar, Fate, Lane, Picture, Scene};
+
+/// The page that is saved with a finding in a library.
+pub fn of_script(subject: &str, finding: &Finding) -> String {
+    document(&[part(subject, finding, 0)])
+}
+
+/// A finding as the part of a page at this position.
+pub(super) fn part(subject: &str, finding: &Finding, position: usize) -> Part {
+    let (name, label) = (format!("script{position}"), "The steps of each replica");
+    Part {
+        subject: Outside(subject).to_string(),
+        title: finding.headline(),
+        outcome: finding.is_violation().then_some(Outcome::Violated),
+        content: html! {
+            figure {
+                div.scroll tabindex="0" role="group" aria-label=(label) { (diagram(&scene(finding), &name, label)) }
+            }
+            @for number in 1..=finding.events.len() { span id={ (name) "-" (number) } {} }
+            (text(&finding.to_string()))
+        },
+    }
+}
+
+fn scene(
+    Finding {
+        events,
+        values,
+        kind,
+        ..
+    }: &Finding,
+) -> Scene {
+    let sources = events.iter().filter_map(|event| Some(event.source?.0));
+    let replicas: BTreeSet<_> = events
+        .iter()
+        .map(|event| event.replica)
+        .chain(sources)
+        .collect();
+    let (lane, begin) = (
+        |replica| replicas.range(..replica).count(),
+        |step| 2 * step as TimeNs,
+    );
+    let mut picture = Picture {
+        clock: Clock::Positions,
+        ..Picture::default()
+    };
+    for (number, replica) in (0..).zip(&replicas) {
+        picture.lanes.push(Lane {
+            name: format!("n{}", replica + 1),
+            party: Party::Client(number),
+        });
+    }
+    for (op, (at, event)) in (0..).zip(events.iter().enumerate()) {
+        picture.bars.push(Bar {
+            op: OpId(op),
+            number: Some(at + 1),
+            lane: lane(event.replica),
+            node: None,
+            begin: begin(at),
+            end: Some(begin(at) + 1),
+            asked: Outside(&event.text).to_string(),
+            answered: Outside(event.result.as_deref().unwrap_or("ok")).to_string(),
+            status: Status::Ok,
+            expected: None,
+            key: None,
+        });
+        if let Some((replica, step)) = event
+            .source
+            .filter(|(replica, _)| *replica != event.replica)
+        {
+            let last = events[..=step]
+                .iter()
+                .rposition(|event| event.replica == replica);
+            picture.arrows.push(Arrow {
+                from: lane(replica),
+                to: lane(event.replica),
+                sent: last.map_or(begin(at), |last| begin(last) + 1),
+                ended: Some(begin(at)),
+                fate: Fate::Delivered,
+                content: event.text.clone(),
+            });
+        }
+    }
+    if let Some(last) = picture.bars.last_mut() {
+        (last.answered, last.expected) = match values {
+            Some((expected, actual)) => (
+                Outside(actual).to_string(),
+                Some(format!("be {}", Outside(expected))),
+            ),
+            None => ((*kind).to_owned(), Some("return".to_owned())),
+        };
+    }
+    Scene {
+        labels: vec![String::new(); picture.arrows.len()],
+        picture,
+        states: Vec::new(),
+        messages: 0,
+        is_script: true,
+    }
+}

@@ -1,0 +1,121 @@
+//! Saves the findings in a library.
+
+use std::path::Path;
+
+use sibcheck_checkers::outside;
+use sibcheck_libraries::{Adapter, Finding, Host, Language, Script};
+use sibcheck_reports::{LibraryFinding, page, words::count};
+
+use super::{flags, library_flag};
+use crate::{
+    cli::{output, results::write_folder},
+    corpus::{PAGE_FILE, SCRIPT_FILE},
+};
+
+/// The findings of one kind: the first, and shrunk scripts with other steps, which may show other bugs.
+pub(super) struct Group {
+    first: LibraryFinding,
+    variants: Vec<Script>,
+}
+
+impl Group {
+    /// Saves the script, the page and the standalone test of a finding.
+    pub(super) fn save(
+        results: &Path,
+        adapter: &Adapter,
+        seed: u64,
+        mut finding: Finding,
+        host: &mut Host,
+    ) -> Self {
+        let (path, language) = (adapter.path.to_string_lossy(), Language::of(&adapter.path));
+        let mut files = Vec::new();
+        if let Some(language) = language {
+            finding.permitted_by = finding.permitted_by.map(|option| language.spell(&option));
+            files.push((language.test_file(), language.test(&finding, host, &path)));
+        }
+        files.extend([
+            (SCRIPT_FILE, finding.script.to_json()),
+            (PAGE_FILE, page::of_script(&path, &finding)),
+        ]);
+        let files: Vec<_> = files
+            .into_iter()
+            .map(|(name, text)| (name.to_owned(), text.into_bytes()))
+            .collect();
+        let stem = adapter
+            .path
+            .file_stem()
+            .unwrap_or_default()
+            .to_string_lossy();
+        let folder = write_folder(results, &format!("{stem}-seed-{seed}"), &files, |_| false);
+        let quoted = |path: &Path| shell_words::quote(&path.to_string_lossy()).into_owned();
+        let mut rows = Vec::new();
+        match &folder {
+            Ok(folder) => {
+                output::tell(&format!("saved in {}", outside::path(folder)));
+                let test = |language: Language| {
+                    format!(
+                        "{} {}",
+                        quoted(language.interpreter().as_ref()),
+                        quoted(&folder.join(language.test_file()))
+                    )
+                };
+                rows.push(("report", quoted(&folder.join(PAGE_FILE))));
+                rows.extend(language.map(|language| ("test", test(language))));
+                rows.push((
+                    "replay",
+                    format!("sibcheck replay{} {}", flags(adapter), quoted(folder)),
+                ));
+                rows.push((
+                    "keep",
+                    format!(
+                        "sibcheck keep{} {}",
+                        library_flag(&adapter.path),
+                        quoted(folder)
+                    ),
+                ));
+            }
+            Err(error) => rows.push(("not saved", error.to_string())),
+        }
+        Self {
+            first: LibraryFinding {
+                finding,
+                folder: folder.ok(),
+                rows,
+            },
+            variants: Vec::new(),
+        }
+    }
+
+    pub(super) const fn kind(&self) -> &'static str {
+        self.first.finding.kind
+    }
+
+    /// Saves a further shrunk script, unless one with the same steps is known.
+    pub(super) fn add_variant(&mut self, script: Script) {
+        let is_new = self
+            .variants
+            .iter()
+            .chain([&self.first.finding.script])
+            .all(|known| known.signature() != script.signature());
+        let Some(folder) = self.first.folder.as_ref().filter(|_| is_new) else {
+            return;
+        };
+        match output::write_file(
+            &folder.join(format!("variant-{}.json", self.variants.len() + 1)),
+            &script.to_json(),
+        ) {
+            Ok(()) => self.variants.push(script),
+            Err(failure) => output::complain(&failure.message),
+        }
+    }
+
+    pub(super) fn finish(mut self) -> LibraryFinding {
+        if !self.variants.is_empty() {
+            let scripts = count(self.variants.len() as u64, "other shrunk script");
+            self.first
+                .rows
+                .push(("variants", format!("{scripts}, which replay shows")));
+        }
+        self.first
+    }
+}
