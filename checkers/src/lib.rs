@@ -26,14 +26,15 @@
 //! ```
 
 pub mod import;
+pub mod models;
 #[cfg(test)]
 #[path = "../../tests/support/property_tests.rs"]
 mod property_tests;
 
 pub use sibcheck_checkers_core::{
     Anomaly, AnyJudged, Claim, History, HistoryFault, Invariant, Judged, Outcome, Promise, Verdict,
-    Violation, calls, claim, format, history, invariant, judge, registers, strongest, transactions,
-    verdict,
+    Violation, calls, claim, format, history, invariant, judge, registers, sequential, strongest,
+    transactions, verdict,
 };
 
 mod compat;

@@ -20,7 +20,7 @@ use sibcheck_base::{interrupt::Interrupt, outside, stopwatch::Stopwatch};
 
 use crate::{
     contract::Contract,
-    program::{Call, Crash, Execution, LibraryError, Machine, Target},
+    program::{Argument, Call, Crash, Execution, LibraryError, Machine, Target},
 };
 
 /// The time for loading an adapter.
@@ -309,6 +309,69 @@ impl Host {
             variables,
             process: Some(process),
         })
+    }
+
+    /// Loads a sequential model, and returns it with the names of its functions.
+    ///
+    /// # Errors
+    ///
+    /// When it cannot be loaded, or is no such model.
+    pub fn start_model(adapter: Adapter) -> Result<(Self, Vec<String>), LibraryError> {
+        let (process, greeting) = Self::launch(&adapter)?;
+        let declared: Json = serde_json::from_slice(&greeting)
+            .map_err(|error| protocol_error(&error.to_string()))?;
+        let functions = Vec::<String>::deserialize(&declared["functions"]).unwrap_or_default();
+        if !["initial", "step"]
+            .iter()
+            .all(|name| functions.iter().any(|own| own == name))
+        {
+            return Err(LibraryError::Adapter(
+                "a model needs initial, its first state, and step(state, request, response)"
+                    .to_owned(),
+            ));
+        }
+        Ok((
+            Self {
+                adapter,
+                contract: Contract::default(),
+                variables: Vec::new(),
+                process: Some(process),
+            },
+            functions,
+        ))
+    }
+
+    /// Calls a function with strings, and returns its result.
+    ///
+    /// # Errors
+    ///
+    /// With the traceback, if it does not return.
+    pub fn call(&mut self, function: &str, arguments: &[&str]) -> Result<Json, LibraryError> {
+        let arguments = arguments
+            .iter()
+            .map(|text| Argument::Text((*text).into()))
+            .collect();
+        match self.request(
+            &[Call {
+                function,
+                target: Target::Report,
+                arguments,
+                step: 0,
+            }],
+            self.adapter.timeout,
+        )? {
+            Ok(Execution {
+                mut results,
+                crash: None,
+            }) => Ok(results.pop().unwrap_or_default()),
+            Ok(Execution {
+                crash: Some(crash), ..
+            })
+            | Err(crash) => Err(LibraryError::Adapter(format!(
+                "{function} failed: {}\n{}",
+                crash.message, crash.traceback
+            ))),
+        }
     }
 
     /// This many hosts for the same adapter, itself first.

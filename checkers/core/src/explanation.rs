@@ -161,6 +161,10 @@ impl Unknown {
                 "nothing in the history could have broken {invariant}: {}",
                 invariant.statement()
             ),
+            Reason::Steps { .. } | Reason::Memory { .. } if A::NAME == "model" => {
+                let place = if A::has_keys(history) { format!("key {key}: ") } else { String::new() };
+                place + &self.reason.briefly("")
+            }
             Reason::Steps { steps } if self.key.is_none() => {
                 format!("the search for an order of the writes was given up after {steps} steps")
             }

@@ -1,5 +1,10 @@
 //! A judged history of any object, as campaigns, reports and corpora need it.
 
+mod conditional;
+
+#[doc(hidden)]
+pub use conditional::Conditional;
+
 use std::{
     any::Any,
     borrow::Cow,

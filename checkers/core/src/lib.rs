@@ -20,6 +20,7 @@ pub mod index;
 #[doc(hidden)]
 pub mod interned;
 pub mod judged;
+mod linearize;
 #[doc(hidden)]
 pub mod numbers;
 pub mod object;
@@ -34,6 +35,7 @@ mod property_tests;
 pub mod raw_json;
 pub mod registers;
 pub mod relations;
+pub mod sequential;
 pub mod shown;
 mod siblings;
 pub mod transactions;

@@ -83,6 +83,12 @@ impl<'t> Raw<'t> {
         std::iter::from_fn(move || Some((members.next()?.as_name(), members.next()?)))
     }
 
+    /// The field of an object with this name.
+    pub fn field(self, name: &str) -> Option<Self> {
+        self.fields()
+            .find_map(|(own, value)| (own == name).then_some(value))
+    }
+
     /// The value as a tree. What `serde_json` cannot hold, such as `1e999` or a value nested more than 127 deep, is a
     /// string of its text.
     pub fn to_json(self) -> Json {

@@ -6,7 +6,7 @@ use super::{
     Fault, ImportError,
     columns::{Column, Columns, Fields},
     event::{Event, is_nemesis},
-    records,
+    records, verbatim,
 };
 use crate::history::Name;
 
@@ -59,6 +59,8 @@ pub(super) struct Batch {
     pub(super) syntax: Syntax,
     /// Whether each object or row is a whole operation.
     pub(super) of_records: bool,
+    /// Whether events keep all their fields, for a model.
+    pub(super) is_verbatim: bool,
     /// Events and what is wrong in their place. A [`Fault`] leaves the events before it valid.
     pub(super) events: Vec<Result<Event, ImportError>>,
     pub(super) extras: Extras,
@@ -80,7 +82,12 @@ impl Batch {
             self.extras.skipped += 1;
             return;
         }
-        if self.of_records {
+        if self.is_verbatim {
+            match verbatim::events(line, fields, self.of_records) {
+                Ok(events) => self.events.extend(events.map(Ok)),
+                Err(fault) => self.fault(fault),
+            }
+        } else if self.of_records {
             match records::events(line, fields) {
                 Ok(events) => self.events.extend(events.map(Ok)),
                 Err(error) => self.events.push(Err(error)),
@@ -111,7 +118,7 @@ impl Batch {
 
     /// Gives each line to `scan`, with its line feed.
     pub(super) fn each_line(&mut self, text: &[u8], scan: fn(&mut Self, &[u8], &mut Fields)) {
-        let mut fields = Fields::default();
+        let mut fields = Fields::new(self.is_verbatim);
         while self.consumed < text.len() {
             let rest = &text[self.consumed..];
             let length = memchr::memchr(b'\n', rest).map_or(rest.len(), |end| end + 1);

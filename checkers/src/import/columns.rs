@@ -11,7 +11,7 @@ use serde::{
     de::{DeserializeOwned, Error, MapAccess, Visitor},
 };
 use serde_json::value::RawValue;
-use sibcheck_checkers_core::raw_json::{Raw, simple_length};
+use sibcheck_checkers_core::raw_json::{Raw, push_string, simple_length};
 
 use crate::{history::Name, outside};
 
@@ -222,12 +222,22 @@ pub(super) struct Fields {
     values: [(usize, usize, usize); SPELLINGS.len()],
     /// The names of the fields that are not kept.
     unknown: Vec<Name>,
+    /// All fields as the members of a JSON object, each after a comma, if they are wanted.
+    pub(super) verbatim: Option<String>,
 }
 
 impl Fields {
+    pub(super) fn new(is_verbatim: bool) -> Self {
+        Self {
+            verbatim: is_verbatim.then(String::new),
+            ..Self::default()
+        }
+    }
+
     pub(super) fn clear(&mut self) {
         self.text.clear();
         self.unknown.clear();
+        self.verbatim.iter_mut().for_each(String::clear);
         self.columns = Columns::default();
     }
 
@@ -306,6 +316,11 @@ impl Fields {
     /// The same for a value that is in the text already.
     #[inline]
     fn place(&mut self, name: &str, spelled: Option<Spelled>, start: usize, end: usize) -> bool {
+        if let Some(all) = &mut self.verbatim {
+            all.push(',');
+            push_string(all, name.trim_start_matches(':'));
+            all.extend([":", &self.text[start..end]]);
+        }
         // Many logs number their events under a name that others use for the function.
         let fits = |(column, _): &Spelled| {
             *column != Column::Function || self.text.as_bytes()[start] == b'"'

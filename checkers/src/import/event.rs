@@ -84,6 +84,8 @@ pub(super) enum Function {
     Crash,
     /// Inspects the store, and changes nothing.
     DebugTopicPartitions,
+    /// Any function, which only a model interprets.
+    Operation,
 }
 
 impl Function {
@@ -347,4 +349,24 @@ impl Refusal {
             _ => None,
         }
     }
+}
+
+/// Whether a status or an error says that a key does not exist.
+pub(super) fn is_not_found(said: Raw<'_>) -> bool {
+    let word: String = said
+        .as_name()
+        .chars()
+        .filter(char::is_ascii_alphanumeric)
+        .collect();
+    [
+        "404",
+        "410",
+        "404notfound",
+        "notfound",
+        "keynotfound",
+        "nosuchkey",
+        "errnokey",
+    ]
+    .iter()
+    .any(|known| known.eq_ignore_ascii_case(&word))
 }

@@ -2,17 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value as Json;
-
-use crate::{
-    Claim, Outcome,
-    registers::{
-        Budget,
-        history::{Action, History, Interner, Operation, Status, Time, ValueId},
-        judge_claim,
-    },
-    shown,
-};
+use crate::registers::history::{Action, History, Interner, Operation, Status, Time, ValueId};
 
 /// The most initial values that are tried by judging the history with each.
 const MAX_CANDIDATES: usize = 8;
@@ -44,103 +34,85 @@ fn early_observations(operations: &[Operation]) -> Vec<(&Operation, ValueId)> {
             }
             _ => {}
         }
-        if written(operation.action).is_some() {
+        if !matches!(operation.action, Action::Read(_)) {
             *replaced = operation.completed.unwrap_or(Time::MAX).min(*replaced);
         }
     }
     early
 }
 
-/// The initial value of all registers, and how it is shown.
-///
-/// A value that nothing in the file writes, and that was found early, was there at first. Where registers differ in it,
-/// each gets a write of its own before all events; but if one was found empty, all were. Without such values, it is the
-/// only one that was found before any write of it to that register was invoked.
-pub(super) fn infer(operations: &mut Vec<Operation>, names: &mut Interner) -> (ValueId, String) {
-    let null = names.value(&Json::Null);
-    // What was appended to may have been there.
-    let has_appends = operations
+/// The early observations that ended before any write of their value began, even one that failed.
+fn unwritten(operations: &[Operation]) -> Vec<(&Operation, ValueId)> {
+    let (mut early, place) = (
+        early_observations(operations),
+        |operation: &Operation, value| (operation.key, value),
+    );
+    let mut first_writes: BTreeMap<_, _> = early
         .iter()
-        .any(|each| matches!(each.action, Action::Append(_)));
-    let early = early_observations(if has_appends { &[] } else { operations });
-    let mut unwritten: BTreeSet<ValueId> = early.iter().map(|(_, found)| *found).collect();
-    let mut first_writes: BTreeMap<(u32, ValueId), Time> = early
-        .iter()
-        .map(|(each, found)| ((each.key, *found), Time::MAX))
+        .map(|(operation, found)| (place(operation, *found), Time::MAX))
         .collect();
-    for operation in &*operations {
-        if let Some(value) = written(operation.action) {
-            unwritten.remove(&value);
-            if let Some(first) = first_writes.get_mut(&(operation.key, value))
-                && operation.status != Status::Fail
-            {
-                *first = operation.invoked.min(*first);
-            }
+    for operation in operations {
+        if let Some(first) = written(operation.action)
+            .and_then(|value| first_writes.get_mut(&place(operation, value)))
+        {
+            *first = operation.invoked.min(*first);
         }
     }
-    // `None` where several values were found.
-    let mut by_key: BTreeMap<u32, Option<ValueId>> = BTreeMap::new();
-    for (operation, found) in early.iter().filter(|(_, found)| unwritten.contains(found)) {
-        let initial = by_key.entry(operation.key).or_insert(Some(*found));
-        *initial = initial.filter(|initial| initial == found);
-    }
-    let mut values: BTreeSet<ValueId> = by_key.values().flatten().copied().collect();
-    if values.len() > 1 && !values.contains(&null) {
-        let client = names.client("initially");
-        let writes = by_key.into_iter().filter_map(|(key, value)| {
-            Some(Operation {
-                client,
-                node: 0,
-                key,
-                action: Action::Write(value?),
-                status: Status::Ok,
-                invoked: 0,
-                completed: Some(0),
-            })
-        });
-        operations.splice(0..0, writes);
-        return (
-            null,
-            "null, or what was found in them before any write,".to_owned(),
-        );
-    }
-    if by_key.is_empty() {
-        let is_before_writes = |(each, found): &&(&Operation, ValueId)| {
-            each.completed < Some(first_writes[&(each.key, *found)])
-        };
-        values.extend(
-            early
-                .iter()
-                .filter(is_before_writes)
-                .map(|(_, found)| *found),
-        );
-    }
-    let initial = values
-        .first()
-        .filter(|_| values.len() == 1)
-        .map_or(null, |only| *only);
-    (initial, shown::value(names.named(initial)))
+    early.retain(|(operation, found)| {
+        operation.completed < Some(first_writes[&place(operation, *found)])
+    });
+    early
 }
 
-/// If the history is not linearizable with empty registers, but is with a value that was found early, makes that the
-/// initial value and returns true. [`infer`] misses it if a write of it was in progress whenever it was found.
-pub(super) fn search(history: &mut History) -> bool {
-    let empty = history.tables.initial;
-    let early = early_observations(&history.operations);
-    let candidates: BTreeSet<ValueId> = early.into_iter().map(|(_, found)| found).collect();
-    let mut outcome_with = |initial| {
-        history.tables.initial = initial;
-        let verdict = judge_claim(history, Claim::Linearizable, Budget::default());
-        verdict.ok().map(|verdict| verdict.outcome)
+/// The initial value of all registers, if only one empty value or 0 was found before any write of it.
+pub(super) fn infer(operations: &[Operation], names: &Interner) -> Option<ValueId> {
+    let mut found: BTreeSet<ValueId> = unwritten(operations)
+        .iter()
+        .map(|(_, value)| *value)
+        .collect();
+    found.retain(|value| {
+        ["null", "0", "0.0", "\"0\"", "\"\"", "[]", "{}"]
+            .contains(&&*names.named(*value).to_string())
+    });
+    found.pop_first().filter(|_| found.is_empty())
+}
+
+/// Other values that the registers may have held at first. There are none if one was found empty.
+pub fn candidates(history: &History) -> Vec<ValueId> {
+    let found: BTreeSet<ValueId> = early_observations(&history.operations)
+        .iter()
+        .map(|(_, value)| *value)
+        .collect();
+    let initial = history.tables.initial;
+    let is_open = |value: &ValueId| {
+        *value != initial && !(found.contains(&initial) && history.value(initial).is_null())
     };
-    let is_found = (1..=MAX_CANDIDATES).contains(&candidates.len())
-        && !candidates.contains(&empty)
-        && outcome_with(empty) == Some(Outcome::Violated)
-        && candidates
-            .into_iter()
-            .any(|value| outcome_with(value) == Some(Outcome::Valid));
-    if !is_found {
-        history.tables.initial = empty;
-    }
-    is_found
+    found
+        .iter()
+        .copied()
+        .filter(is_open)
+        .take(MAX_CANDIDATES)
+        .collect()
+}
+
+/// Gives each register of an imported history the first value that was found in it before any write of that value.
+pub fn preload(history: &mut History) {
+    let found = unwritten(&history.operations).into_iter().rev();
+    let found: BTreeMap<_, _> = found
+        .map(|(operation, value)| (operation.key, value))
+        .collect();
+    let client = sibcheck_checkers_core::index::number(history.clients.len());
+    history.clients.push("initially".into());
+    let write = |(key, value)| Operation {
+        client,
+        node: 0,
+        key,
+        action: Action::Write(value),
+        status: Status::Ok,
+        invoked: 0,
+        completed: Some(0),
+    };
+    history
+        .operations
+        .splice(0..0, found.into_iter().map(write));
 }

@@ -34,7 +34,8 @@ mod edn;
 mod encoding;
 mod event;
 mod finals;
-mod initial;
+#[doc(hidden)]
+pub mod initial;
 mod json;
 mod kafka;
 mod keys;
@@ -55,6 +56,7 @@ mod siblings;
 mod spelling;
 mod table;
 mod transactions;
+mod verbatim;
 mod wrapped;
 
 use std::{
@@ -247,6 +249,30 @@ pub struct Imported {
     pub notes: Vec<Note>,
 }
 
+/// The result of [`import_verbatim`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Verbatim {
+    /// The format.
+    pub format: Format,
+    /// What could be read.
+    pub history: crate::sequential::History,
+    /// Why reading stopped before the end, and where.
+    pub fault: Option<Fault>,
+    /// What was assumed.
+    pub notes: Vec<Note>,
+}
+
+/// Imports a file for a [sequential model](crate::sequential). Events keep their fields, and also have `f`, `process`,
+/// `key` and `value` if the file has them under other names.
+///
+/// # Errors
+///
+/// When reading fails, the format is unknown, or not even the first operation can be read.
+pub fn import_verbatim(reader: impl BufRead, known: &Known) -> Result<Verbatim, ImportError> {
+    pipeline::read_verbatim(open(reader)?, known)
+}
+
 /// A line that does not have the form required by its format.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {problem}; {remedy}")]
@@ -275,7 +301,7 @@ pub enum ImportError {
     Fault(#[from] Fault),
     /// An operation that no known object has, or not the one that the others are about. A verdict on the rest would be wrong.
     #[error(
-        "line {line}: {function:?} is no operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was judged. docs/reference/foreign-formats.md lists the functions of each"
+        "line {line}: {function:?} is no operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was judged. docs/reference/foreign-formats.md lists the functions of each, and --model takes any others"
     )]
     OtherObject {
         /// The line, from 1.
@@ -400,4 +426,17 @@ pub fn import_knowing(
         fault: imported.fault,
         notes: imported.notes,
     })
+}
+
+/// Whether a field is another spelling of one that [`import_verbatim`] has interpreted.
+pub(crate) fn is_alias(name: &str) -> bool {
+    use Column::{Client, End, Function, Irrelevant, Key, Output, Start, Time, Type, Value};
+    !matches!(name, "key" | "value")
+        && matches!(
+            Column::named(name),
+            Some((
+                Type | Client | Function | Key | Value | Output | Start | End | Time | Irrelevant,
+                _
+            ))
+        )
 }

@@ -17,6 +17,20 @@ pub struct Remark {
 }
 
 impl Remark {
+    /// The kind of the remark that lists ignored fields.
+    pub const UNUSED_FIELDS: &str = "unused_fields";
+    /// The kind of the remark that another initial value is possible.
+    pub const ASSUMED_INITIAL: &str = "assumed_initial";
+    /// The kind of the remark that tombstones in responses were not used.
+    pub const DROPPED_TOMBSTONES: &str = "dropped_tombstones";
+
+    /// The remark on ignored fields, if there are any.
+    pub fn unused_fields(names: impl IntoIterator<Item = impl fmt::Display>) -> Option<Self> {
+        let names: Vec<_> = names.into_iter().map(|name| name.to_string()).collect();
+        let text = format!("these fields were not used: {}", names.join(", "));
+        (!names.is_empty()).then(|| Self::new(Self::UNUSED_FIELDS, "ignored", text))
+    }
+
     /// The label of remarks that limit what was checked.
     pub const NOT_CHECKED: &str = "not checked";
 

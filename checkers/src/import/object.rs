@@ -136,6 +136,7 @@ impl Functions {
                 Function::Read
                 | Function::Transfer
                 | Function::Crash
+                | Function::Operation
                 | Function::DebugTopicPartitions => return None,
                 Function::Write | Function::Delete | Function::CompareAndSet | Function::Append => {
                     None

@@ -285,7 +285,12 @@ impl Operations {
         }
     }
 
-    fn mismatched(&self, operation: &Operation, position: Position, found: &str) -> BadEvent {
+    pub(super) fn mismatched(
+        &self,
+        operation: &Operation,
+        position: Position,
+        found: &str,
+    ) -> BadEvent {
         let (function, line) = (operation.function.name(), self.line(operation.invoked));
         let name = self.clients.name(operation.client);
         let problem = format!(

@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers_core::{bounded, numbers::make_numbers_exact};
 
 use super::{
-    Fault, Format, ImportError, Imported, Known, Note, Remark,
+    Fault, Format, ImportError, Imported, Known, Note, Remark, Verbatim,
     batch::{Batch, Extras, Syntax},
     calls,
     columns::Column,
@@ -19,7 +19,7 @@ use super::{
     scan::scan,
     sessions, siblings,
     table::Table,
-    transactions,
+    transactions, verbatim,
 };
 use crate::{format::AnyHistory, history::Tombstones};
 
@@ -86,7 +86,11 @@ struct Paired {
 }
 
 impl Paired {
-    fn read(mut reader: impl BufRead, format: Format) -> Result<Self, ImportError> {
+    fn read(
+        mut reader: impl BufRead,
+        format: Format,
+        is_verbatim: bool,
+    ) -> Result<Self, ImportError> {
         let io = |source| ImportError::Io { line: 1, source };
         let (mut paired, mut lines) = (Self::default(), 0);
         let beginning = reader.fill_buf().map_err(io)?;
@@ -102,7 +106,7 @@ impl Paired {
         {
             let mut text = Vec::new();
             bounded::read_whole(&mut reader, &mut text).map_err(io)?;
-            table.scan(&text, |batch| paired.take(batch))?;
+            table.scan(&text, is_verbatim, |batch| paired.take(batch))?;
             return Ok(paired);
         }
         let start = json::between(beginning);
@@ -117,7 +121,7 @@ impl Paired {
         }
         scan(
             (reader, lines),
-            (syntax, format == Format::Records),
+            (syntax, format == Format::Records, is_verbatim),
             |batch| paired.take(batch),
         )?;
         Ok(paired)
@@ -153,8 +157,7 @@ impl Paired {
         let unused = self.extras.columns.iter().filter(|column| !is_used(column));
         let mut names: Vec<String> = unused.map(|column| column.name().to_owned()).collect();
         names.extend(self.extras.unknown.iter().map(ToString::to_string));
-        let text = format!("these fields were not used: {}", names.join(", "));
-        (!names.is_empty()).then(|| Remark::new("unused_fields", "ignored", text))
+        Remark::unused_fields(names)
     }
 }
 
@@ -180,7 +183,7 @@ pub(super) fn read(
     }
     let format = Format::detect(beginning).filter(|format| *format != Format::Sibcheck);
     let mut format = format.ok_or_else(|| unrecognised(beginning))?;
-    let mut paired = Paired::read(reader, format)?;
+    let mut paired = Paired::read(reader, format, false)?;
     let header = paired.header.take();
     let named = Object::named(
         known.object.filter(|_| any_object),
@@ -217,13 +220,13 @@ pub(super) fn read(
     let mut remarks = Vec::new();
     let (history, is_empty) = match object {
         Object::Registers => {
-            let (history, more) = registers::interpret(operations, &settings)?;
+            let (history, more) = registers::interpret(operations, &settings, &mut remarks)?;
             notes.extend(more);
             let is_empty = history.operations.is_empty();
             (AnyHistory::Registers(history), is_empty)
         }
         Object::Siblings => {
-            let (history, more) = siblings::interpret(operations, &settings);
+            let (history, more) = siblings::interpret(operations, &settings, &mut remarks);
             notes.extend(more);
             let is_empty = history.keys.is_empty();
             (AnyHistory::Siblings(history), is_empty)
@@ -261,6 +264,45 @@ pub(super) fn read(
         },
         remarks,
     ))
+}
+
+/// Imports a decoded text without interpreting its operations.
+pub(super) fn read_verbatim(
+    mut reader: impl BufRead,
+    known: &Known,
+) -> Result<Verbatim, ImportError> {
+    let beginning = reader
+        .fill_buf()
+        .map_err(|source| ImportError::Io { line: 1, source })?;
+    let format = Format::detect(beginning).filter(|format| *format != Format::Sibcheck);
+    let format = format.ok_or_else(|| unrecognised(beginning))?;
+    let mut paired = Paired::read(reader, format, true)?;
+    if paired.operations.list.is_empty() {
+        return Err(nothing(&mut paired.operations).into());
+    } else if paired.operations.are_records {
+        demand_ends(&paired)?;
+    }
+    let Paired {
+        mut operations,
+        extras,
+        ..
+    } = paired;
+    let mut notes = vec![operations.sort(format == Format::JepsenLog)?];
+    let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
+    let history = verbatim::interpret(&mut operations, are_pairs);
+    notes.extend(are_pairs.then_some(Note::Keyed));
+    notes.extend((operations.asked_again > 0).then_some(Note::AskedAgain {
+        operations: operations.asked_again,
+    }));
+    notes.extend((extras.skipped > 0).then_some(Note::Skipped {
+        events: extras.skipped,
+    }));
+    Ok(Verbatim {
+        format,
+        history,
+        fault: operations.fault,
+        notes,
+    })
 }
 
 /// Imports transactions that are listed by session.

@@ -13,7 +13,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 use super::{
     Fault, ImportError,
     columns::{Column, Fields},
-    event::{Event, Function, Kind, asked},
+    event::{Event, Function, Kind, asked, is_not_found},
     moment::Moment,
     spelling::Key,
 };
@@ -85,12 +85,10 @@ pub(super) fn events(
     completion.marks.not_swapped =
         function == Function::CompareAndSet && output == Some(Raw("false"));
     let writes = function.returns_nothing() || function == Function::CompareAndSet;
+    let is_missing = is_read_of_nothing(fields, fields.get(Column::Function));
     completion.kind = match fields.get(Column::Status).filter(|_| end.is_some()) {
-        Some(status) => {
-            let kind = Kind::of(status).filter(|kind| *kind != Kind::Invoke);
-            let problem = "expected a status of ok, fail or info, found";
-            kind.ok_or_else(|| fault(format!("{problem} {}", Outside(status.to_json()))))?
-        }
+        _ if is_missing => Kind::Ok,
+        Some(said) => status(said).map_err(fault)?,
         // An error alone does not say that nothing happened.
         None if fields.get(Column::Error).is_some_and(is_error) => Kind::Info,
         None if writes && !completion.marks.not_swapped => returned(function, output),
@@ -101,12 +99,36 @@ pub(super) fn events(
         output.map(|output| output.0.into()),
     );
     (invocation.value, completion.value) = match function {
+        _ if is_missing => (None, Some(Raw::NULL.0.into())),
         Function::Read | Function::Dequeue => (None, output.or(value).or(Some(Raw::NULL.0.into()))),
         Function::Generate | Function::Drain => (None, output.or(value)),
         _ => (value, output.filter(|_| !writes)),
     };
     invocation.time = Some(start);
     Ok([invocation].into_iter().chain(end.map(|_| completion)))
+}
+
+/// How an operation with this status ended.
+pub(super) fn status(said: Raw<'_>) -> Result<Kind, String> {
+    let kind = Kind::of(said).filter(|kind| *kind != Kind::Invoke);
+    kind.ok_or_else(|| {
+        format!(
+            "expected a status of ok, fail or info, found {}",
+            Outside(said.to_json())
+        )
+    })
+}
+
+/// Whether a read was told that its key does not exist.
+pub(super) fn is_read_of_nothing(fields: &Fields, function: Option<Raw<'_>>) -> bool {
+    let mut said = [Column::Status, Column::Error]
+        .into_iter()
+        .filter_map(|column| fields.get(column));
+    said.any(is_not_found)
+        && matches!(
+            function.and_then(|name| Function::named(&name.as_name())),
+            Some((Function::Read, _))
+        )
 }
 
 /// Takes the fields of an operation out of an object for its input, and the value out of one for its output, as Porcupine
@@ -146,7 +168,7 @@ fn returned(function: Function, output: Option<Raw<'_>>) -> Kind {
 }
 
 /// Whether an error is one: some recorders always have the field.
-fn is_error(error: Raw<'_>) -> bool {
+pub(super) fn is_error(error: Raw<'_>) -> bool {
     let none = [
         "", "0", "false", "null", "nil", "<nil>", "none", "ok", "no error",
     ];
@@ -154,7 +176,7 @@ fn is_error(error: Raw<'_>) -> bool {
 }
 
 /// The times of an operation's start and end, or what is wrong with them. Without an end its outcome is unknown.
-fn span(fields: &Fields) -> Result<(Moment, Option<Moment>), String> {
+pub(super) fn span(fields: &Fields) -> Result<(Moment, Option<Moment>), String> {
     let missing = "expected the times of the operation's start and end; one time does not tell what it overlapped";
     let time = |value: Raw<'_>| {
         let problem =

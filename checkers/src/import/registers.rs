@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
-    Fault, ImportError, Note, Settings,
+    Fault, ImportError, Note, Remark, Settings,
     event::{Function, Refusal},
     initial, keys,
     pairing::{self, BadEvent, Operations},
@@ -55,6 +55,7 @@ struct Registers {
 pub(super) fn interpret(
     operations: &mut Operations,
     settings: &Settings<'_>,
+    remarks: &mut Vec<Remark>,
 ) -> Result<(History, Vec<Note>), ImportError> {
     let are_pairs = settings
         .are_pairs
@@ -87,11 +88,11 @@ pub(super) fn interpret(
         return Err(fault.into());
     }
     let nulls = built.nulls(null, settings.known.null_is_unknown);
-    let is_given = given.is_some();
-    let (initial, mut value) = match given {
-        Some(initial) => (built.names.value(&initial), shown::value(&initial)),
-        None => initial::infer(&mut built.operations, &mut built.names),
+    let initial = match given {
+        Some(initial) => built.names.value(&initial),
+        None => initial::infer(&built.operations, &built.names).unwrap_or(null),
     };
+    let value = shown::value(built.names.named(initial));
     let counted = |count: u64, note: Note| (count > 0).then_some(note);
     let Registers {
         failed_swaps: failed,
@@ -100,14 +101,15 @@ pub(super) fn interpret(
         unplaced,
         ..
     } = built;
-    let mut history = built.names.history(
+    let history = built.names.history(
         settings.origin.to_owned(),
         Clock::Positions,
         initial,
         built.operations,
     );
-    if !is_given && initial == null && initial::search(&mut history) {
-        value = shown::value(&history.tables.values[history.tables.initial as usize]);
+    if settings.initial.is_none() && !initial::candidates(&history).is_empty() {
+        let text = "the file does not show the initial value".to_owned();
+        remarks.push(Remark::new(Remark::ASSUMED_INITIAL, "assumed", text));
     }
     let notes = [
         counted(nulls, Note::Nulls { reads: nulls }),

@@ -23,13 +23,14 @@ use super::{
 /// When reading fails, or `take` does.
 pub(super) fn scan(
     (reader, lines): (impl BufRead, u64),
-    (syntax, of_records): (Syntax, bool),
+    (syntax, of_records, is_verbatim): (Syntax, bool, bool),
     mut take: impl FnMut(Batch) -> Result<(), ImportError>,
 ) -> Result<(), ImportError> {
     let scan = |text: &[u8], line, is_last| {
         let mut batch = Batch {
             syntax,
             of_records,
+            is_verbatim,
             line,
             events: Vec::with_capacity(text.len() / 64),
             ..Batch::default()

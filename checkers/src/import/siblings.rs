@@ -3,7 +3,7 @@
 use sibcheck_checkers_core::{interned::Interned, raw_json::Raw};
 
 use super::{
-    Note, Settings,
+    Note, Remark, Settings,
     columns::{Column, Fields},
     event::Function,
     pairing::{self, BadEvent, Operations},
@@ -203,6 +203,7 @@ impl Siblings {
 pub(super) fn interpret(
     recorded: &mut Operations,
     settings: &Settings<'_>,
+    remarks: &mut Vec<Remark>,
 ) -> (History, Vec<Note>) {
     let new = || Siblings {
         exact: settings.exact,
@@ -254,7 +255,13 @@ pub(super) fn interpret(
     let mut assumed = Tombstones::Shown;
     if settings.tombstones.is_none() && has_deletes {
         notes.push(Note::Tombstones);
-        leave_tombstones_out(&mut operations);
+        if leave_tombstones_out(&mut operations) {
+            remarks.push(Remark::new(
+                Remark::DROPPED_TOMBSTONES,
+                "ignored",
+                "the tombstones that reads returned".to_owned(),
+            ));
+        }
         assumed = Tombstones::Hidden;
     }
     let history = History {
@@ -273,15 +280,19 @@ pub(super) fn interpret(
     (history, notes)
 }
 
-fn leave_tombstones_out(operations: &mut [Operation]) {
+/// Returns whether there were any.
+fn leave_tombstones_out(operations: &mut [Operation]) -> bool {
+    let mut has_any = false;
     for operation in operations {
         if let Action::Read(read) = &mut operation.action
             && read.siblings.iter().any(|sibling| sibling.tombstone)
         {
             let values = read.siblings.iter().filter(|sibling| !sibling.tombstone);
             read.siblings = values.cloned().collect::<Vec<_>>().into();
+            has_any = true;
         }
     }
+    has_any
 }
 
 /// Removes the operations of some keys. Sources belong to the same key, so they only need new

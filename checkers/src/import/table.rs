@@ -79,6 +79,7 @@ impl Table {
     pub(super) fn scan(
         self,
         text: &[u8],
+        is_verbatim: bool,
         mut take: impl FnMut(Batch) -> Result<(), ImportError>,
     ) -> Result<(), ImportError> {
         const BATCH: usize = 10_000;
@@ -99,7 +100,8 @@ impl Table {
             .iter()
             .map(|name| (name, Column::named(name)))
             .collect();
-        let (mut batch, mut row, mut of_records) = (Batch::default(), Fields::default(), None);
+        let (mut batch, mut row, mut of_records) =
+            (Batch::default(), Fields::new(is_verbatim), None);
         for record in reader.records() {
             let record = record.map_err(io)?;
             if record.iter().all(str::is_empty) {
@@ -112,6 +114,7 @@ impl Table {
                 row.add_as(name, *column, Raw(&self.value(cell).to_string()));
             }
             batch.of_records = *of_records.get_or_insert_with(|| !records::is_event(&row));
+            batch.is_verbatim = is_verbatim;
             batch.push(line, &mut row);
             if batch.events.len() >= BATCH {
                 take(std::mem::take(&mut batch))?;
@@ -124,6 +127,7 @@ impl Table {
     pub(super) fn scan(
         self,
         _: &[u8],
+        _: bool,
         _: impl FnMut(Batch) -> Result<(), ImportError>,
     ) -> Result<(), ImportError> {
         Err(super::Fault {

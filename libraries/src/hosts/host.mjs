@@ -7,8 +7,41 @@ import { deepCopy, toJson } from "./values.mjs";
 /** A function does not fit the adapter's model. */
 class Misuse extends Error {}
 
+/** @type {(value: any) => unknown} The state of a model as JSON that loses nothing. */
+const freeze = (value) => {
+  if (value === undefined) return ["undefined"];
+  if (value === null || ["string", "boolean"].includes(typeof value) || Number.isFinite(value)) return value;
+  const type = Object.getPrototypeOf(value)?.constructor.name ?? "Object";
+  if (["Number", "BigInt"].includes(type)) return [type, String(value)];
+  if (!["Array", "Set", "Map", "Object"].includes(type)) throw new TypeError(`a state is plain data, and no ${type}`);
+  return [type, ...Array.from(type === "Object" ? Object.entries(value) : value, freeze)];
+};
+
+/** @type {(frozen: any) => any} */
+const thaw = (frozen) => {
+  if (!Array.isArray(frozen)) return frozen;
+  const [type, ...items] = frozen.map(thaw);
+  if (type === "Number" || type === "BigInt") return (type === "Number" ? Number : BigInt)(items[0]);
+  if (type === "Set" || type === "Map") return type === "Set" ? new Set(items) : new Map(items);
+  return type === "Array" ? items : type === "Object" ? Object.fromEntries(items) : undefined;
+};
+
+/** @type {(model: any) => Record<string, (...texts: string[]) => unknown>} Makes a model's states and events strings. */
+const sequential = (model) => ({
+  step(state, request, response) {
+    const result = model.step(thaw(JSON.parse(state)), JSON.parse(request), JSON.parse(response));
+    if (!result?.length) throw new TypeError(`it returned ${toJson(result)}; return [nextState], or the reason for a refusal`);
+    return typeof result === "string" ? result : Array.from(result, (next) => toJson(freeze(next)));
+  },
+  initial: () => toJson(freeze(typeof model.initial === "function" ? model.initial() : model.initial)),
+  describe: (state) => String((model.describe ?? toJson)(thaw(JSON.parse(state)))),
+  partition: model.partition && ((request) => toJson(model.partition(JSON.parse(request)))),
+  fields: () => model.fields,
+});
+
 const loaded = await import(pathToFileURL(process.argv.pop() ?? "").href);
-const adapter = { ...(loaded.default ?? loaded) };
+const exported = { ...(loaded.default ?? loaded) };
+const adapter = exported.step && "initial" in exported && !exported.new ? sequential(exported) : exported;
 const entries = Object.entries(adapter);
 const options = entries.filter(([, value]) => ["string", "number", "boolean"].includes(typeof value));
 const functions = entries.filter(([, value]) => typeof value === "function").map(([name]) => name);

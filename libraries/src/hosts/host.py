@@ -5,8 +5,10 @@ from __future__ import annotations
 import copy
 import faulthandler
 import importlib.util
+import io
 import json
 import os
+import pickle
 import signal
 import sys
 import traceback
@@ -71,6 +73,35 @@ def describe(error: BaseException, function: Any) -> dict[str, Any]:
     }
 
 
+def freeze(state: Any) -> str:
+    """Serializes the state of a model, whatever objects it shares."""
+    pickler = pickle.Pickler(buffer := io.BytesIO())
+    pickler.fast = True
+    pickler.dump(state)
+    return buffer.getvalue().hex()
+
+
+def sequential(model: dict[str, Any]) -> dict[str, Any]:
+    """Wraps a sequential model, so that its states and events are strings."""
+
+    def thaw(state: str) -> Any:
+        return pickle.loads(bytes.fromhex(state))
+
+    def step(state: str, request: str, response: str) -> str | list[str]:
+        result = model["step"](thaw(state), json.loads(request), json.loads(response))
+        if not result or not isinstance(result, (str, list)):
+            raise TypeError(f"it returned {result!r:.80}; return [next_state], or the reason for a refusal")
+        return result if isinstance(result, str) else [freeze(state) for state in result]
+
+    return {
+        "step": step,
+        "initial": lambda: freeze(model["initial"]() if callable(model["initial"]) else model["initial"]),
+        "describe": lambda state: str(model.get("describe", repr)(thaw(state))),
+        "partition": "partition" in model and (lambda request: str(model["partition"](json.loads(request)))),
+        "fields": lambda: model.get("fields"),
+    }
+
+
 def serve(adapter: dict[str, Any]) -> None:
     """Declares the adapter's contract, and responds to each line of calls."""
     functions = {name: value for name, value in adapter.items() if callable(value)}
@@ -106,4 +137,5 @@ requests = open(os.dup(0), "rb")
 os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
 faulthandler.enable()
 faulthandler.register(signal.SIGINT, chain=True)
-serve(load(sys.argv.pop()))
+loaded = load(sys.argv.pop())
+serve(sequential(loaded) if {"initial", "step"} <= loaded.keys() and "new" not in loaded else loaded)

@@ -8,6 +8,7 @@ use sibcheck_checkers::{
     history::{OpId, Status, TimeNs},
     outside::Outside,
     registers::{self, LongestOrder},
+    sequential::Exchange,
 };
 
 use super::{diagram::short, layout::pixels};
@@ -75,7 +76,7 @@ pub(super) fn timeline(judged: &dyn AnyJudged, at: usize, around: &Picture) -> M
                         @let text = format!("{}: {request} → {response}", Outside(&judged.clients()[op.client as usize]));
                         @let (from, to) = (x(op.invoked), x(interval(row).1.unwrap_or(end)));
                         g.bar.wrong[row.is_wrong].unknown[op.status != Status::Ok] data-find=(text) {
-                            title { (around.time(op.invoked)) " " (text) }
+                            title { (around.time(op.invoked)) " " (text) "; " (row.note) }
                             path.leader d={ "M" (LEFT) " " (top + 10) "h" (AXIS) } {}
                             text.asked x="0" y=(top + 14) { (short(&text, DESCRIPTION)) }
                             rect x=(from) y=(top + 2) width=((to - from).max(3)) height="16" rx="3" {}
@@ -91,42 +92,59 @@ pub(super) fn timeline(judged: &dyn AnyJudged, at: usize, around: &Picture) -> M
 }
 
 /// The end of the longest valid order and the operations that cannot follow it, with a caption. `None` unless a
-/// register is not linearizable.
+/// register or a model is not linearizable.
 fn longest_order(judged: &dyn AnyJudged, at: usize) -> Option<(Vec<Row>, String)> {
-    let registers = judged.of::<registers::history::Action>()?;
-    let violation = registers.verdict.violations.get(at);
-    let violation =
-        violation.filter(|violation| violation.invariant == Invariant::Linearizability)?;
-    let order = LongestOrder::of(&registers.history, violation.key, MAX_ROWS);
+    let (last, length, refused, is_longest) = if let Some(model) = judged.of::<Exchange>() {
+        let end = model.verdict.violations.get(at)?.finding.clone();
+        (end.order, end.length, end.refused, true)
+    } else {
+        let registers = judged.of::<registers::history::Action>()?;
+        let violation = registers
+            .verdict
+            .violations
+            .get(at)
+            .filter(|violation| violation.invariant == Invariant::Linearizability)?;
+        let order = LongestOrder::of(&registers.history, violation.key, MAX_ROWS);
+        let refused = order
+            .rejected
+            .iter()
+            .map(|op| (*op, "cannot come next".to_owned()));
+        (
+            order.last,
+            order.length,
+            refused.collect(),
+            order.is_longest,
+        )
+    };
     let caption = format!(
         "The longest valid order{} has {}{}. A dot marks the earliest moment at which each can take effect.",
-        if order.is_longest {
+        if is_longest {
             ""
         } else {
             " that a bounded search found"
         },
-        count(order.length as u64, "operation"),
-        if order.length > order.last.len() {
-            format!(", of which the last {MAX_ROWS} are drawn")
+        count(length as u64, "operation"),
+        if length > last.len() {
+            format!(", of which the last {} are drawn", last.len())
         } else {
             String::new()
         },
     );
     let mut point = 0;
-    let ordered = order.last.into_iter().map(|(op, note)| {
+    let ordered = last.into_iter().map(|(op, note)| {
         point = judged.operation(op).invoked.max(point);
         Row {
             op,
             point: Some(point),
-            note,
+            note: Outside(note).to_string(),
             is_wrong: false,
         }
     });
-    let rejected = order.rejected.into_iter().take(MAX_ROWS);
-    let rejected = rejected.map(|op| Row {
+    let rejected = refused.into_iter().take(MAX_ROWS);
+    let rejected = rejected.map(|(op, reason)| Row {
         op,
         point: None,
-        note: "✗ cannot come next".to_owned(),
+        note: format!("✗ {}", Outside(reason)),
         is_wrong: true,
     });
     Some((ordered.chain(rejected).collect(), caption))

@@ -41,19 +41,24 @@ pub(super) struct LibraryFlags {
 impl LibraryFlags {
     /// The selected adapter, if there is one.
     pub(super) fn adapter(&self) -> Option<Adapter> {
-        let guard = |exe: PathBuf| {
-            vec![
-                exe.into(),
-                GUARD_COMMAND.into(),
-                std::process::id().to_string().into(),
-            ]
-        };
-        Some(Adapter {
-            path: self.library.clone()?,
-            timeout: self.call_timeout.unwrap_or(CALL_TIMEOUT),
-            guard: std::env::current_exe().map(guard).unwrap_or_default(),
-            interrupt: Interrupt::default(),
-        })
+        Some(adapter(self.library.clone()?, self.call_timeout))
+    }
+}
+
+/// A file for a host that dies with this process.
+pub(super) fn adapter(path: PathBuf, timeout: Option<Duration>) -> Adapter {
+    let guard = |exe: PathBuf| {
+        vec![
+            exe.into(),
+            GUARD_COMMAND.into(),
+            std::process::id().to_string().into(),
+        ]
+    };
+    Adapter {
+        path,
+        timeout: timeout.unwrap_or(CALL_TIMEOUT),
+        guard: std::env::current_exe().map(guard).unwrap_or_default(),
+        interrupt: Interrupt::default(),
     }
 }
 
@@ -135,7 +140,7 @@ fn start(adapter: &Adapter) -> Result<Host, Failure> {
     Ok(host)
 }
 
-fn to_failure(adapter: &Adapter, error: &LibraryError) -> Failure {
+pub(super) fn to_failure(adapter: &Adapter, error: &LibraryError) -> Failure {
     Failure {
         exit: match error {
             LibraryError::Adapter(_) => Exit::Usage,

@@ -15,8 +15,9 @@
 use crate::sorting::Order;
 
 use super::{
+    Budget,
     history::{Action, History, OpId, Operation, Time, ValueId},
-    search::{Budget, Part, Searched, search},
+    search::{Part, Searched, search},
     verdict::Start,
 };
 
@@ -40,6 +41,8 @@ struct Shrinking<'h> {
     history: &'h History,
     steps_left: u64,
     whole: bool,
+    /// Later invocations are left out, so a later completion proves nothing.
+    end: Time,
 }
 
 /// Reduces `part`, which has no valid order. Returns the smallest part found that still has none,
@@ -49,10 +52,10 @@ pub(super) fn smallest(history: &History, mut part: Part, mut stuck: OpId) -> (P
         history,
         steps_left: ALL_STEPS,
         whole: !short_texts(history, &part),
+        end: history.operations[stuck.at()].effective_by(),
     };
-    let end = shrinking.operation(stuck).effective_by();
     part.operations
-        .retain(|op| shrinking.operation(*op).invoked <= end);
+        .retain(|op| shrinking.operation(*op).invoked <= shrinking.end);
     if !shrinking.whole {
         shrinking.drop_earlier(&mut part, &mut stuck);
     }
@@ -66,12 +69,41 @@ pub(super) fn smallest(history: &History, mut part: Part, mut stuck: OpId) -> (P
     (part, stuck)
 }
 
+/// Looks for a violation among the operations just before one completes. Also returns the number of steps.
+pub(super) fn refute_near(
+    history: &History,
+    whole: &Part,
+    mut stuck: OpId,
+    steps: u64,
+) -> (Option<(Part, OpId)>, u64) {
+    let (mut part, mut shrinking) = (
+        whole.clone(),
+        Shrinking {
+            history,
+            steps_left: steps,
+            end: history.operations[stuck.at()].effective_by(),
+            whole: false,
+        },
+    );
+    part.operations
+        .retain(|op| shrinking.operation(*op).invoked <= shrinking.end);
+    if short_texts(history, &part) {
+        shrinking.drop_earlier(&mut part, &mut stuck);
+    }
+    let is_refuted = part.start == Start::Anything;
+    (
+        is_refuted.then_some((part, stuck)),
+        steps - shrinking.steps_left,
+    )
+}
+
 /// Reduces a part that is already a proof; `None` if nothing can be left out.
 pub(super) fn smaller(history: &History, part: &Part) -> Option<(Part, OpId)> {
     let mut shrinking = Shrinking {
         history,
         steps_left: ALL_STEPS,
         whole: false,
+        end: Time::MAX,
     };
     if part.operations.len() > MOST_SHRUNK || !short_texts(history, part) {
         return None;
@@ -124,7 +156,7 @@ impl<'h> Shrinking<'h> {
             .steps_left
             .saturating_sub(steps + part.operations.len() as u64);
         match searched {
-            Searched::Stuck(op) => Some(op),
+            Searched::Stuck(op) if self.operation(op).effective_by() <= self.end => Some(op),
             _ => None,
         }
     }

@@ -21,7 +21,7 @@
 //! **Two checkers.** If every observed value was written once, the zones of Gibbons and Korach
 //! decide in O(n log n) (`zones.rs`). This includes compare-and-set and append, and unknown
 //! outcomes cost nothing extra. Otherwise the problem is NP-complete, and a search decides
-//! (`search.rs`) within a [`Budget`] of steps and memory; if that is exceeded, the verdict is
+//! (`portfolio.rs`) within a [`Budget`] of steps and memory; if that is exceeded, the verdict is
 //! unknown. Both are sound and, within the budget, complete.
 //!
 //! **Assumptions.** Real time is the only order: at equal times neither operation precedes the
@@ -40,6 +40,7 @@ mod findings;
 pub mod history;
 mod longest_order;
 mod observed;
+mod portfolio;
 mod replaced;
 mod search;
 #[doc(hidden)]
@@ -47,13 +48,14 @@ pub mod situations;
 mod states;
 pub mod verdict;
 mod weaker;
+mod witness;
 mod zones;
 
 use std::collections::BTreeMap;
 
+pub use crate::linearize::Budget;
 pub use history::{History, HistoryFault};
 pub use longest_order::LongestOrder;
-pub use search::Budget;
 pub use verdict::{Verdict, Violation};
 
 use crate::{
@@ -278,9 +280,9 @@ impl Judged {
 
     fn search(&mut self, history: &History, key: u32, ops: &[Counted], budget: Budget) {
         self.figures.keys_by_search = 1;
-        let ops: Vec<OpId> = ops.iter().map(|operation| operation.op).collect();
-        let whole = Part::whole(history, &ops);
-        let (searched, steps) = search::search(history, &whole, budget);
+        let all: Vec<OpId> = ops.iter().map(|operation| operation.op).collect();
+        let (searched, whole, steps) =
+            portfolio::decide(history, ops, Part::whole(history, &all), budget);
         self.figures.search_steps = steps;
         let reason = match searched {
             Searched::Found => return,

@@ -30,27 +30,7 @@ use super::{
     states::{Effect, State, States, UNSEEN},
     verdict::Start,
 };
-use crate::index::number;
-
-/// The limits of the search on one key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Budget {
-    /// The number of operations that may be tried, plus the words of configurations that may be
-    /// created or examined. A step takes a few nanoseconds.
-    pub steps: u64,
-    /// The memory that the configurations of one moment may take, in bytes.
-    pub bytes: u64,
-}
-
-impl Default for Budget {
-    /// A few seconds, and half a gibibyte.
-    fn default() -> Self {
-        Self {
-            steps: 500_000_000,
-            bytes: 512 << 20,
-        }
-    }
-}
+use crate::{index::number, linearize::Budget};
 
 /// Some operations of a key, for which an order is searched.
 #[derive(Clone, Debug, PartialEq, Eq)]

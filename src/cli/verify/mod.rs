@@ -1,12 +1,17 @@
 //! `sibcheck verify`: judges recorded histories.
 
+mod assumptions;
+mod input;
+mod models;
+mod user_model;
+
 use std::{
     fmt::Display,
-    fs::File,
-    io::{self, BufRead, BufReader, Read},
+    io::BufRead,
     path::{Path, PathBuf},
     sync::Arc,
     thread,
+    time::Duration,
 };
 
 use clap::{Args, ValueEnum};
@@ -15,8 +20,10 @@ use sibcheck_checkers::{
     Claim, History, Judged, Outcome, Promise, calls,
     format::{AnyHistory, FormatError, read_recorded},
     history::Tombstones,
-    import::{self, ImportError, Remark, import_with_remarks},
-    judge, outside,
+    import::{self, Remark, import_with_remarks},
+    judge,
+    models::BuiltIn,
+    outside,
     registers::{self, Budget},
     strongest, transactions,
 };
@@ -25,6 +32,8 @@ use sibcheck_reports::{Found, Judgement, ReportContent, Source, Verified};
 use crate::corpus::claim_of;
 
 use crate::settings::Claimed;
+
+use input::Input;
 
 use super::{
     Exit, Failure,
@@ -42,6 +51,7 @@ Examples:
   sibcheck verify --claim session --replica-monotonic history.jsonl
   sibcheck verify --strongest history.jsonl               which claims hold, and which fail
   sibcheck verify --claim snapshot-isolation history.edn  transactions, as Elle checks them
+  sibcheck verify --model queue.py history.edn            linearizability for your own model
   sibcheck verify - < history.jsonl
   sibcheck verify store/latest/                           a result folder of Jepsen or Maelstrom
   sibcheck verify jepsen/store/*/history.edn
@@ -56,6 +66,15 @@ pub(super) struct Arguments {
 
     #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "the one that the history names; else linearizable for registers, eventual for siblings"))]
     claim: Option<Claimed>,
+
+    #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "null"], help = format!(
+        "The sequential model for linearizability: your own in a .py or .mjs file, or {} [default: detected]", BuiltIn::NAMES.join(", ")
+    ))]
+    model: Option<models::Choice>,
+
+    /// The time after which one call of a model is a hang [default: 2s]
+    #[arg(long, value_name = "TIME", requires = "model", value_parser = crate::profile::values::duration, hide_short_help = true)]
+    call_timeout: Option<Duration>,
 
     /// Also require that no node's reads go backwards
     #[arg(long)]
@@ -79,10 +98,14 @@ pub(super) struct Arguments {
     #[arg(long, value_enum)]
     tombstones: Option<Deleted>,
 
-    /// The initial value of registers in foreign files, as JSON or as a word [default: what was
-    /// read before any write, or nothing]
+    /// The initial value of registers in foreign files, as JSON or as a word [default: nothing, or 0 or an empty value if that
+    /// is read before any write]
     #[arg(long, value_name = "VALUE")]
     initial: Option<String>,
+
+    /// Let each register start with the value that is read from it before any write
+    #[arg(long, conflicts_with = "initial")]
+    preloaded: bool,
 
     /// What a read of null or nil means in foreign files
     #[arg(long, value_enum, default_value = "absent")]
@@ -200,22 +223,6 @@ pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-/// Opens a file, or standard input for `-`. A missing file is a usage error, any other problem is
-/// one of the machine.
-fn open(file: &Path) -> Result<Box<dyn Read>, Failure> {
-    if file.as_os_str() == "-" {
-        return Ok(Box::new(io::stdin()));
-    }
-    let name = outside::path(file);
-    match File::open(file) {
-        Ok(file) => Ok(Box::new(file)),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            Err(Failure::usage(format!("failed to open {name}: {error}")))
-        }
-        Err(error) => Err(Failure::machine(format!("failed to open {name}: {error}"))),
-    }
-}
-
 /// Judges a file, or the history in a result folder by the workload and claim of its run.
 fn verify_path(
     arguments: &Arguments,
@@ -269,21 +276,92 @@ fn verify_file(
     file: &Path,
     remarks: &mut Vec<Remark>,
 ) -> Result<Judgement, Failure> {
-    let name = outside::path(file);
-    let unreadable =
-        |error: io::Error| Failure::reading(&error, format!("failed to read {name}: {error}"));
-    let mut input = import::open(BufReader::new(open(file)?))
-        .map_err(|error| not_imported(&name.to_string(), &error))?;
-    let beginning = input.fill_buf().map_err(unreadable)?;
-    if !beginning.is_empty() && import::Format::detect(beginning) != Some(import::Format::Sibcheck)
-    {
-        return verify_foreign(input, &name.to_string(), arguments, remarks);
+    let reading = assumptions::settle(arguments, &Input::new(file)?)?;
+    remarks.extend(reading.remarks);
+    Ok(reading.judgement)
+}
+
+/// The verdict on a file under one set of options.
+struct Reading {
+    judgement: Judgement,
+    remarks: Vec<Remark>,
+    /// The model that was chosen without `--model`.
+    detected: Option<BuiltIn>,
+}
+
+impl Reading {
+    fn of(arguments: &Arguments, input: &Input) -> Result<Self, Failure> {
+        if let Some(model) = &arguments.model {
+            return models::check(arguments, input, model);
+        }
+        let (text, is_foreign) = input.open()?;
+        if !is_foreign {
+            return Ok(Self {
+                judgement: verify_own(arguments, text, &input.name)?,
+                remarks: Vec::new(),
+                detected: None,
+            });
+        }
+        let imported = import_with_remarks(text, &input.name, &arguments.known());
+        let names_condition = |remark: &Remark| {
+            remark.kind == Remark::UNUSED_FIELDS
+                && ["version", "revision", "match", "expected"]
+                    .iter()
+                    .any(|word| remark.text.to_lowercase().contains(word))
+        };
+        let is_understood = imported.as_ref().is_ok_and(|(import, remarks)| {
+            import.fault.is_none() && !remarks.iter().any(names_condition)
+        });
+        let is_open = arguments.object.is_none()
+            && arguments.initial.is_none()
+            && !arguments.strongest
+            && !arguments.preloaded;
+        if !is_understood
+            && is_open
+            && let Some(reading) = models::check_detected(arguments, input)
+        {
+            return Ok(reading);
+        }
+        let (
+            import::Imported {
+                format,
+                history,
+                fault,
+                notes,
+            },
+            remarks,
+        ) = imported.map_err(|error| input.not_imported(&error))?;
+        let judgement = Judgement {
+            found: found(arguments, history, &input.name)?,
+            source: Some(Source {
+                format,
+                notes,
+                fault,
+            }),
+        };
+        Ok(Self {
+            judgement,
+            remarks,
+            detected: None,
+        })
     }
+}
+
+/// Judges a file in sibcheck's own format.
+fn verify_own(
+    arguments: &Arguments,
+    input: impl BufRead,
+    name: &str,
+) -> Result<Judgement, Failure> {
     for (given, what, flag) in [
         (
-            arguments.initial.is_some(),
+            arguments.initial.is_some() || arguments.preloaded,
             "what its registers hold at first",
-            "--initial",
+            if arguments.preloaded {
+                "--preloaded"
+            } else {
+                "--initial"
+            },
         ),
         (arguments.object.is_some(), "what it is about", "--object"),
     ] {
@@ -301,7 +379,7 @@ fn verify_file(
         }
     })?;
     Ok(Judgement {
-        found: found(arguments, recorded, &name.to_string())?,
+        found: found(arguments, recorded, name)?,
         source: None,
     })
 }
@@ -316,43 +394,6 @@ fn found(arguments: &Arguments, history: AnyHistory, name: &str) -> Result<Found
         _ => Err("no checker knows its object".to_owned()),
     };
     found.map_err(|problem| Failure::usage(format!("{name}: {problem}")))
-}
-
-/// Judges a file in a format of another tool.
-fn verify_foreign(
-    input: impl BufRead,
-    name: &str,
-    arguments: &Arguments,
-    remarks: &mut Vec<Remark>,
-) -> Result<Judgement, Failure> {
-    let (import, more) = import_with_remarks(input, name, &arguments.known())
-        .map_err(|error| not_imported(name, &error))?;
-    remarks.extend(more);
-    Ok(Judgement {
-        found: found(arguments, import.history, name)?,
-        source: Some(Source {
-            format: import.format,
-            notes: import.notes,
-            fault: import.fault,
-        }),
-    })
-}
-
-/// The failure for a file that could not be imported.
-fn not_imported(name: &str, error: &ImportError) -> Failure {
-    let message = format!("{name}: {error}");
-    match error {
-        ImportError::Io { source, .. } => Failure::reading(source, message),
-        // The file is valid but ambiguous.
-        ImportError::Unclear { .. } => Failure {
-            exit: Exit::Inconclusive,
-            message,
-        },
-        ImportError::Fault(_)
-        | ImportError::Unrecognised { .. }
-        | ImportError::OtherObject { .. }
-        | ImportError::NoHistory { .. } => Failure::usage(message),
-    }
 }
 
 /// Checks transactions for the claimed isolation level, or for every level.
@@ -401,7 +442,10 @@ fn siblings(arguments: &Arguments, history: History) -> Result<Found, String> {
 }
 
 /// Judges a history of registers.
-fn registers(arguments: &Arguments, history: registers::History) -> Result<Found, String> {
+fn registers(arguments: &Arguments, mut history: registers::History) -> Result<Found, String> {
+    if arguments.preloaded {
+        import::initial::preload(&mut history);
+    }
     if arguments.replica_monotonic {
         return Err(
             "these are registers, and --replica-monotonic speaks of siblings; leave it out"

@@ -1,0 +1,125 @@
+//! Looks for one valid order of a register's operations, and checks it against the values themselves.
+
+use std::{borrow::Cow, collections::BTreeMap};
+
+use serde_json::Value as Json;
+
+use super::{
+    history::{Action, History, OpId},
+    observed::Counted,
+    states::{Effect, States},
+};
+use crate::{
+    index::number,
+    linearize::{Budget, End, Item, Linearization, Successors, Transitions, linearize},
+};
+
+/// The operations of a register as input of the search.
+pub(super) struct Register<'h> {
+    history: &'h History,
+    states: States<'h>,
+    /// The effect of each class.
+    effects: Vec<Effect>,
+    items: Vec<Item>,
+    /// The operation of each item.
+    pub(super) ops: Vec<OpId>,
+}
+
+impl Transitions for Register<'_> {
+    fn step(&mut self, state: u32, class: u32, spent: &mut Budget) -> Successors {
+        let effect = self.effects[class as usize];
+        spent.steps += if matches!(effect, Effect::Append(_)) {
+            16
+        } else {
+            1
+        };
+        let after = self.states.after(state, effect);
+        Successors::from_buf_and_len([after.unwrap_or(0), 0], after.is_some().into())
+    }
+}
+
+impl<'h> Register<'h> {
+    pub(super) fn new(history: &'h History, operations: &[Counted]) -> Self {
+        let mut states = States::of(
+            history,
+            &operations.iter().map(|operation| operation.action),
+        );
+        let (mut classes, mut effects, mut items, mut ops) =
+            (BTreeMap::new(), Vec::new(), Vec::new(), Vec::new());
+        for operation in operations {
+            if let Some(effect) = states
+                .effect(operation.action)
+                .filter(|effect| operation.answered || !effect.observes_only())
+            {
+                let class = *classes.entry(effect).or_insert_with(|| {
+                    effects.push(effect);
+                    number(effects.len() - 1)
+                });
+                items.push(Item {
+                    invoked: operation.invoked,
+                    deadline: operation.effective_by,
+                    class,
+                    is_eager: effect.observes_only(),
+                });
+                ops.push(operation.op);
+            }
+        }
+        Self {
+            history,
+            states,
+            effects,
+            items,
+            ops,
+        }
+    }
+
+    pub(super) fn search(&mut self, budget: Budget, patience: u64) -> Linearization {
+        let (initial, items) = (
+            self.states.state(self.history.tables.initial),
+            self.items.clone(),
+        );
+        linearize(self, initial, &items, budget, patience)
+    }
+
+    /// Whether an order is a linearization by the definition.
+    pub(super) fn is_witness(&self, found: &Linearization) -> bool {
+        found.end == End::Found
+            && found.is_complete_and_timely(&self.items)
+            && self.replay(found, |_, _| {})
+    }
+
+    /// Shows `visit` each operation of an order with the value after it, if that is defined. Returns whether all responses
+    /// fit.
+    pub(super) fn replay(
+        &self,
+        found: &Linearization,
+        mut visit: impl FnMut(OpId, Option<&Json>),
+    ) -> bool {
+        let value = |id| Some(Cow::Borrowed(self.history.value(id)));
+        let mut held = value(self.history.tables.initial);
+        for op in found.order.iter().map(|(at, _)| self.ops[*at]) {
+            held = match self.history.operations[op.at()].action {
+                Action::Read(returned) if returned.and_then(value) != held => return false,
+                Action::CompareAndSet {
+                    expected, swapped, ..
+                } if (value(expected) == held) != swapped => return false,
+                Action::Write(new)
+                | Action::CompareAndSet {
+                    new, swapped: true, ..
+                } => value(new),
+                Action::Append(added) => {
+                    match (held.map(Cow::into_owned), self.history.value(added)) {
+                        (Some(Json::Null), _) => value(added),
+                        (Some(Json::String(text)), Json::String(added)) => {
+                            Some(Cow::Owned((text + added.as_str()).into()))
+                        }
+                        _ => None,
+                    }
+                }
+                _ => held,
+            };
+            visit(op, held.as_deref());
+        }
+        true
+    }
+}

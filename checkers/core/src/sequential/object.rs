@@ -1,0 +1,222 @@
+//! How the operations and violations of a model are described.
+
+use std::io::{self, Write};
+
+use serde::Serialize;
+use serde_json::{Value as Json, json};
+
+use super::{Exchange, History, ModelError};
+use crate::{
+    Claim, Invariant, Promise,
+    explanation::{Explanation, kinds, moment},
+    history::{Clock, OpId, Operation, Status},
+    object::{Numbers, Object},
+    outside::Outside,
+    raw_json::Raw,
+    relations::Link,
+    shown,
+    verdict::{Judgeable, Verdict, Violation},
+};
+
+/// The end of the longest valid order. Nothing is left out before it, since that could create a violation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct DeadEnd {
+    /// The number of its operations.
+    pub length: usize,
+    /// The last of them, each with the state after it.
+    pub order: Vec<(OpId, String)>,
+    /// The state at its end.
+    pub state: String,
+    /// The number of completed operations that real time allows next.
+    pub pending: usize,
+    /// The first of them, each with the reason for its refusal.
+    pub refused: Vec<(OpId, String)>,
+}
+
+/// What a verdict has cost.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Figures {
+    /// The steps of all searches.
+    pub search_steps: u64,
+}
+
+impl Judgeable for Exchange {
+    type Finding = DeadEnd;
+    type Figures = Figures;
+}
+
+impl Exchange {
+    /// Whether a field says who made an operation when, and not what it was.
+    pub fn is_envelope(field: &str) -> bool {
+        [
+            "type", "process", "client", "clientid", "node", "time", "index", "start", "end",
+            "call", "return", "input", "output", "status", "op", "method",
+        ]
+        .iter()
+        .any(|name| name.eq_ignore_ascii_case(field))
+    }
+}
+
+/// The request and the response of an operation: `put 7 version=1`, `ok`.
+pub(super) fn in_words(operation: &Operation<Exchange>) -> [String; 2] {
+    let Exchange {
+        request,
+        response,
+        line,
+    } = &operation.action;
+    let words = |text: &str, known: &str| {
+        if line.is_none() {
+            return vec![shown::value(&text)];
+        }
+        let mut fields: Vec<_> = Raw(text)
+            .fields()
+            .filter(|(name, _)| !Exchange::is_envelope(name))
+            .collect();
+        fields.retain(|field| {
+            (field.0 == "value" && !known.is_empty())
+                || !field.1.is_null() && Raw(known).fields().all(|other| other != *field)
+        });
+        fields.sort_by_cached_key(|(name, _)| {
+            (
+                name != "f",
+                !name.eq_ignore_ascii_case("value"),
+                name.to_lowercase(),
+                name != "value",
+            )
+        });
+        fields.dedup_by(|one, other| one.0.eq_ignore_ascii_case(&other.0));
+        let words = fields.iter().take(8).map(|(name, value)| match &**name {
+            "f" => shown::value(&value.as_name()),
+            "value" => shown::value(&value.0),
+            _ => format!("{}={}", shown::key(name), shown::value(&value.0)),
+        });
+        words.collect()
+    };
+    let status = match operation.status {
+        Status::Ok => "ok",
+        Status::Fail => "failed",
+        Status::Info => "unknown",
+    };
+    let returned = response
+        .iter()
+        .flat_map(|response| words(response, request));
+    [
+        words(request, "").join(" "),
+        returned.fold(status.to_owned(), |all, word| all + " " + &word),
+    ]
+}
+
+impl Object for Exchange {
+    type Fault = ModelError;
+
+    const NAME: &'static str = "model";
+    const INVARIANTS: &'static [Invariant] = &[Invariant::Linearizability];
+    const CLAIMS: &'static [Claim] = &[Claim::Linearizable];
+    const USUAL_CLAIM: Claim = Claim::Linearizable;
+
+    fn has_keys(history: &History) -> bool {
+        history.keys.iter().any(|key| !key.as_str().is_empty())
+    }
+
+    fn judge(_: &History, _: Promise) -> Result<Verdict<Self>, ModelError> {
+        Err(ModelError {
+            operation: "the history".to_owned(),
+            problem: "it needs a model; use sequential::check".to_owned(),
+        })
+    }
+
+    fn clock(history: &History) -> Clock {
+        history.tables
+    }
+
+    fn is_write(&self) -> bool {
+        true
+    }
+
+    fn sentence(history: &History, violation: &Violation<Self>) -> String {
+        Self::explain(history, violation).to_string()
+    }
+
+    fn explain(_: &History, violation: &Violation<Self>) -> Explanation {
+        let DeadEnd { length, state, .. } = &violation.finding;
+        let (state, plural) = (shown::value(state), if *length == 1 { "" } else { "s" });
+        kinds::NOT_LINEARIZABLE.explain(format!("the longest valid order has {length} operation{plural}, and none can follow in its state, {state}"))
+    }
+
+    fn proof(
+        _: &History,
+        Violation {
+            evidence, finding, ..
+        }: &Violation<Self>,
+    ) -> Option<String> {
+        let step = |op| 1 + evidence.partition_point(|other| other < op);
+        let order = finding
+            .order
+            .iter()
+            .map(|(op, state)| format!("after step {}: {}", step(op), shown::value(state)));
+        let refused = finding
+            .refused
+            .iter()
+            .map(|(op, reason)| format!("step {} is refused: {}", step(op), Outside(reason)));
+        let more = finding.pending - finding.refused.len();
+        let lines: Vec<_> = order
+            .chain(refused)
+            .chain((more > 0).then(|| format!("so are {more} more")))
+            .collect();
+        Some(lines.join("\n"))
+    }
+
+    fn expected(_: &History, violation: &Violation<Self>) -> Vec<(OpId, String)> {
+        let refused = violation.finding.refused.iter();
+        refused
+            .map(|(op, reason)| (*op, format!("fit, but {}", Outside(reason))))
+            .collect()
+    }
+
+    fn told(history: &History, op: OpId) -> String {
+        in_words(&history.operations[op.at()]).join(" → ")
+    }
+
+    fn step(history: &History, op: OpId, _: Numbers<'_>) -> String {
+        let end = history.operations[op.at()]
+            .completed
+            .map(|end| format!(" {}", moment(history.tables, end)));
+        Self::told(history, op) + &end.unwrap_or_default()
+    }
+
+    fn exchange(history: &History, op: OpId, _: Numbers<'_>) -> [String; 2] {
+        in_words(&history.operations[op.at()])
+    }
+
+    fn links(_: &History, _: &Violation<Self>) -> Vec<Link> {
+        Vec::new()
+    }
+
+    fn why_nothing_was_tested(_: &History) -> &'static str {
+        "no operation observed anything, so nothing was tested"
+    }
+
+    fn situations(_: &History, _: &Verdict<Self>) -> Vec<(&'static str, u64)> {
+        Vec::new()
+    }
+
+    fn how_decided(verdict: &Verdict<Self>) -> Option<String> {
+        Some(format!(
+            "a search of {} steps",
+            verdict.figures.search_steps
+        ))
+    }
+
+    fn write_history(_: &History, _: &mut dyn Write) -> io::Result<()> {
+        Err(io::Error::new(
+            io::ErrorKind::Unsupported,
+            "sibcheck's format has no histories of models",
+        ))
+    }
+
+    fn figures_as_json(figures: &Figures) -> Option<Json> {
+        Some(json!(figures))
+    }
+}
