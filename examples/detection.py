@@ -48,7 +48,8 @@ def in_process(store, runs):
 
 def profile(store):
     path, known = f"{scratch.name}/{store}.toml", in_process(store, 1)
-    disks = ["--replace-disks"] * store.startswith(("dynamo", "raft"))
+    # A read of one replica may hit the replaced disk.
+    disks = ["--replace-disks"] * (store.startswith(("dynamo", "raft")) and store != "dynamo:3-1-3")
     output("init", *served(store), "--nodes", str(known["nodes"]), "--claim", known["claim"], *disks, "--profile", path)
     return path
 

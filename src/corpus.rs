@@ -24,7 +24,7 @@ use sibcheck_checkers::{
     Anomaly, AnyJudged, Claim, History, Invariant, Object, Outcome,
     format::{AnyHistory, FormatError, read_recorded},
     history::Header,
-    import::{self, ImportError},
+    import::{self, ImportError, Remark, initial::withhold},
     outside,
     sorting::Order,
 };
@@ -355,31 +355,36 @@ impl Saved {
         let format = import::Format::detect(beginning);
         if format.is_some_and(|format| format != import::Format::Sibcheck) {
             let name = outside::path(&self.path).to_string();
-            let import =
-                import::import_any(text, &name, &import::Known::default()).map_err(unreadable)?;
+            let (import, remarks) =
+                import::import_with_remarks(text, &name, &import::Known::default())
+                    .map_err(unreadable)?;
             return match import.fault {
                 Some(fault) => Err(self.malformed(&fault)),
-                None => self.judge_any(import.history),
+                None => self.judge_any(import.history, &remarks),
             };
         }
         let recorded = read_recorded(text).map_err(|error| match error {
             FormatError::Io { source, .. } => self.unreadable(source),
             other => self.malformed(&other),
         })?;
-        self.judge_any(recorded)
+        self.judge_any(recorded, &[])
     }
 
-    fn judge_any(&self, recorded: AnyHistory) -> Result<Judged, CorpusError> {
+    fn judge_any(&self, recorded: AnyHistory, remarks: &[Remark]) -> Result<Judged, CorpusError> {
         match recorded {
-            AnyHistory::Siblings(history) => self.judge_recorded(history),
-            AnyHistory::Registers(history) => self.judge_recorded(history),
-            AnyHistory::Calls(history) => self.judge_recorded(history),
-            AnyHistory::Transactions(history) => self.judge_recorded(history),
+            AnyHistory::Siblings(history) => self.judge_recorded(history, remarks),
+            AnyHistory::Registers(history) => self.judge_recorded(history, remarks),
+            AnyHistory::Calls(history) => self.judge_recorded(history, remarks),
+            AnyHistory::Transactions(history) => self.judge_recorded(history, remarks),
             _ => Err(self.malformed(&"no checker knows its object")),
         }
     }
 
-    fn judge_recorded<A: Object>(&self, history: History<A>) -> Result<Judged, CorpusError> {
+    fn judge_recorded<A: Object>(
+        &self,
+        history: History<A>,
+        remarks: &[Remark],
+    ) -> Result<Judged, CorpusError> {
         let claim = history.header.claim.unwrap_or(A::USUAL_CLAIM);
         let verdict = A::judge(&history, claim.into()).map_err(|error| self.malformed(&error))?;
         let expect = history.header.expect.clone();
@@ -387,8 +392,11 @@ impl Saved {
             .as_ref()
             .map(|expect| (expect.outcome, expect.invariants.as_slice()));
         let history = Arc::new(history);
-        let told: Arc<dyn AnyJudged> = Arc::new(sibcheck_checkers::Judged { history, verdict });
-        Ok(compare(expected, &told))
+        let told = withhold(
+            Box::new(sibcheck_checkers::Judged { history, verdict }),
+            remarks,
+        );
+        Ok(compare(expected, &told.into()))
     }
 
     /// Runs a conformance case against the store that it names, through the text protocol of a served node.

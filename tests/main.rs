@@ -23,6 +23,7 @@ mod page;
 mod parts;
 mod plans;
 mod raft;
+mod readings;
 mod readme;
 mod regions;
 mod registry;

@@ -223,7 +223,7 @@ fn small_files_are_judged_as_their_options_say() {
             0,
             "VALID",
         ),
-        (&future, "--claim causal", 2, "add --initial nil"),
+        (&future, "--claim causal", 1, "G1c-process"),
         (&future, "--claim causal --initial nil", 1, "G1c-process"),
         (&back, "--claim monotonic-reads", 1, "T1 → T2 (wr)"),
         (&plume, "--claim causal", 0, "VALID"),

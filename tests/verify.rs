@@ -124,7 +124,7 @@ fn several_files_are_judged_and_the_worst_decides() {
 fn several_files_make_one_document() {
     let folder = env!("CARGO_MANIFEST_DIR");
     let locks = temporary("locks.edn");
-    fs::write(&locks, "\n\n{:process 0, :type :invoke, :f :acquire}\n").unwrap();
+    fs::write(&locks, "\n\n{:process 0, :type :invoke, :f :elect}\n").unwrap();
     let files = [
         "not-there.edn".to_owned(),
         folder.to_owned(),
@@ -148,7 +148,7 @@ fn several_files_make_one_document() {
     }
     let error = told[3]["error"].as_str().unwrap();
     assert!(
-        error.contains("line 3") && error.contains("acquire"),
+        error.contains("line 3") && error.contains("elect"),
         "{error}"
     );
     for (file, words) in [(&files[0], "not-there.edn"), (&files[1], "is a folder")] {

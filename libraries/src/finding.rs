@@ -86,10 +86,6 @@ impl Run {
                 .map(|crash| (crash.call, Failure::Crash(crash))),
         })
     }
-
-    pub(crate) fn kind(&self) -> Option<&'static str> {
-        self.failure.as_ref().map(|(_, failure)| failure.kind())
-    }
 }
 
 /// A wrong result, or a call that did not return.

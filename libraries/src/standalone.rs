@@ -77,7 +77,7 @@ impl Language {
         // A read may have an effect that the failure needs.
         let short = without_other_reads(&program, *last, earlier);
         if Run::of(machine, &short, finding.is_hang())
-            .is_ok_and(|run| run.kind() == Some(finding.kind))
+            .is_ok_and(|run| run.failure.map(|(_, failure)| failure.kind()) == Some(finding.kind))
         {
             (earlier, program) = (earlier.map(|_| short.assertions[0].0), short);
         }

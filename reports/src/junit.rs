@@ -296,6 +296,18 @@ fn judged(suite: &mut TestSuite, judgement: &Judgement, remarks: &[Remark]) {
             suite.add_property(property("claim", &judged.claim_name()));
             suite.add_properties(levels(Levels::of_history(&**judged)));
             suite.add_test_cases(one(&**judged));
+            if let Some(caveat) = crate::levels::caveat(&**judged) {
+                let name = format!("{}{caveat}", judged.claim_name());
+                let proofs = crate::levels::failures(&**judged)
+                    .into_iter()
+                    .filter_map(|failure| failure.violations().first().map(describe));
+                suite.add_test_case(skipped(
+                    &name,
+                    &proofs.fold(name.clone(), |all, proof| {
+                        all + "; " + &proof.replace('\n', " ")
+                    }),
+                ));
+            }
         }
         Found::Strongest { history, strongest } => {
             suite.add_test_cases(claims(history, strongest.by_claim()));

@@ -100,6 +100,19 @@ impl Levels {
     }
 }
 
+/// What the first line must say beside a verdict of transactions that is no violation, after a comma.
+pub(super) fn caveat(judged: &dyn AnyJudged) -> Option<String> {
+    if judged.of::<Transaction>()?.history.tables.is_bank() && judged.outcome() != Outcome::Violated
+    {
+        return Some(", but only totals and balances were checked".to_owned());
+    }
+    let (_, levels) = Levels::of_history(judged)?
+        .outcomes()
+        .into_iter()
+        .find(|(label, _)| *label == "fails")?;
+    Some(format!(", but NOT {levels}"))
+}
+
 /// The verdicts on the weakest levels that a history violates.
 pub(super) fn failures(judged: &dyn AnyJudged) -> Vec<Judged<Transaction>> {
     let Some(Judged { history, verdict }) = judged.of::<Transaction>() else {

@@ -251,7 +251,9 @@ fn verify(verified: &Verified) -> Item {
     let (line, details) = match &judgement.found {
         Found::Judged(judged) => {
             let claim = claim(judged.claim_name(), Levels::of_history(&**judged));
-            let line = headline(&**judged).unwrap_or(claim);
+            let caveat = crate::levels::caveat(&**judged)
+                .map(|caveat| format!("claim {}{caveat}", judged.claim_name()));
+            let line = headline(&**judged).or(caveat).unwrap_or(claim);
             (line, verdict(&**judged))
         }
         Found::Strongest { strongest, .. } => by_claim(strongest.by_claim()),

@@ -110,6 +110,22 @@ impl RunFolder {
             .then_some(Claimed::Claim(Claim::Quorum))
     }
 
+    /// The weakest level that Elle has ruled out, if it rejected the run.
+    pub(super) fn failed_level(&self) -> Option<Level> {
+        let results = self.results.as_ref()?;
+        let mut checkers = std::iter::once(results).chain(results.as_object()?.values());
+        let rejected =
+            checkers.find(|result| result[":valid?"] == false && result[":not"].is_array())?;
+        let names = [":not", ":also-not"]
+            .into_iter()
+            .filter_map(|field| rejected[field].as_array())
+            .flatten();
+        let levels: Vec<Level> = names
+            .filter_map(|name| name.as_str()?.trim_start_matches(':').parse().ok())
+            .collect();
+        Level::weakest(&levels).first().copied()
+    }
+
     /// Says which file was judged, and how the verdict compares with `results.edn`.
     pub(super) fn remarks(&self, judged: &Path, judgement: &Judgement) -> Vec<Remark> {
         let name = judged.file_name().unwrap_or_default().to_string_lossy();

@@ -67,7 +67,7 @@ use sibcheck_checkers::{
     AnyJudged, Judged, Object, Promise,
     format::{AnyHistory, read_recorded},
     history,
-    import::{Format, Known, import_any},
+    import::{Format, Known, import_with_remarks, initial::withhold},
     outside,
     registers::Budget,
     transactions::{self, Transaction},
@@ -253,22 +253,23 @@ impl Check {
     ///
     /// When the claim is violated, or the history cannot be read or decided.
     pub fn history(&self, text: &[u8]) -> Result<(), Problem> {
-        let (history, fault) = match Format::detect(text) {
-            None | Some(Format::Sibcheck) => (read_recorded(text).map_err(Problem::unknown)?, None),
+        let (history, fault, remarks) = match Format::detect(text) {
+            None | Some(Format::Sibcheck) => (
+                read_recorded(text).map_err(Problem::unknown)?,
+                None,
+                Vec::new(),
+            ),
             Some(_) => {
-                let import = import_any(text, "history", &Known::default());
-                let import = import.map_err(Problem::unknown)?;
-                (import.history, import.fault)
+                let import = import_with_remarks(text, "history", &Known::default());
+                let (import, remarks) = import.map_err(Problem::unknown)?;
+                (import.history, import.fault, remarks)
             }
         };
         let judged = match history {
             AnyHistory::Transactions(history) if let Some(level) = self.isolation => {
-                let verdict = transactions::check(&history, level, Budget::default().steps)
-                    .map_err(Problem::unknown)?;
-                Ok(Box::new(Judged {
-                    history: history.into(),
-                    verdict,
-                }) as Box<dyn AnyJudged>)
+                let judged =
+                    transactions::check_with_repeats(history, Some(level), Budget::default().steps);
+                Ok(Box::new(judged.map_err(Problem::unknown)?) as Box<dyn AnyJudged>)
             }
             _ if self.isolation.is_some() => Err(Problem::unknown(NO_TRANSACTIONS)),
             AnyHistory::Siblings(history) => self.judge(history),
@@ -285,6 +286,7 @@ impl Check {
                 "no checker tests its object for this claim",
             )),
         }?;
+        let judged = withhold(judged, &remarks);
         match (judged.outcome(), fault) {
             (Outcome::Valid, None) => Ok(()),
             (Outcome::Valid, Some(fault)) => Err(Problem::unknown(fault)),

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use super::{
     Fault, ImportError,
     columns::{Column, Columns, Fields},
-    event::{Event, is_nemesis},
+    event::{Event, Function, is_nemesis},
     records, verbatim,
 };
 use crate::history::Name;
 
 /// The most names of unknown fields that are kept.
-const MOST_UNKNOWN: usize = 20;
+pub(super) const MOST_UNKNOWN: usize = 20;
 
 /// How events are written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -36,14 +36,36 @@ pub(super) struct Extras {
     pub(super) columns: Columns,
     /// The names of their other fields.
     pub(super) unknown: BTreeSet<Name>,
+    /// How each function is first spelt.
+    words: Vec<(Function, Name)>,
 }
 
 impl Extras {
     pub(super) fn add(&mut self, other: &Self) {
         self.skipped += other.skipped;
         self.tuples |= other.tuples;
+        for (function, word) in &other.words {
+            self.add_word(*function, || word.clone());
+        }
         self.columns |= other.columns;
         other.unknown.iter().for_each(|name| self.add_unknown(name));
+    }
+
+    fn add_word(&mut self, function: Function, word: impl FnOnce() -> Name) {
+        if self.words.iter().all(|(known, _)| *known != function) {
+            self.words.push((function, word()));
+        }
+    }
+
+    /// Lets an error quote a function as the file spells it.
+    pub(super) fn in_own_words(&self, mut error: ImportError) -> ImportError {
+        if let ImportError::OtherObject { function, .. } = &mut error
+            && let Some((meant, _)) = Function::named(function)
+            && let Some((_, word)) = self.words.iter().find(|(known, _)| *known == meant)
+        {
+            word.as_str().trim_start_matches(':').clone_into(function);
+        }
+        error
     }
 
     fn add_unknown(&mut self, name: &Name) {
@@ -99,6 +121,17 @@ impl Batch {
                 self.extras.add_unknown(&Column::Time.name().into());
             }
             self.events.push(event);
+        }
+        if let (
+            Some(Ok(Event {
+                function: Some(function),
+                ..
+            })),
+            Some(word),
+        ) = (self.events.last(), fields.get(Column::Function))
+        {
+            self.extras
+                .add_word(*function, || Name::from(&*word.as_name()));
         }
         self.extras.columns |= fields.columns();
         for name in fields.unknown() {

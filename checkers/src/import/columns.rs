@@ -69,7 +69,7 @@ const SPELLINGS: [(Column, &str); 25] = [
     (Column::Key, "key k register object item"),
     (
         Column::Value,
-        "value val v input arg args argument data written",
+        "value val v input arg args argument data written txn ops mops",
     ),
     (
         Column::Output,
@@ -106,6 +106,9 @@ const SPELLINGS: [(Column, &str); 25] = [
     (Column::FromStart, "seektobeginning"),
     (Column::Irrelevant, "index exception pollms"),
 ];
+
+/// The place of the first spelling of a value that is only for a list of micro-operations.
+const FIRST_OF_TRANSACTIONS: usize = 9;
 
 /// Units and other words that may follow the name of a time.
 const UNITS: [&str; 13] = [
@@ -322,8 +325,10 @@ impl Fields {
             all.extend([":", &self.text[start..end]]);
         }
         // Many logs number their events under a name that others use for the function.
-        let fits = |(column, _): &Spelled| {
-            *column != Column::Function || self.text.as_bytes()[start] == b'"'
+        let fits = |spelled: &Spelled| match spelled {
+            (Column::Function, _) => self.text.as_bytes()[start] == b'"',
+            (Column::Value, FIRST_OF_TRANSACTIONS..) => self.text.as_bytes()[start] == b'[',
+            _ => true,
         };
         let Some((column, place)) = spelled.filter(fits) else {
             self.unknown.push(name.trim_start_matches(':').into());
@@ -402,6 +407,22 @@ impl Fields {
             }
         }
         (!object.is_empty()).then(|| (object + "}").into())
+    }
+
+    /// How a field is spelt, if it is present.
+    pub(super) fn spelling(&self, column: Column) -> Option<&'static str> {
+        self.get(column)?;
+        SPELLINGS[column as usize]
+            .1
+            .split(' ')
+            .nth(self.values[column as usize].0)
+    }
+
+    /// Lists a field as not used, if it says something.
+    pub(super) fn ignore(&mut self, column: Column) {
+        if self.given(column).is_some() {
+            self.unknown.extend(self.spelling(column).map(Name::from));
+        }
     }
 
     /// Removes a field.

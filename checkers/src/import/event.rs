@@ -36,8 +36,8 @@ impl Kind {
         let said = said.as_name().trim_start_matches(':').to_lowercase();
         Some(match said.as_str() {
             "invoke" => Self::Invoke,
-            "ok" | "true" | "success" | "succeeded" | "done" => Self::Ok,
-            "fail" | "failed" | "refused" | "rejected" => Self::Fail,
+            "ok" | "true" | "success" | "succeeded" | "done" | "committed" => Self::Ok,
+            "fail" | "failed" | "refused" | "rejected" | "aborted" => Self::Fail,
             "info" | "unknown" | "error" | "timeout" | "timed out" | "false" | "null" => Self::Info,
             // A status code of HTTP.
             code => match code.parse().ok()? {
@@ -159,6 +159,10 @@ pub(super) struct Marks {
     pub(super) not_swapped: bool,
     /// The function has the name that it has in a map of strings.
     pub(super) of_map: bool,
+    /// The key does not exist, if the operation is a read.
+    pub(super) is_missing: bool,
+    /// What the result of a record says, if it is read as a status.
+    pub(super) result: Option<Kind>,
     /// Why the operation failed, if that reveals something.
     pub(super) refusal: Option<Refusal>,
 }
@@ -178,7 +182,7 @@ pub(super) struct Event {
     /// the value that it found.
     pub(super) value: Option<Text>,
     pub(super) marks: Marks,
-    /// An object with the fields that only siblings have, if there are any.
+    /// An object with the fields that only siblings have, or with the condition of a put, if there are any.
     pub(super) versions: Option<Box<str>>,
 }
 
@@ -215,24 +219,20 @@ impl Event {
     /// # Errors
     ///
     /// A [`Fault`] when a field is missing or has the wrong form, and another error when no object has its function.
-    pub(super) fn of(line: u64, fields: &Fields, is_edn: bool) -> Result<Self, ImportError> {
+    pub(super) fn of(line: u64, fields: &mut Fields, is_edn: bool) -> Result<Self, ImportError> {
         let wrong = |problem: &str| malformed(line, problem);
         let kind = fields.get(Column::Type).and_then(Kind::of);
         let kind = kind.ok_or_else(|| wrong("expected a \"type\" of invoke, ok, fail or info"))?;
         // Elle's histories may lack the function and the client.
-        let has_steps = || fields.get(Column::Value).and_then(first_verb).is_some();
         let client = fields
             .get(Column::Client)
-            .or_else(|| has_steps().then_some(Raw("\"\"")));
+            .or_else(|| has_steps(fields).then_some(Raw("\"\"")));
         let client = client.ok_or_else(|| wrong("expected a \"client\""))?;
         for name in [Some(client), fields.given(Column::Key)] {
             let checked = name.filter(|_| !is_edn).map_or(Ok(()), Key::check);
             checked.map_err(|problem| wrong(&problem))?;
         }
         let mut event = Self::common(line, kind, Key::of(client, is_edn).name, fields)?;
-        event.function = event
-            .function
-            .or_else(|| has_steps().then_some(Function::Txn));
         event.time = fields.get(Column::Time).and_then(Moment::of);
         let flag = |column| fields.typed::<bool>(column).map_err(|why| wrong(&why));
         event.marks.not_swapped = flag(Column::Swapped)? == Some(false);
@@ -251,6 +251,12 @@ impl Event {
             let error = fields.given(Column::Error).or(value);
             event.marks.refusal = error.and_then(|error| Refusal::of(error, is_edn));
         }
+        let is_shadowed = output.is_some() && output != value;
+        // Jepsen's clients decide themselves what an error has shown.
+        event.marks.is_missing = !is_edn && says_missing(fields) && kind != Kind::Info;
+        if is_shadowed && fields.spelling(Column::Output) != Some("found") {
+            fields.ignore(Column::Output);
+        }
         Ok(event)
     }
 
@@ -260,7 +266,7 @@ impl Event {
         line: u64,
         kind: Kind,
         client: Name,
-        fields: &Fields,
+        fields: &mut Fields,
     ) -> Result<Self, ImportError> {
         let name = fields.get(Column::Function).and_then(Raw::as_str);
         let named = name.filter(|name| !name.is_empty()).map(|name| {
@@ -273,6 +279,19 @@ impl Event {
         let mut marks = marks.unwrap_or_default();
         let is_final = fields.typed(Column::Final);
         marks.is_final |= is_final.map_err(|why| malformed(line, why))? == Some(true);
+        let function = function.or_else(|| has_steps(fields).then_some(Function::Txn));
+        let mut versions = fields.object_of(&Column::OF_VERSIONS);
+        match (fields.spelling(Column::Expected), function) {
+            (Some("expected" | "expect" | "compare"), Some(Function::Write | Function::Delete))
+                if versions.is_none() =>
+            {
+                versions = fields
+                    .get(Column::Expected)
+                    .map(|Raw(expected)| format!("{{\"expected\":{expected}}}").into());
+            }
+            (None, _) | (_, None | Some(Function::CompareAndSet)) => {}
+            _ => fields.ignore(Column::Expected),
+        }
         let text = |column| fields.given(column).map(|value| value.0.into());
         Ok(Self {
             line,
@@ -284,7 +303,7 @@ impl Event {
             node: text(Column::Node),
             value: None,
             marks,
-            versions: fields.object_of(&Column::OF_VERSIONS),
+            versions,
         })
     }
 }
@@ -369,4 +388,37 @@ pub(super) fn is_not_found(said: Raw<'_>) -> bool {
     ]
     .iter()
     .any(|known| known.eq_ignore_ascii_case(&word))
+}
+
+/// Whether a response says that its key does not exist.
+pub(super) fn says_missing(fields: &Fields) -> bool {
+    let said = |column| fields.get(column);
+    let has_failed = || {
+        said(Column::Error).is_some_and(is_error)
+            || [Column::Status, Column::Type]
+                .into_iter()
+                .filter_map(said)
+                .any(|status| Kind::of(status).is_some_and(|kind| kind != Kind::Ok))
+    };
+    said(Column::Type) == Some(Raw("404"))
+        || [Column::Status, Column::Error]
+            .into_iter()
+            .filter_map(said)
+            .any(is_not_found)
+        || said(Column::Output) == Some(Raw("false"))
+            && fields.spelling(Column::Output) == Some("found")
+            && !has_failed()
+}
+
+/// Whether the value is a list of micro-operations.
+pub(super) fn has_steps(fields: &Fields) -> bool {
+    fields.get(Column::Value).and_then(first_verb).is_some()
+}
+
+/// Whether an error is one: some recorders always have the field.
+pub(super) fn is_error(error: Raw<'_>) -> bool {
+    let none = [
+        "", "0", "false", "null", "nil", "<nil>", "none", "ok", "no error",
+    ];
+    !none.contains(&&*error.as_name().trim().to_lowercase())
 }

@@ -2,7 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Remark;
 use crate::registers::history::{Action, History, Interner, Operation, Status, Time, ValueId};
+use crate::{
+    AnyJudged, Outcome,
+    judged::Conditional,
+    registers::{Budget, judge_claim},
+};
 
 /// The most initial values that are tried by judging the history with each.
 const MAX_CANDIDATES: usize = 8;
@@ -51,7 +57,11 @@ fn unwritten(operations: &[Operation]) -> Vec<(&Operation, ValueId)> {
         .iter()
         .map(|(operation, found)| (place(operation, *found), Time::MAX))
         .collect();
-    for operation in operations {
+    // Compare-and-sets fail all the time.
+    for operation in operations
+        .iter()
+        .filter(|each| each.status != Status::Fail || matches!(each.action, Action::Write(_)))
+    {
         if let Some(first) = written(operation.action)
             .and_then(|value| first_writes.get_mut(&place(operation, value)))
         {
@@ -115,4 +125,35 @@ pub fn preload(history: &mut History) {
     history
         .operations
         .splice(0..0, found.into_iter().map(write));
+}
+
+/// For callers that have no options: withholds a violation that an assumption of the import may have caused.
+pub fn withhold(judged: Box<dyn AnyJudged>, remarks: &[Remark]) -> Box<dyn AnyJudged> {
+    let is_explained = |history: &History| {
+        let (mut other, values) = (history.clone(), candidates(history));
+        values.into_iter().map(Some).chain([None]).any(|value| {
+            other.tables.initial = value.unwrap_or(history.tables.initial);
+            if value.is_none() {
+                preload(&mut other);
+            }
+            judge_claim(&other, judged.promise().claim, Budget::default())
+                .is_ok_and(|verdict| verdict.outcome != Outcome::Violated)
+        })
+    };
+    let cause = remarks
+        .iter()
+        .filter(|_| judged.outcome() == Outcome::Violated)
+        .find(|remark| match remark.kind {
+            Remark::ASSUMED_INITIAL => judged
+                .of()
+                .is_some_and(|registers| is_explained(&registers.history)),
+            kind => kind == Remark::EXPECTS_ABSENT,
+        });
+    match cause {
+        Some(cause) => Box::new(Conditional::new(
+            judged,
+            format!("{}; `sibcheck verify` has options for that", cause.text),
+        )),
+        None => judged,
+    }
 }

@@ -28,7 +28,7 @@ pub(super) fn is_event(line: &[u8]) -> bool {
 /// Splits a line of a log that holds an event into process, type, function and the rest.
 ///
 /// The process comes first in the line, or after the prefix of a Jepsen logger, which ends in `-`
-/// or in the logger's name. So output of nodes and other programs is not mistaken for events.
+/// or in the logger's name, or after a time in brackets. So output of nodes and other programs is not mistaken for events.
 fn words(line: &[u8]) -> Option<[&[u8]; 4]> {
     let mut rest = line;
     let mut word = || {
@@ -40,7 +40,11 @@ fn words(line: &[u8]) -> Option<[&[u8]; 4]> {
     };
     let logger = |word: &[u8]| {
         let word = word.strip_suffix(b":").unwrap_or(word);
-        word.is_empty() || word == b"-" || word == b"jepsen.util"
+        let is_time = word.ends_with(b"]")
+            && word
+                .iter()
+                .all(|byte| byte.is_ascii_digit() || b"[]:.,+-TZms".contains(byte));
+        is_time || word.is_empty() || word == b"-" || word == b"jepsen.util"
     };
     let (mut before, mut process, mut kind) = (&b""[..], word().0, word().0);
     loop {

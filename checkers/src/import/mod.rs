@@ -29,6 +29,7 @@ mod batch;
 mod call_list;
 mod calls;
 mod columns;
+mod conditions;
 mod described;
 mod edn;
 mod encoding;
@@ -55,6 +56,7 @@ mod sessions;
 mod siblings;
 mod spelling;
 mod table;
+mod time_cells;
 mod transactions;
 mod verbatim;
 mod wrapped;
@@ -386,7 +388,31 @@ pub fn import_with_remarks(
     origin: &str,
     known: &Known,
 ) -> Result<(Imported, Vec<Remark>), ImportError> {
-    pipeline::read(open(reader)?, origin, known, true)
+    import_with_choices(reader, origin, known, Choices::default())
+}
+
+/// How to read what a file leaves open, besides [`Known`]. An assumption in place of a choice gets a [`Remark`].
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Choices {
+    /// Whether a put with an empty `expected` requires that its key is absent.
+    pub expects_absent: Option<bool>,
+    /// Whether a context that a write returned names only that write.
+    pub revisions: Option<bool>,
+}
+
+/// Does the same as [`import_with_remarks`], with further choices.
+///
+/// # Errors
+///
+/// As [`import`].
+pub fn import_with_choices(
+    reader: impl BufRead,
+    origin: &str,
+    known: &Known,
+    choices: Choices,
+) -> Result<(Imported, Vec<Remark>), ImportError> {
+    pipeline::read(open(reader)?, origin, (known, choices), true)
 }
 
 /// The first form of an EDN text, such as Jepsen's `results.edn`, as JSON; `None` if there is none. Keywords become
@@ -407,7 +433,7 @@ pub fn import_knowing(
     origin: &str,
     known: &Known,
 ) -> Result<Import, ImportError> {
-    let (imported, _) = pipeline::read(open(reader)?, origin, known, false)?;
+    let (imported, _) = pipeline::read(open(reader)?, origin, (known, Choices::default()), false)?;
     let content = match imported.history {
         AnyHistory::Registers(history) => Content::Registers(history),
         AnyHistory::Siblings(history) => Content::Siblings(history),

@@ -23,6 +23,12 @@ impl Remark {
     pub const ASSUMED_INITIAL: &str = "assumed_initial";
     /// The kind of the remark that tombstones in responses were not used.
     pub const DROPPED_TOMBSTONES: &str = "dropped_tombstones";
+    /// The kind of the remark that puts with an empty condition were taken to expect an absent key.
+    pub const EXPECTS_ABSENT: &str = "expects_absent";
+    /// The kind of the remark that a write and a read of several siblings returned the same context.
+    pub const SHARED_CONTEXTS: &str = "shared_contexts";
+    /// The kind of the remark that the conditions of puts were not checked.
+    pub const IGNORED_CONDITIONS: &str = "ignored_conditions";
 
     /// The remark on ignored fields, if there are any.
     pub fn unused_fields(names: impl IntoIterator<Item = impl fmt::Display>) -> Option<Self> {

@@ -70,7 +70,9 @@ impl Object {
         match column {
             Column::Key => !matches!(self, Self::Calls(model) if !model.is_keyed()),
             Column::Expected | Column::Swapped => self == Self::Registers,
-            Column::Final => self.has(Function::Read),
+            Column::Final => {
+                self.has(Function::Read) && !matches!(self, Self::Registers | Self::Bank)
+            }
             Column::FromStart => self == Self::Calls(Model::Kafka),
             Column::Tombstone => false,
             other => self == Self::Siblings || !Column::OF_VERSIONS.contains(&other),

@@ -38,8 +38,8 @@ pub(super) struct Operation {
     pub(super) invoked: Position,
     /// The position of the completion; meaningless if the status is `Info`.
     pub(super) completed: Position,
-    asked: Option<Text>,
-    answered: Option<Text>,
+    pub(super) asked: Option<Text>,
+    pub(super) answered: Option<Text>,
     /// [`Event::versions`] of the invocation and of the completion.
     pub(super) versions: Option<Box<[Option<Box<str>>; 2]>>,
 }
@@ -219,7 +219,7 @@ impl Operations {
         });
     }
 
-    fn complete(&mut self, event: Event, client: u32, position: Position) {
+    fn complete(&mut self, mut event: Event, client: u32, position: Position) {
         let state = &mut self.states[client as usize];
         let Some(index) = state.waits_for.take().or_else(|| state.draining.take()) else {
             let name = &event.client;
@@ -247,6 +247,9 @@ impl Operations {
         let node = || event.node.map(|node| self.labels.number(&node));
         operation.node = operation.node.or_else(node);
         operation.completed = position;
+        if event.marks.is_missing && operation.function == Function::Read {
+            (event.kind, event.value) = (Kind::Ok, Some(Raw::NULL.0.into()));
+        }
         let marks = &mut operation.marks;
         marks.is_final |= event.marks.is_final;
         marks.from_start |= event.marks.from_start;

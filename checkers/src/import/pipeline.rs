@@ -6,10 +6,11 @@ use serde_json::Value as Json;
 use sibcheck_checkers_core::{bounded, numbers::make_numbers_exact};
 
 use super::{
-    Fault, Format, ImportError, Imported, Known, Note, Remark, Verbatim,
+    Choices, Fault, Format, ImportError, Imported, Known, Note, Remark, Verbatim,
     batch::{Batch, Extras, Syntax},
     calls,
     columns::Column,
+    conditions,
     event::malformed,
     json,
     object::{Functions, Object},
@@ -165,21 +166,14 @@ impl Paired {
 pub(super) fn read(
     mut reader: impl BufRead,
     origin: &str,
-    known: &Known,
+    (known, choices): (&Known, Choices),
     any_object: bool,
 ) -> Result<(Imported, Vec<Remark>), ImportError> {
     let beginning = reader
         .fill_buf()
         .map_err(|source| ImportError::Io { line: 1, source })?;
     if let Some(syntax) = sessions::Syntax::detect(beginning).filter(|_| any_object) {
-        if known.initial.is_some() || known.null_is_unknown {
-            return Err(ImportError::Fault(Fault {
-                line: 1,
-                problem: format!("{} defines the initial value itself", syntax.name()),
-                remedy: "leave --initial and --null out",
-            }));
-        }
-        return read_sessions(reader, syntax, origin);
+        return read_sessions(reader, syntax, origin, known);
     }
     let format = Format::detect(beginning).filter(|format| *format != Format::Sibcheck);
     let mut format = format.ok_or_else(|| unrecognised(beginning))?;
@@ -211,22 +205,24 @@ pub(super) fn read(
         Object::Calls(_) | Object::Transactions | Object::Bank if !any_object => Object::Registers,
         object => object,
     };
-    paired.functions.demand(object)?;
-    let mut notes = vec![operations.sort(format == Format::JepsenLog)?];
-    let asked_again = operations.asked_again;
-    notes.extend((asked_again > 0).then_some(Note::AskedAgain {
-        operations: asked_again,
-    }));
+    paired
+        .functions
+        .demand(object)
+        .map_err(|error| paired.extras.in_own_words(error))?;
+    let mut notes = order(operations, format)?;
     let mut remarks = Vec::new();
     let (history, is_empty) = match object {
         Object::Registers => {
+            records::settle_results(operations);
+            remarks.extend(conditions::apply(operations, choices.expects_absent));
             let (history, more) = registers::interpret(operations, &settings, &mut remarks)?;
             notes.extend(more);
             let is_empty = history.operations.is_empty();
             (AnyHistory::Registers(history), is_empty)
         }
         Object::Siblings => {
-            let (history, more) = siblings::interpret(operations, &settings, &mut remarks);
+            let (history, more) =
+                siblings::interpret(operations, &settings, choices.revisions, &mut remarks);
             notes.extend(more);
             let is_empty = history.keys.is_empty();
             (AnyHistory::Siblings(history), is_empty)
@@ -287,13 +283,11 @@ pub(super) fn read_verbatim(
         extras,
         ..
     } = paired;
-    let mut notes = vec![operations.sort(format == Format::JepsenLog)?];
+    let mut notes = order(&mut operations, format)?;
     let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
     notes.extend(are_pairs.then_some(Note::Keyed));
-    notes.extend((operations.asked_again > 0).then_some(Note::AskedAgain {
-        operations: operations.asked_again,
-    }));
+
     notes.extend((extras.skipped > 0).then_some(Note::Skipped {
         events: extras.skipped,
     }));
@@ -310,7 +304,15 @@ fn read_sessions(
     reader: impl BufRead,
     syntax: sessions::Syntax,
     origin: &str,
+    known: &Known,
 ) -> Result<(Imported, Vec<Remark>), ImportError> {
+    if known.initial.is_some() || known.null_is_unknown {
+        return Err(ImportError::Fault(Fault {
+            line: 1,
+            problem: format!("{} defines the initial value itself", syntax.name()),
+            remedy: "leave --initial and --null out",
+        }));
+    }
     let history = AnyHistory::Transactions(syntax.read(reader, origin)?);
     let remark = Remark::new(
         "sessions",
@@ -326,6 +328,14 @@ fn read_sessions(
         },
         vec![remark],
     ))
+}
+
+/// Sorts the operations, and returns the notes on their order and pairing.
+fn order(operations: &mut Operations, format: Format) -> Result<Vec<Note>, Fault> {
+    let mut notes = vec![operations.sort(format == Format::JepsenLog)?];
+    let operations = operations.asked_again;
+    notes.extend((operations > 0).then_some(Note::AskedAgain { operations }));
+    Ok(notes)
 }
 
 /// Why a file has no operations.

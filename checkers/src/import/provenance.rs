@@ -11,7 +11,7 @@ use std::{
     hash::{Hash, Hasher},
 };
 
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 use sibcheck_checkers_core::raw_json::Raw;
 
@@ -74,6 +74,7 @@ impl Clocks {
             counter
                 .as_u64()
                 .or_else(|| counter.to_json_with(true).as_u64())
+                .or_else(|| counter.as_str()?.parse().ok())
         };
         let entries = value
             .fields()
@@ -106,6 +107,8 @@ pub(super) struct Matched {
     pub(super) carried: u64,
     /// The number of contexts that are the join of several answers.
     pub(super) joined: u64,
+    /// Whether a read of several siblings returned an opaque context that a write had returned.
+    pub(super) may_be_revisions: bool,
     /// The keys with a context that matches no answers, each with the line of that context.
     pub(super) unmatched: BTreeMap<u32, u64>,
 }
@@ -119,8 +122,12 @@ struct Answers<'c> {
     clocks: BTreeMap<Option<u32>, VecDeque<(&'c ReportedClock, OpId)>>,
 }
 
-/// Sets the sources of every write.
-pub(super) fn resolve(operations: &mut [Operation], carried: &[Carried]) -> Matched {
+/// Sets the sources of every write. If contexts `are_revisions`, one that a write returned stands for that write alone.
+pub(super) fn resolve(
+    operations: &mut [Operation],
+    carried: &[Carried],
+    are_revisions: bool,
+) -> Matched {
     let mut events: Vec<(u64, bool, OpId)> = Vec::with_capacity(2 * operations.len());
     for (op, operation) in (0..).map(OpId).zip(operations.iter()) {
         events.push((operation.invoked, false, op));
@@ -131,7 +138,7 @@ pub(super) fn resolve(operations: &mut [Operation], carried: &[Carried]) -> Matc
     }
     events.sort_unstable();
     let mut answers: BTreeMap<u32, Answers<'_>> = BTreeMap::new();
-    let mut matched = Matched::default();
+    let (mut matched, mut written) = (Matched::default(), HashSet::with_hasher(FxBuildHasher));
     for (_, completes, op) in events {
         let operation = &mut operations[op.at()];
         let of_key = answers.entry(operation.key).or_default();
@@ -142,7 +149,20 @@ pub(super) fn resolve(operations: &mut [Operation], carried: &[Carried]) -> Matc
         } = &carried[op.at()];
         if completes {
             if let Some(context) = answered {
-                of_key.add(operation.client, context, op);
+                let is_revision = match &operation.action {
+                    _ if context.clock().is_some() => false,
+                    Action::Read(read) => {
+                        read.siblings.len() > 1 && written.contains(&(operation.key, context))
+                    }
+                    Action::Write(_) => {
+                        written.insert((operation.key, context));
+                        false
+                    }
+                };
+                matched.may_be_revisions |= is_revision;
+                if !(is_revision && are_revisions) {
+                    of_key.add(operation.client, context, op);
+                }
             }
             continue;
         }

@@ -8,16 +8,19 @@
 //!
 //! Names may be spelled in many ways ([`super::columns`]).
 
+use std::collections::BTreeSet;
+
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     Fault, ImportError,
     columns::{Column, Fields},
-    event::{Event, Function, Kind, asked, is_not_found},
+    event::{Event, Function, Kind, Text, asked, has_steps, is_error, is_not_found, says_missing},
     moment::Moment,
+    pairing::{Operation, Operations},
     spelling::Key,
 };
-use crate::outside::Outside;
+use crate::{history::Status, outside::Outside};
 
 pub(super) const REMEDY: &str = "record for each operation its client, what it did, its key and value, and the times of its start and its end";
 
@@ -26,7 +29,7 @@ pub(super) fn is_record(fields: &Fields) -> bool {
     let has = |column| fields.columns().has(column);
     // The input of Porcupine's operations names the function.
     let input = fields.get(Column::Value).is_some_and(Raw::is_object);
-    (has(Column::Function) || input)
+    (has(Column::Function) || input || has_steps(fields))
         && (has(Column::Start) || has(Column::End))
         && !is_event(fields)
 }
@@ -82,10 +85,20 @@ pub(super) fn events(
     let output = fields.get(Column::Output);
     let mut completion = invocation.clone();
     completion.time = end;
-    completion.marks.not_swapped =
-        function == Function::CompareAndSet && output == Some(Raw("false"));
-    let writes = function.returns_nothing() || function == Function::CompareAndSet;
-    let is_missing = is_read_of_nothing(fields, fields.get(Column::Function));
+    completion.marks.not_swapped = function == Function::CompareAndSet
+        && output == Some(Raw("false"))
+        || fields.get(Column::Swapped) == Some(Raw("false"));
+    let writes = function.returns_nothing()
+        || function == Function::CompareAndSet
+        || function == Function::Txn && !output.is_some_and(Raw::is_array);
+    let is_missing = function == Function::Read && says_missing(fields);
+    let result =
+        output.filter(|output| !output.is_null() && !is_missing && !completion.marks.not_swapped);
+    invocation.marks.result = result.and_then(|word| {
+        is_not_found(word)
+            .then_some(Kind::Fail)
+            .or_else(|| Kind::of(word))
+    });
     completion.kind = match fields.get(Column::Status).filter(|_| end.is_some()) {
         _ if is_missing => Kind::Ok,
         Some(said) => status(said).map_err(fault)?,
@@ -100,6 +113,11 @@ pub(super) fn events(
     );
     (invocation.value, completion.value) = match function {
         _ if is_missing => (None, Some(Raw::NULL.0.into())),
+        // `settle_results` chooses between the two.
+        Function::Read if invocation.marks.result.is_some() => {
+            (value.filter(|value| value != "null"), output)
+        }
+        Function::Txn if writes => (value.clone(), value),
         Function::Read | Function::Dequeue => (None, output.or(value).or(Some(Raw::NULL.0.into()))),
         Function::Generate | Function::Drain => (None, output.or(value)),
         _ => (value, output.filter(|_| !writes)),
@@ -119,31 +137,76 @@ pub(super) fn status(said: Raw<'_>) -> Result<Kind, String> {
     })
 }
 
-/// Whether a read was told that its key does not exist.
-pub(super) fn is_read_of_nothing(fields: &Fields, function: Option<Raw<'_>>) -> bool {
-    let mut said = [Column::Status, Column::Error]
-        .into_iter()
-        .filter_map(|column| fields.get(column));
-    said.any(is_not_found)
-        && matches!(
-            function.and_then(|name| Function::named(&name.as_name())),
-            Some((Function::Read, _))
-        )
+/// Decides whether the results of a register's records are values or say how operations ended. They are the latter if each
+/// read has such a word, and either a value beside it or one that nobody wrote. A word for a failure is one in any file.
+pub(super) fn settle_results(operations: &mut Operations) {
+    if !operations.are_records {
+        return;
+    }
+    let (reads, writes): (Vec<_>, Vec<_>) = operations
+        .list
+        .iter()
+        .partition(|each| each.function == Function::Read);
+    let mut unwritten: BTreeSet<Text> = reads
+        .iter()
+        .filter(|read| read.marks.result.is_some())
+        .filter_map(|read| read.answered.clone())
+        .collect();
+    let words = unwritten.len();
+    for value in writes
+        .iter()
+        .filter_map(|write| write.asked())
+        .flat_map(|value| value.items().chain([value]))
+    {
+        unwritten.remove(value.0);
+    }
+    let has_own_value = |read: &&Operation| read.asked.is_some() && read.asked != read.answered;
+    let are_statuses = words > 0
+        && reads.iter().all(|read| {
+            read.status != Status::Ok
+                || read.marks.result.is_some()
+                || read.answered() == Some(Raw::NULL)
+        })
+        && (reads.iter().any(has_own_value)
+            || unwritten.len() == words
+                && reads
+                    .iter()
+                    .all(|read| read.answered() != Some(Raw("false"))));
+    for operation in &mut operations.list {
+        let value = operation
+            .asked
+            .take_if(|_| operation.function == Function::Read);
+        let word = operation.answered().filter(|word| {
+            unwritten.contains(word.0) && word.0.contains(char::is_alphabetic) && word.is_string()
+        });
+        let is_missing = operation.answered().is_some_and(is_not_found);
+        (operation.status, operation.answered) = match operation.marks.result {
+            Some(kind)
+                if operation.status == Status::Ok
+                    && (are_statuses || word.is_some() && kind != Kind::Ok) =>
+            {
+                match kind {
+                    _ if is_missing => (Status::Ok, Some(Raw::NULL.0.into())),
+                    Kind::Ok => (
+                        Status::Ok,
+                        value
+                            .or(Some(Raw::NULL.0.into()))
+                            .filter(|_| operation.function == Function::Read),
+                    ),
+                    Kind::Fail => (Status::Fail, None),
+                    Kind::Info | Kind::Invoke => (Status::Info, None),
+                }
+            }
+            _ => continue,
+        };
+    }
 }
 
 /// Takes the fields of an operation out of an object for its input, and the value out of one for its output, as Porcupine
 /// has them. Returns whether the input was one.
 fn unpack(fields: &mut Fields) -> bool {
-    if let Some(output) = fields
-        .get(Column::Output)
-        .filter(|output| output.is_object())
-    {
-        let (inner, is_empty) = (Fields::of(output), output.fields().next().is_none());
-        let answer = inner.get(Column::Value).or(inner.get(Column::Output));
-        if answer.is_some() || is_empty {
-            fields.take(Column::Output);
-            answer.map(|answer| fields.add("output", answer));
-        }
+    if fields.get(Column::Output).is_some_and(Raw::is_object) {
+        unpack_output(fields);
     }
     // Otherwise an object is a value like others.
     let is_nested = !fields.columns().has(Column::Function)
@@ -156,6 +219,57 @@ fn unpack(fields: &mut Fields) -> bool {
     is_nested
 }
 
+/// Replaces an output by the value, the status and the error in it, unless it is a value itself.
+fn unpack_output(fields: &mut Fields) {
+    let Some(output) = fields.take(Column::Output) else {
+        return;
+    };
+    let (inner, mut is_wrapper) = (
+        Fields::of(Raw(&output)),
+        Raw(&output).fields().next().is_none(),
+    );
+    let mut answer = inner.get(Column::Value).or(inner.get(Column::Output));
+    let function = fields
+        .get(Column::Function)
+        .and_then(|name| Function::named(&name.as_name()));
+    let may_be_value = answer.is_none()
+        && function.is_some_and(|(function, _)| {
+            !function.returns_nothing() && function != Function::CompareAndSet
+        });
+    let mut others = Vec::new();
+    for (name, value) in Raw(&output).fields().filter(|_| !may_be_value) {
+        match (&*name.to_lowercase(), value.0) {
+            ("error" | "err", _) => _ = fields.add("error", value),
+            ("found" | "exists", "false") => answer = Some(Raw::NULL),
+            ("unknown" | "timeout", "true") => _ = fields.add("status", Raw("\"info\"")),
+            ("found" | "exists" | "ok" | "success" | "succeeded", "true")
+            | ("unknown" | "timeout", "false") => {}
+            ("ok" | "success" | "succeeded" | "status" | "swapped", _) => {
+                _ = fields.add(&name, value);
+            }
+            _ => {
+                others.extend(
+                    (!matches!(
+                        Column::named(&name),
+                        Some((Column::Value | Column::Output, _))
+                    ))
+                    .then_some(name),
+                );
+                continue;
+            }
+        }
+        is_wrapper = true;
+    }
+    if answer.is_some() || is_wrapper {
+        for name in others {
+            fields.add_as(&name, None, Raw::NULL);
+        }
+    }
+    answer
+        .or((!is_wrapper).then_some(Raw(&output)))
+        .map(|answer| fields.add("output", answer));
+}
+
 /// How a write ended that returned this, and of which nothing else tells it. A number may also be a version.
 fn returned(function: Function, output: Option<Raw<'_>>) -> Kind {
     match output {
@@ -165,14 +279,6 @@ fn returned(function: Function, output: Option<Raw<'_>>) -> Kind {
             .unwrap_or(Kind::Ok),
         _ => Kind::Ok,
     }
-}
-
-/// Whether an error is one: some recorders always have the field.
-pub(super) fn is_error(error: Raw<'_>) -> bool {
-    let none = [
-        "", "0", "false", "null", "nil", "<nil>", "none", "ok", "no error",
-    ];
-    !none.contains(&&*error.as_name().trim().to_lowercase())
 }
 
 /// The times of an operation's start and end, or what is wrong with them. Without an end its outcome is unknown.

@@ -1,9 +1,12 @@
 //! Interprets operations as those of a store with siblings.
 
+use std::collections::BTreeSet;
+
 use sibcheck_checkers_core::{interned::Interned, raw_json::Raw};
 
 use super::{
     Note, Remark, Settings,
+    batch::MOST_UNKNOWN,
     columns::{Column, Fields},
     event::Function,
     pairing::{self, BadEvent, Operations},
@@ -11,7 +14,7 @@ use super::{
     spelling::{Key, Spellings},
 };
 use crate::history::{
-    Action, Data, Header, History, NAMELESS, OpId, Operation, Read, ReportedClock, Sibling,
+    Action, Data, Header, History, NAMELESS, Name, OpId, Operation, Read, ReportedClock, Sibling,
     Sources, Status, Tombstones, Value, Version, Write,
 };
 
@@ -26,6 +29,8 @@ struct Siblings {
     /// What each operation sent and what it was answered.
     carried: Vec<Carried>,
     spellings: Spellings,
+    /// The first unknown fields of siblings.
+    unused: BTreeSet<Name>,
 }
 
 const REMEDY: &str = "docs/reference/foreign-formats.md has the fields of the plain form";
@@ -131,7 +136,19 @@ impl Siblings {
             .ok_or("expected the \"siblings\" that were returned")?
             .items()
         {
-            let sibling = Fields::of(sibling);
+            let (bare, mut sibling) = (sibling, Fields::of(sibling));
+            if bare.is_null() {
+                sibling.add("tombstone", Raw("true"));
+            } else if !bare.is_object() {
+                sibling.add("value", bare);
+            }
+            self.unused.extend(
+                sibling
+                    .unknown()
+                    .iter()
+                    .take(MOST_UNKNOWN - self.unused.len())
+                    .cloned(),
+            );
             let data = sibling.get(Column::Value).map(|value| self.data(value));
             let tombstone = sibling.typed(Column::Tombstone)?.unwrap_or(false);
             let data = data.or(tombstone.then_some(Data::NULL));
@@ -203,6 +220,7 @@ impl Siblings {
 pub(super) fn interpret(
     recorded: &mut Operations,
     settings: &Settings<'_>,
+    revisions: Option<bool>,
     remarks: &mut Vec<Remark>,
 ) -> (History, Vec<Note>) {
     let new = || Siblings {
@@ -214,13 +232,25 @@ pub(super) fn interpret(
         mut operations,
         carried,
         spellings,
+        unused,
         ..
     } = recorded.interpret(new, Siblings::push);
     let names_nodes = std::mem::take(&mut recorded.list)
         .iter()
         .any(|each| each.node.is_some());
     let mut notes = Vec::from_iter(spellings.note(&names.keys.names));
-    let matched = provenance::resolve(&mut operations, &carried);
+    let matched = provenance::resolve(&mut operations, &carried, revisions == Some(true));
+    if matched.may_be_revisions && revisions.is_none() {
+        let text = "a context covers all siblings of a read that returned it, even if a write had returned it too";
+        remarks.push(Remark::new(
+            Remark::SHARED_CONTEXTS,
+            "assumed",
+            text.to_owned(),
+        ));
+    }
+    remarks.extend(Remark::unused_fields(
+        unused.iter().map(|name| format!("siblings.{name}")),
+    ));
     if matched.carried + matched.joined > 0 {
         let (carried, joined) = (matched.carried, matched.joined);
         notes.push(Note::Matched { carried, joined });

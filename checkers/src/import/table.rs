@@ -17,6 +17,7 @@ use super::{
     encoding::foreign_line,
     event::not_utf8,
     records,
+    time_cells::Notation,
 };
 use crate::sorting::Order;
 
@@ -90,16 +91,50 @@ impl Table {
             line: self.line,
             source: io::Error::from(error),
         };
-        let mut reader = ReaderBuilder::new()
-            .delimiter(self.separator)
-            .flexible(true)
-            .trim(Trim::All)
-            .from_reader(&text[self.start..]);
+        let open = || {
+            ReaderBuilder::new()
+                .delimiter(self.separator)
+                .flexible(true)
+                .trim(Trim::All)
+                .from_reader(&text[self.start..])
+        };
+        let mut reader = open();
         let names = reader.headers().map_err(io)?.clone();
         let columns: Vec<_> = names
             .iter()
             .map(|name| (name, Column::named(name)))
             .collect();
+        let place = |wanted| {
+            columns
+                .iter()
+                .position(|(_, column)| column.is_some_and(|(column, _)| column == wanted))
+        };
+        let times: Vec<_> = [
+            place(Column::Start).or(place(Column::Time)),
+            place(Column::End),
+        ]
+        .into_iter()
+        .flatten()
+        .collect();
+        let rows = open().into_records().flatten().map(|record| {
+            times
+                .iter()
+                .filter_map(|at| record.get(*at))
+                .filter(|cell| !cell.is_empty())
+                .map(str::to_owned)
+                .collect()
+        });
+        let notation =
+            Notation::of(rows, |cell| self.value(cell).to_string()).ok_or_else(|| {
+                super::Fault {
+                    line: self.line,
+                    problem:
+                        "the order of the times depends on their notation, as in 1.250, 2/3/2024 or 00:01"
+                            .to_owned(),
+                    remedy: "export them without thousands separators, or as 2024-03-02 12:00:00",
+                }
+            })?;
+        let expected = place(Column::Expected).map(|at| columns[at]);
         let (mut batch, mut row, mut of_records) =
             (Batch::default(), Fields::new(is_verbatim), None);
         for record in reader.records() {
@@ -110,8 +145,25 @@ impl Table {
             let line = record.position().map_or(0, csv::Position::line) + self.line - 1;
             row.clear();
             let cells = columns.iter().zip(&record);
-            for ((name, column), cell) in cells.filter(|(_, cell)| !cell.is_empty()) {
-                row.add_as(name, *column, Raw(&self.value(cell).to_string()));
+            for (at, ((name, column), cell)) in
+                cells.enumerate().filter(|(_, (_, cell))| !cell.is_empty())
+            {
+                let time = times
+                    .contains(&at)
+                    .then(|| notation.rewrite(cell))
+                    .flatten();
+                row.add_as(
+                    name,
+                    *column,
+                    Raw(&self.value(time.as_deref().unwrap_or(cell)).to_string()),
+                );
+            }
+            // An empty condition is null, unless the value is the pair of the old and the new one.
+            if let Some((name, column)) = expected
+                && !row.columns().has(Column::Expected)
+                && row.get(Column::Value).and_then(Raw::tuple::<2>).is_none()
+            {
+                row.add_as(name, column, Raw::NULL);
             }
             batch.of_records = *of_records.get_or_insert_with(|| !records::is_event(&row));
             batch.is_verbatim = is_verbatim;

@@ -145,7 +145,9 @@ impl Interpreter {
         let mut timed = all.timed(
             operation,
             operation.client,
-            self.builder.transaction(is_mismatched),
+            self.builder
+                .transaction(is_mismatched)
+                .with_final(operation.marks.is_final),
         );
         if operation.invoked == operation.completed && operation.status != Status::Info {
             // Without an invocation it may have begun at any time.

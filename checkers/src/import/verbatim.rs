@@ -8,7 +8,7 @@ use sibcheck_checkers_core::{
 use super::{
     Fault,
     columns::{Column, Fields},
-    event::{Event, Function, Kind, Marks, Text, malformed},
+    event::{Event, Function, Kind, Marks, Text, is_error, malformed, says_missing},
     moment::Moment,
     pairing::{self, BadEvent, Operations},
     records,
@@ -86,6 +86,28 @@ pub(super) fn events(
             .or(response.get(Column::Output))
             .or(output.filter(|_| nested_output.is_none()));
     }
+    let responses = [Some(fields), nested.as_ref().map(|[_, response]| response)];
+    let is_read = matches!(
+        function.and_then(|name| Function::named(&name.as_name())),
+        Some((Function::Read, _))
+    );
+    let is_missing = is_read && responses.into_iter().flatten().any(says_missing);
+    // A result may be a word for how the operation ended. That of a read is its value, unless it has another.
+    let said = output
+        .filter(|word| word.is_string() && word.0.contains(char::is_alphabetic) && input.is_none())
+        .and_then(Kind::of);
+    let said = said
+        .filter(|kind| *kind != Kind::Invoke && (!is_read || value.is_some() || *kind != Kind::Ok));
+    let is_flag =
+        output == Some(Raw("true")) && fields.spelling(Column::Output) == Some("found") && is_read;
+    let returned = output
+        .filter(|_| !is_flag && (said.is_none() || value.is_none()))
+        .or(value.filter(|_| input.is_none()));
+    let returned = if is_missing {
+        Some(Raw::NULL)
+    } else {
+        returned
+    };
     let event = |kind, time, value, inner| Event {
         line,
         time,
@@ -109,47 +131,81 @@ pub(super) fn events(
         versions: None,
     };
     if !is_record {
-        let kind = client.and(fields.get(Column::Type)).and_then(Kind::of);
-        let kind = kind.ok_or_else(|| {
-            malformed(
-                line,
-                "expected a \"client\", and a \"type\" of invoke, ok, fail or info",
-            )
-        })?;
+        let kind = event_kind(line, fields, is_missing, said)?;
         return Ok(std::iter::once(event(
             kind,
             fields.get(Column::Time).and_then(Moment::of),
-            value.or(output),
+            if kind == Kind::Invoke || !is_missing && value.is_some_and(|value| !value.is_null()) {
+                value
+            } else {
+                returned
+            },
             None,
         ))
         .chain(None));
     }
-    let fault = |problem| Fault {
-        line,
-        problem,
-        remedy: records::REMEDY,
-    };
-    let (start, end) = records::span(fields).map_err(fault)?;
-    let is_missing = records::is_read_of_nothing(fields, function);
-    let has_error = |fields: &Fields| fields.get(Column::Error).is_some_and(records::is_error);
-    let kind = match fields.get(Column::Status).filter(|_| end.is_some()) {
-        _ if is_missing => Kind::Ok,
-        Some(status) => records::status(status).map_err(fault)?,
-        None if has_error(fields)
-            || nested
-                .as_ref()
-                .is_some_and(|[_, response]| has_error(response)) =>
-        {
-            Kind::Info
-        }
-        None => Kind::Ok,
-    };
-    let returned = output
-        .or(value.filter(|_| input.is_none()))
-        .filter(|_| !is_missing)
-        .or(Some(Raw::NULL));
+    let (start, end, kind) =
+        record_end(fields, nested_output, is_missing, said).map_err(|problem| Fault {
+            line,
+            problem,
+            remedy: records::REMEDY,
+        })?;
+    let returned = returned.or(Some(Raw::NULL));
     let completion = end.map(|_| event(kind, end, returned, nested_output));
     Ok(std::iter::once(event(Kind::Invoke, Some(start), value, input)).chain(completion))
+}
+
+/// The type of an event, whose result may have `said` how it ended.
+fn event_kind(
+    line: u64,
+    fields: &Fields,
+    is_missing: bool,
+    said: Option<Kind>,
+) -> Result<Kind, Fault> {
+    let kind = fields
+        .get(Column::Client)
+        .and(fields.get(Column::Type))
+        .and_then(Kind::of);
+    let kind = kind.ok_or_else(|| {
+        malformed(
+            line,
+            "expected a \"client\", and a \"type\" of invoke, ok, fail or info",
+        )
+    })?;
+    let status = fields
+        .given(Column::Status)
+        .filter(|status| status.0 != "false")
+        .and_then(Kind::of);
+    Ok(match kind {
+        Kind::Ok | Kind::Fail if is_missing => Kind::Ok,
+        Kind::Ok => status
+            .or(said)
+            .filter(|kind| *kind != Kind::Invoke)
+            .unwrap_or(kind),
+        _ => kind,
+    })
+}
+
+/// The times of a record, and how it ended.
+fn record_end(
+    fields: &Fields,
+    nested_output: Option<Raw<'_>>,
+    is_missing: bool,
+    said: Option<Kind>,
+) -> Result<(Moment, Option<Moment>, Kind), String> {
+    let (start, end) = records::span(fields)?;
+    let has_error = [fields, &Fields::of(nested_output.unwrap_or(Raw::NULL))]
+        .into_iter()
+        .any(|fields| fields.get(Column::Error).is_some_and(is_error))
+        || nested_output.and_then(|output| output.field("Unknown").or(output.field("unknown")))
+            == Some(Raw("true"));
+    let kind = match fields.get(Column::Status).filter(|_| end.is_some()) {
+        _ if is_missing => Kind::Ok,
+        Some(status) => records::status(status)?,
+        None if has_error => Kind::Info,
+        None => said.unwrap_or(Kind::Ok),
+    };
+    Ok((start, end, kind))
 }
 
 /// The history. If values are pairs, each key is a partition.

@@ -41,6 +41,9 @@ impl Decode for Counter {
         request: &Event<'_>,
         response: Option<&Event<'_>>,
     ) -> Result<Option<Call<Self>>, String> {
+        if response.is_some_and(Event::is_rejection) {
+            return Ok(None);
+        }
         let (function, given) = (request.function(), || {
             request
                 .given(&["amount", "delta", "value"])
@@ -59,11 +62,12 @@ impl Decode for Counter {
         } else {
             0
         };
-        let found = |response: &Event<'_>| match response.value() {
-            _ if !is_observation => Ok(None),
-            Ok(value) if value.is_null() && amount == 0 => Ok(Some(0)),
-            value => integer(value?).map(|value| Some(value.wrapping_sub(included))),
-        };
+        let found =
+            |response: &Event<'_>| match is_observation.then(|| response.value()).transpose()? {
+                None => Ok(None),
+                Some(value) if value.is_null() && amount == 0 => Ok(Some(0)),
+                Some(value) => integer(value).map(|value| Some(value.wrapping_sub(included))),
+            };
         Ok(Some((amount, response.map(found).transpose()?)))
     }
 }

@@ -104,6 +104,13 @@ impl<'t> Event<'t> {
         self.get(&["swapped", "succeeded", "success", "ok", "acquired"]) == Some(Raw("false"))
     }
 
+    /// The same, or its result is false although the request's value is not.
+    pub(super) fn rejects(&self, request: &Self) -> bool {
+        self.is_rejection()
+            || request.flag().is_none()
+                && (self.flag() == Some(false) || self.get(&["result"]) == Some(Raw("false")))
+    }
+
     /// The names of the fields that say something, and that neither it nor the other event was asked for.
     pub(super) fn unused<'a>(&'a self, other: Option<&'a Self>) -> impl Iterator<Item = &'a str> {
         let all = move || {
@@ -113,9 +120,11 @@ impl<'t> Event<'t> {
         };
         let is_unused = move |field: &&Field<'_>| {
             !field.is_used.get()
-                && !matches!(field.value.0, "null" | "\"\"")
+                && !matches!(field.value.0, "null" | "\"\"" | "\"ok\"")
                 && !Exchange::is_envelope(&field.plain)
-                && !all().any(|used| used.is_used.get() && used.plain == field.plain)
+                && !all().any(|used| {
+                    used.is_used.get() && used.plain == field.plain && used.value == field.value
+                })
                 && !crate::import::is_alias(&field.name)
         };
         self.0.iter().filter(is_unused).map(|field| &*field.name)

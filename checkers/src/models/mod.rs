@@ -70,6 +70,17 @@ impl BuiltIn {
 
     /// The model that the functions and fields of a history show, if any.
     pub fn detect(history: &History) -> Option<Self> {
+        // Then the version of a put is the new one, and no condition.
+        let has_value_at_zero = std::cell::LazyCell::new(|| {
+            history.operations.iter().any(|operation| {
+                let response = Event::new(operation.action.response.as_deref().unwrap_or("null"));
+                Event::new(&operation.action.request).function() == "get"
+                    && response.get(&["version"]) == Some(Raw("0"))
+                    && response
+                        .given(&["value"])
+                        .is_some_and(|value| value.0 != "\"\"")
+            })
+        });
         history.operations.iter().find_map(|operation| {
             let request = Event::new(&operation.action.request);
             let (has, value) = (
@@ -93,9 +104,19 @@ impl BuiltIn {
                 {
                     Self::MultiRegister
                 }
-                "put" | "write" | "set" | "cas" if has(versioned::CONDITIONS) => Self::Revisioned,
+                // A bare `expected` is the condition of a register.
+                "put" | "write" | "set" | "cas"
+                    if (has(versioned::CONDITIONS) || has(&["ifnonematch"]))
+                        && !has(&["expected"]) =>
+                {
+                    Self::Revisioned
+                }
                 // The first put of MIT 6.5840.
-                "put" | "1" if request.get(&["version"]) == Some(Raw("0")) => Self::Versioned,
+                "put" | "1"
+                    if request.get(&["version"]) == Some(Raw("0")) && !*has_value_at_zero =>
+                {
+                    Self::Versioned
+                }
                 _ => return None,
             })
         })

@@ -88,6 +88,9 @@ impl Decode for MultiRegister {
         request: &Event<'_>,
         response: Option<&Event<'_>>,
     ) -> Result<Option<Call<Self>>, String> {
+        if response.is_some_and(Event::is_rejection) {
+            return Ok(None);
+        }
         let (function, returned) = (
             request.function(),
             response.and_then(|response| response.given(&["value"])),

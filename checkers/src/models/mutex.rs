@@ -108,9 +108,7 @@ impl Decode for Mutex {
         let token = if acquires { response } else { Some(request) }
             .and_then(|event| event.given(&["token", "fence", "fencingtoken"]));
         // An attempt may fail although the lock is free.
-        if response
-            .is_some_and(|response| response.is_rejection() || response.flag() == Some(false))
-        {
+        if response.is_some_and(|response| response.rejects(request)) {
             return Ok(None);
         }
         Ok(Some((

@@ -85,9 +85,16 @@ impl Decode for Set {
         request: &Event<'_>,
         response: Option<&Event<'_>>,
     ) -> Result<Option<Call<Self>>, String> {
+        if response.is_some_and(Event::is_rejection) {
+            return Ok(None);
+        }
         let mut number = |element: Raw<'_>| self.0.number(&value(element));
         let flag = response
-            .and_then(Event::flag)
+            .and_then(|response| {
+                response
+                    .flag()
+                    .or_else(|| response.get(&["result"])?.0.parse().ok())
+            })
             .filter(|_| request.flag().is_none());
         let (request, found) = match (&*request.function(), response) {
             ("add" | "insert", _) => (

@@ -122,7 +122,7 @@ impl Decode for Stream {
         let request = match (&*request.function(), response) {
             ("append", _) => {
                 let (expected, given) = (number(Some(request), CONDITIONS)?, request.value()?);
-                if response.is_some_and(Event::is_rejection) {
+                if response.is_some_and(|response| response.rejects(request)) {
                     return Ok(expected.map(|expected| (Request::Rejected(expected), Some(()))));
                 }
                 let records = given.items().chain((!given.is_array()).then_some(given));

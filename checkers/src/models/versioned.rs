@@ -15,8 +15,9 @@ pub(super) const CONDITIONS: &[&str] = &[
     "ifmatch",
     "ifversion",
     "prevrevision",
+    "expected",
 ];
-const VERSIONS: &[&str] = &["version", "revision", "modrevision", "etag"];
+const VERSIONS: &[&str] = &["modrevision", "version", "revision", "etag"];
 
 pub(super) struct Versioned {
     /// Whether each put adds 1. Otherwise numbers increase, and tags change with the value.
@@ -88,7 +89,7 @@ impl Versioned {
         {
             return Err("the key has another value");
         } else if state.outdated.is_none() && request.other_than.as_ref() == Some(&state.version) {
-            return Err("its condition holds");
+            return Err("its condition gives the opposite result");
         }
         let old = state.clone().seen_as(request.version.as_ref());
         let Some((value, version)) = request.put.clone() else {
@@ -162,9 +163,17 @@ impl Model for Versioned {
     }
 }
 
-fn version(raw: Raw<'_>) -> Version {
-    raw.as_u64()
-        .map_or_else(|| Version::Tag(value(raw)), Version::Number)
+/// The version in one of these fields. A number may be a string, unless it is an entity tag.
+fn version(event: &Event<'_>, names: &[&str]) -> Option<Version> {
+    let raw = event
+        .given(names)
+        .filter(|raw| !matches!(raw.0, "\"\"" | "\"*\""))?;
+    let number = raw
+        .as_name()
+        .parse()
+        .ok()
+        .filter(|_| !raw.is_string() || event.get(&["etag", "ifmatch"]).is_none());
+    Some(number.map_or_else(|| Version::Tag(value(raw)), Version::Number))
 }
 
 impl Decode for Versioned {
@@ -174,14 +183,16 @@ impl Decode for Versioned {
         response: Option<&Event<'_>>,
     ) -> Result<Option<Call<Self>>, String> {
         let error = response
-            .and_then(|response| response.given(&["err"]))
+            .and_then(|response| {
+                response.given(&["err", "error"]).or(response
+                    .given(&["result"])
+                    .filter(|word| word.0.starts_with("\"Err")))
+            })
             .map(|error| plain(error.0))
             .unwrap_or_default();
         let response = response
             .filter(|_| matches!(&*error, "" | "ok" | "errnokey" | "errversion" | "errmaybe"));
-        let returned = response
-            .and_then(|response| response.given(VERSIONS))
-            .map(version);
+        let returned = response.and_then(|response| version(response, VERSIONS));
         let written = match (&*request.function(), response) {
             ("get" | "read" | "0", None) => return Ok(None),
             ("get" | "read" | "0", Some(response)) => {
@@ -205,25 +216,25 @@ impl Decode for Versioned {
             ("delete", _) => NULL,
             _ => return unknown("get, put and delete"),
         };
-        let named = request.given(CONDITIONS).map(version).or(request
+        let named = version(request, CONDITIONS).or(request
             .given(&["ifnonematch"])
             .filter(|tag| tag.0 == "\"*\"")
             .map(|_| ABSENT));
-        let bare = request
-            .given(&["version"])
-            .map(version)
-            .filter(|_| self.counts && named.is_none());
+        let bare = version(request, &["version"]).filter(|_| self.counts && named.is_none());
         // With a bare condition, a response may repeat it or leave the field at 0.
         let returned =
             returned.filter(|new| bare.as_ref().is_none_or(|old| new != old && *new != ABSENT));
-        let (expected, mut request) = (named.or(bare), Request::default());
-        if error == "errnokey" || error == "errversion" || response.is_some_and(Event::is_rejection)
+        let (expected, mut call) = (named.or(bare), Request::default());
+        if error == "errnokey"
+            || error == "errversion"
+            || response.is_some_and(|response| response.rejects(request))
         {
-            (request.other_than, request.value) = (expected, (error == "errnokey").then_some(NULL));
+            (call.other_than, call.value) = (expected, (error == "errnokey").then_some(NULL));
         } else {
-            (request.version, request.put, request.is_uncertain) =
+            call.other_than = (request.get(&["ifmatch"]) == Some(Raw("\"*\""))).then_some(ABSENT);
+            (call.version, call.put, call.is_uncertain) =
                 (expected, Some((written, returned)), error == "errmaybe");
         }
-        Ok(Some((request, response.map(drop))))
+        Ok(Some((call, response.map(drop))))
     }
 }

@@ -59,9 +59,23 @@ fn sets_lists_and_transactions_are_no_registers() {
 }
 
 #[test]
-fn each_register_may_begin_with_a_value_of_its_own() {
+fn each_preloaded_register_may_begin_with_a_value_of_its_own() {
     let table = "client,op,key,value,start,end\na,get,x,10,1,2\na,get,y,20,3,4\na,put,x,11,5,6\n";
-    let then = |row: &str| judged(&format!("{table}{row}\n"));
+    assert_eq!(judged(table), Ok(Outcome::Violated));
+    let then = |row: &str| {
+        use sibcheck_checkers::{
+            import::{Content, import, initial::preload},
+            registers::{Budget, judge},
+        };
+        let Content::Registers(mut history) = import(format!("{table}{row}\n").as_bytes(), "")
+            .unwrap()
+            .content
+        else {
+            unreachable!()
+        };
+        preload(&mut history);
+        judge(&history, Budget::default()).map(|verdict| verdict.outcome)
+    };
     assert_eq!(then("a,get,x,11,7,8"), Ok(Outcome::Valid));
     assert_eq!(then("a,get,y,20,7,8"), Ok(Outcome::Valid));
     assert_eq!(then("a,get,x,10,7,8"), Ok(Outcome::Violated));

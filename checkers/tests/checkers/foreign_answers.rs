@@ -237,10 +237,10 @@ fn deletes_are_told_as_deletes() {
 }
 
 #[test]
-fn what_is_found_before_any_write_and_written_by_nobody_was_there_at_first() {
-    let first = "0 :invoke :read nil\n0 :ok :read 7\n0 :invoke :write 1\n0 :ok :write 1\n";
+fn a_zero_that_is_found_before_any_write_and_written_by_nobody_was_there_at_first() {
+    let first = "0 :invoke :read nil\n0 :ok :read 0\n0 :invoke :write 1\n0 :ok :write 1\n";
     let import = read(first);
-    let initial = Note::Initial { value: "7".into() };
+    let initial = Note::Initial { value: "0".into() };
     assert!(import.notes.contains(&initial), "{:?}", import.notes);
     let later = |lines: &str| outcome(&read(&format!("{first}{lines}")));
     assert_eq!(
@@ -248,7 +248,7 @@ fn what_is_found_before_any_write_and_written_by_nobody_was_there_at_first() {
         Outcome::Valid
     );
     assert_eq!(
-        later("0 :invoke :read nil\n0 :ok :read 7\n"),
+        later("0 :invoke :read nil\n0 :ok :read 0\n"),
         Outcome::Violated
     );
     assert_eq!(
@@ -256,19 +256,22 @@ fn what_is_found_before_any_write_and_written_by_nobody_was_there_at_first() {
         Outcome::Violated
     );
     // A value that appears only after a write is no initial one.
-    let late = "0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read 7\n";
+    let late = "0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read 0\n";
     assert_eq!(outcome(&read(late)), Outcome::Violated);
 }
 
 #[test]
-fn an_initial_value_may_be_found_only_while_it_is_written_again() {
+fn no_initial_value_is_chosen_to_avoid_a_violation() {
     let lines = |last: u8| {
         format!(
             "0 :invoke :write 0\n1 :invoke :read nil\n1 :ok :read 0\n1 :invoke :write 1\n1 :ok :write 1\n\
              1 :invoke :read nil\n1 :ok :read 0\n0 :ok :write 0\n1 :invoke :read nil\n1 :ok :read {last}\n"
         )
     };
-    for (last, expected, initial) in [(0, Outcome::Valid, "0"), (1, Outcome::Violated, "null")] {
+    for (last, expected, initial) in [
+        (0, Outcome::Violated, "null"),
+        (1, Outcome::Violated, "null"),
+    ] {
         let import = read(&lines(last));
         assert_eq!(outcome(&import), expected);
         let value = initial.into();

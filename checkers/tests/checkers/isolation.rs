@@ -197,7 +197,11 @@ fn a_bank_keeps_its_total_and_has_no_debts() {
         ("0 1, 1 3", "wrong-total"),
         ("0 11, 1 -1", "negative-value"),
     ] {
-        assert_eq!(found(&bank(second), "serializable"), expected);
+        assert_eq!(found(&bank(second), "snapshot-isolation"), expected);
+        assert_eq!(
+            found(&bank(second), "serializable"),
+            expected.replace("valid", "unknown")
+        );
         assert_eq!(found(&bank(second), "read-committed"), "unknown");
     }
 }

@@ -25,6 +25,7 @@ mod labelled;
 mod logs;
 mod many_calls;
 mod matrix;
+mod models;
 mod observed_replicas;
 mod outside;
 mod positive_controls;

@@ -218,7 +218,7 @@ fn whoever_has_the_file_decides_what_is_in_doubt() {
     assert_eq!(found(&array, keyed(true)), VALID);
     assert_eq!(found(&array, keyed(false)), VIOLATED);
     let pairs = sample("register-of-pairs.edn");
-    let fault = Right::Fault(Outcome::Valid, 5);
+    let fault = Right::Fault(Outcome::Violated, 5);
     assert_eq!(found(&pairs, keyed(true)), fault);
 }
 

@@ -26,7 +26,7 @@ pub(super) fn write_judged(
     };
     let unchecked = Unchecked::of_history(judged);
     let note = match judged.header().model {
-        ObjectModel::Context => String::new(),
+        ObjectModel::Context => levels::caveat(judged).unwrap_or_default(),
         ObjectModel::Replica => unchecked.headline(None),
     };
     writeln!(

@@ -162,7 +162,14 @@ fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {
         }
     };
     let (title, content) = match &judgement.found {
-        Found::Judged(judged) => (title(&**judged), proof::judged(&**judged, "", at)),
+        Found::Judged(judged) => {
+            let caveat = crate::levels::caveat(&**judged)
+                .map(|caveat| format!("Claim {}{caveat}", judged.claim_name()));
+            (
+                title(&**judged).or(caveat),
+                proof::judged(&**judged, "", at),
+            )
+        }
         Found::Strongest { history, strongest } => {
             (None, proof::by_claim(history, strongest.by_claim(), at))
         }

@@ -1,17 +1,13 @@
 //! The one place where assumptions about a file are tested: one that decides between valid and violated gives unknown.
 
 use sibcheck_checkers::{
-    AnyJudged, Outcome,
-    import::{Remark, initial},
-    judged::Conditional,
-    models::BuiltIn,
-    outside::Outside,
-    registers,
+    AnyJudged, Outcome, import::Remark, judged::Conditional, models::BuiltIn, outside::Outside,
+    sequential::Exchange,
 };
 use sibcheck_reports::Found;
 
-use super::{Arguments, Deleted, Reading, input::Input, models::Choice};
-use crate::cli::Failure;
+use super::{Arguments, Deleted, Reading, YesOrNo, input::Input, models::Choice};
+use crate::cli::{Exit, Failure};
 
 /// Another reading that a file allows.
 struct Alternative {
@@ -35,6 +31,16 @@ fn alternatives(
             arguments,
         });
     };
+    if judged.outcome() == Outcome::Violated && reading.has(Remark::EXPECTS_ABSENT) {
+        add("--expects-absent yes", "--expects-absent no", &|it| {
+            it.expects_absent = Some(YesOrNo::No);
+        });
+    }
+    if judged.outcome() == Outcome::Violated && reading.has(Remark::SHARED_CONTEXTS) {
+        add("--revisions no", "--revisions yes", &|it| {
+            it.revisions = Some(YesOrNo::Yes);
+        });
+    }
     if judged.outcome() == Outcome::Valid {
         if reading.detected == Some(BuiltIn::Mutex) {
             add("--model mutex", "--model owned-mutex", &|it| {
@@ -46,27 +52,28 @@ fn alternatives(
                 it.tombstones = Some(Deleted::Shown);
             });
         }
-    } else if let Some(registers) = judged.of::<registers::history::Action>()
-        && judged.outcome() == Outcome::Violated
-        && reading.has(Remark::ASSUMED_INITIAL)
+    } else if judged.outcome() == Outcome::Violated
         && !arguments.preloaded
+        && let [assumed, others @ ..] = &reading.initials[..]
     {
-        let history = &*registers.history;
-        let flag = |value| {
-            format!(
-                "--initial {}",
-                Outside(shell_words::quote(&history.value(value).to_string()))
-            )
-        };
-        let (assumed, others) = (flag(history.tables.initial), initial::candidates(history));
-        for value in &others {
-            add(&assumed, &flag(*value), &|it| {
-                it.initial = Some(history.value(*value).to_string());
+        let flag = |value| format!("--initial {}", Outside(shell_words::quote(value)));
+        for value in others {
+            add(&flag(assumed), &flag(value), &|it| {
+                it.initial = Some(value.clone());
             });
         }
-        if !others.is_empty() && history.keys.len() > 1 {
-            add(&assumed, "--preloaded", &|it| it.preloaded = true);
+        if judged.keys().len() > 1 {
+            add(&flag(assumed), "--preloaded", &|it| it.preloaded = true);
         }
+    } else if arguments.initial.is_none()
+        && judged
+            .violations()
+            .iter()
+            .any(|violation| violation.anomaly.name == "garbage-read")
+    {
+        add("--initial null", "--initial 0", &|it| {
+            it.initial = Some("0".to_owned());
+        });
     }
     all
 }
@@ -89,23 +96,38 @@ fn doubt(
     let Found::Judged(judged) = &reading.judgement.found else {
         return Ok(None);
     };
-    // An ignored field may name a lock, or its lease.
-    if let Some(model) = reading
-        .detected
-        .filter(|_| reading.has(Remark::UNUSED_FIELDS))
+    if let Some(model) = reading.detected
         && let Some(violation) = headline(&**judged)
     {
-        return Ok(Some(format!(
-            "violated with --model {model} ({violation}), which ignores the fields below; give that option, or a model of your own"
-        )));
+        let mut ends = judged
+            .of::<Exchange>()
+            .into_iter()
+            .flat_map(|model| &model.verdict.violations);
+        // An ignored field may name a lock, or its lease.
+        let lacks_field = reading.has(Remark::UNUSED_FIELDS)
+            && !matches!(model, BuiltIn::Versioned | BuiltIn::Revisioned);
+        let why = lacks_field.then_some("ignores the fields below").or(ends
+            .all(|end| end.finding.length == 0)
+            .then_some("starts empty"));
+        return Ok(why.map(|why| format!("violated with --model {model} ({violation}), which {why}; give that option, or a model of your own")));
+    }
+    if judged.outcome() == Outcome::Valid
+        && judged.object() == "register"
+        && arguments.object.is_none()
+        && reading.ignores_conditions()
+    {
+        return Ok(Some("the conditions of puts were not checked; give --model revisioned for that, or --object register to ignore them".to_owned()));
     }
     for Alternative {
         flags: [assumed, other],
         arguments,
     } in alternatives(arguments, reading, &**judged)
     {
-        let Found::Judged(changed) = Reading::of(&arguments, input)?.judgement.found else {
-            continue;
+        let changed = match Reading::of(&arguments, input).map(|other| other.judgement.found) {
+            Ok(Found::Judged(changed)) => changed,
+            Err(failure) if failure.exit == Exit::Machine => return Err(failure),
+            // The file does not allow it.
+            _ => continue,
         };
         let (violation, violated, valid) = match (headline(&**judged), headline(&*changed)) {
             (Some(violation), None) => (violation, assumed, other),
@@ -120,6 +142,19 @@ fn doubt(
 }
 
 impl Reading {
+    fn ignores_conditions(&self) -> bool {
+        let is_condition = |name: &str| {
+            name.starts_with("if") && name.contains("match")
+                || name.starts_with("expected") && name.contains("sion")
+        };
+        let mut unused = self
+            .remarks
+            .iter()
+            .filter(|remark| remark.kind == Remark::UNUSED_FIELDS);
+        self.has(Remark::IGNORED_CONDITIONS)
+            || unused.any(|remark| remark.text.to_lowercase().split(' ').any(is_condition))
+    }
+
     fn has(&self, kind: &str) -> bool {
         self.remarks.iter().any(|remark| remark.kind == kind)
     }
@@ -133,7 +168,8 @@ pub(super) fn settle(arguments: &Arguments, input: &Input) -> Result<Reading, Fa
     {
         reading.judgement.found = Found::Judged(Box::new(Conditional::new(judged, why)));
     } else if arguments.strongest
-        && (reading.has(Remark::ASSUMED_INITIAL) || reading.has(Remark::DROPPED_TOMBSTONES))
+        && !reading.remarks.is_empty()
+        && !matches!(reading.judgement.found, Found::Judged(_))
     {
         let usual = settle(
             &Arguments {

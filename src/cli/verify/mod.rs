@@ -20,7 +20,7 @@ use sibcheck_checkers::{
     Claim, History, Judged, Outcome, Promise, calls,
     format::{AnyHistory, FormatError, read_recorded},
     history::Tombstones,
-    import::{self, Remark, import_with_remarks},
+    import::{self, Remark, import_with_choices},
     judge,
     models::BuiltIn,
     outside,
@@ -67,7 +67,7 @@ pub(super) struct Arguments {
     #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "the one that the history names; else linearizable for registers, eventual for siblings"))]
     claim: Option<Claimed>,
 
-    #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "null"], help = format!(
+    #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "null", "expects_absent", "revisions"], help = format!(
         "The sequential model for linearizability: your own in a .py or .mjs file, or {} [default: detected]", BuiltIn::NAMES.join(", ")
     ))]
     model: Option<models::Choice>,
@@ -110,6 +110,19 @@ pub(super) struct Arguments {
     /// What a read of null or nil means in foreign files
     #[arg(long, value_enum, default_value = "absent")]
     null: Null,
+
+    /// Whether a put with an empty `expected` requires that its key is absent [default: yes, unless the file has a cas]
+    #[arg(long, value_enum, hide_short_help = true)]
+    expects_absent: Option<YesOrNo>,
+
+    /// Whether a context that a write returned names only that write, as a CouchDB revision does [default: no]
+    #[arg(long, value_enum, hide_short_help = true)]
+    #[expect(clippy::doc_markdown, reason = "it is a help text")]
+    revisions: Option<YesOrNo>,
+
+    /// The isolation level that failed according to a result folder.
+    #[arg(skip)]
+    failed_level: Option<transactions::Level>,
 
     /// The step limit of a search on one register or over transactions; a step takes a few nanoseconds
     #[arg(long, value_name = "STEPS", default_value_t = Budget::default().steps)]
@@ -236,6 +249,7 @@ fn verify_path(
     let arguments = Arguments {
         object: arguments.object.or(folder.object),
         claim: arguments.claim.or(folder.claim()),
+        failed_level: folder.failed_level(),
         // Maelstrom's registers start empty.
         initial: arguments
             .initial
@@ -287,6 +301,8 @@ struct Reading {
     remarks: Vec<Remark>,
     /// The model that was chosen without `--model`.
     detected: Option<BuiltIn>,
+    /// The assumed initial value and then other possible ones, as JSON.
+    initials: Vec<String>,
 }
 
 impl Reading {
@@ -300,9 +316,14 @@ impl Reading {
                 judgement: verify_own(arguments, text, &input.name)?,
                 remarks: Vec::new(),
                 detected: None,
+                initials: Vec::new(),
             });
         }
-        let imported = import_with_remarks(text, &input.name, &arguments.known());
+        let mut choices = import::Choices::default();
+        [choices.expects_absent, choices.revisions] =
+            [arguments.expects_absent, arguments.revisions]
+                .map(|given| given.map(|given| matches!(given, YesOrNo::Yes)));
+        let imported = import_with_choices(text, &input.name, &arguments.known(), choices);
         let names_condition = |remark: &Remark| {
             remark.kind == Remark::UNUSED_FIELDS
                 && ["version", "revision", "match", "expected"]
@@ -331,6 +352,21 @@ impl Reading {
             },
             remarks,
         ) = imported.map_err(|error| input.not_imported(&error))?;
+        let initials = match &history {
+            AnyHistory::Registers(history)
+                if remarks
+                    .iter()
+                    .any(|remark| remark.kind == Remark::ASSUMED_INITIAL) =>
+            {
+                let values = [history.tables.initial]
+                    .into_iter()
+                    .chain(import::initial::candidates(history));
+                values
+                    .map(|value| history.value(value).to_string())
+                    .collect()
+            }
+            _ => Vec::new(),
+        };
         let judgement = Judgement {
             found: found(arguments, history, &input.name)?,
             source: Some(Source {
@@ -342,6 +378,7 @@ impl Reading {
         Ok(Self {
             judgement,
             remarks,
+            initials,
             detected: None,
         })
     }
@@ -407,14 +444,12 @@ fn isolation(arguments: &Arguments, history: transactions::History) -> Result<Fo
     let level = arguments.claim.map(Claimed::level).transpose()?;
     let level = level
         .or(history.tables.claimed())
+        .or(arguments.failed_level)
         .filter(|_| !arguments.strongest);
-    let verdict = match level {
-        Some(level) => transactions::check(&history, level, arguments.budget_steps),
-        None => transactions::check_all(&history, arguments.budget_steps),
-    };
-    let verdict = verdict.map_err(|repeated| repeated.to_string())?;
-    let history = Arc::new(history);
-    Ok(Found::Judged(Box::new(Judged { history, verdict })))
+    let judged = transactions::check_with_repeats(history, level, arguments.budget_steps);
+    Ok(Found::Judged(Box::new(
+        judged.map_err(|repeated| repeated.to_string())?,
+    )))
 }
 
 /// Judges a history of siblings.

@@ -134,5 +134,6 @@ fn judge(
         judgement,
         remarks,
         detected: None,
+        initials: Vec::new(),
     })
 }

@@ -41,7 +41,7 @@ struct Shrinking<'h> {
     history: &'h History,
     steps_left: u64,
     whole: bool,
-    /// Later invocations are left out, so a later completion proves nothing.
+    /// The latest completion that may prove a violation.
     end: Time,
 }
 
@@ -65,6 +65,7 @@ pub(super) fn smallest(history: &History, mut part: Part, mut stuck: OpId) -> (P
     {
         (part, stuck) = free;
     }
+    shrinking.end = Time::MAX;
     shrinking.leave_out(&mut part, &mut stuck);
     (part, stuck)
 }

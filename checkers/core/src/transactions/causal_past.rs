@@ -3,7 +3,10 @@
 //! The past of a transaction is a vector clock with an entry for each *chain*: a stretch of a session, or a transaction of
 //! unknown outcome, which precedes none of its client's. The clocks are computed for [`LANES`] chains at a time, so that each
 //! is one cache line. For n operations and k chains with writes this takes O(n k / `LANES`) time and O(n) memory, besides the
-//! writers that are reported. Of these, most that precede another reported one are left out.
+//! writers that are reported. Of these, most that precede another reported one are left out. Clocks are computed
+//! only from the first write of these chains to the last read of their keys, so short-lived keys take linear time.
+
+use std::ops::Range;
 
 use super::{
     graph::Groups,
@@ -106,6 +109,18 @@ struct Reads {
 }
 
 impl Reads {
+    /// For each key, the rank of its last reader.
+    fn last_readers(&self) -> Vec<u32> {
+        let last = |range: &[usize]| {
+            self.ranks[range[0]..range[1]]
+                .iter()
+                .map(|(_, reader)| *reader)
+                .max()
+                .unwrap_or(0)
+        };
+        self.starts.windows(2).map(last).collect()
+    }
+
     fn of(index: &Index<'_>, ranks: &[u32]) -> Self {
         let all = || {
             index
@@ -137,22 +152,29 @@ struct Clocks {
     /// The arcs of wr and session order, sorted by the rank that they lead to.
     arcs: Vec<(u32, u32)>,
     block: u32,
+    computed: Range<usize>,
     /// Each includes the transaction itself.
     by_rank: Vec<Clock>,
 }
 
 impl Clocks {
-    fn compute(&mut self, block: u32) {
+    /// Computes the clocks of some ranks, before which the block has no transaction. All others become empty.
+    fn compute(&mut self, block: u32, ranks: Range<usize>) {
         self.block = block;
         self.by_rank.resize(self.places.len(), Clock::EMPTY);
-        for (clock, place) in self.by_rank.iter_mut().zip(&self.places) {
-            *clock = Clock::EMPTY;
+        self.by_rank[std::mem::replace(&mut self.computed, ranks.clone())].fill(Clock::EMPTY);
+        let [first, last] = [ranks.start, ranks.end]
+            .map(|rank| self.arcs.partition_point(|(_, own)| (*own as usize) < rank));
+        for (clock, place) in self.by_rank[ranks.clone()]
+            .iter_mut()
+            .zip(&self.places[ranks])
+        {
             if let Some(lane) = place.lane(block) {
                 clock.0[lane] = place.position;
             }
         }
         // A loop without branches lets the processor wait for many cache lines at once.
-        for &(before, own) in &self.arcs {
+        for &(before, own) in &self.arcs[first..last] {
             let before = self.by_rank[before as usize];
             self.by_rank[own as usize].join(&before);
         }
@@ -181,6 +203,23 @@ fn last_seen(mut writes: &[Write], seen: &Clock, found: &mut Vec<Write>) {
     }
 }
 
+/// A topological order close to that of the history, if that can keep blocks of chains apart.
+fn by_time(index: &Index<'_>, order: &[u32], predecessors: &Groups) -> Vec<u32> {
+    let mut order = order.to_vec();
+    if index.history.tables.has_real_time {
+        let mut latest = vec![0; order.len()];
+        for &at in &order {
+            latest[at as usize] = predecessors
+                .get(at)
+                .iter()
+                .map(|before| latest[*before as usize])
+                .fold(at, u32::max);
+        }
+        order.sort_by_key(|at| latest[*at as usize]);
+    }
+    order
+}
+
 /// Calls `force` with such writers, each with a reader that had seen it, and the key and writer of its read. `order` is a
 /// topological order of wr and session order, and `predecessors` has their arcs.
 pub(super) fn force(
@@ -189,6 +228,7 @@ pub(super) fn force(
     predecessors: &Groups,
     mut force: impl FnMut(u32, u32, (u32, u32)),
 ) {
+    let order = &by_time(index, order, predecessors);
     let mut ranks = vec![0; order.len()];
     (0..)
         .zip(order)
@@ -222,14 +262,21 @@ pub(super) fn force(
         places: order.iter().map(|at| places[*at as usize]).collect(),
         arcs: arcs.collect(),
         block: 0,
+        computed: 0..0,
         by_rank: Vec::new(),
     };
     let reads = Reads::of(index, &ranks);
+    let last_readers = reads.last_readers();
     // For the first read of each version, the latest writer that was reported for it.
     let mut latest = vec![NONE; reads.ranks.len()];
     let (mut pasts, mut candidates) = (Vec::new(), Vec::new());
     for of_block in all_writes.chunk_by(|one, other| one.block == other.block) {
-        clocks.compute(of_block[0].block);
+        let first = of_block.iter().map(|write| write.rank).min().unwrap_or(0);
+        let last = of_block
+            .iter()
+            .map(|write| last_readers[write.key as usize])
+            .fold(first, u32::max);
+        clocks.compute(of_block[0].block, first as usize..last as usize + 1);
         for of_key in of_block.chunk_by(|one, other| one.key == other.key) {
             let key = of_key[0].key;
             let (start, mut next) = (reads.starts[key as usize], 0);

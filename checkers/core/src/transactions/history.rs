@@ -66,6 +66,7 @@ pub(super) enum Scalar {
 
 /// What transactions refer to by number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct Tables {
     pub(super) steps: Vec<Step>,
     pub(super) observed: Vec<u32>,
@@ -78,6 +79,8 @@ pub struct Tables {
     pub(super) has_real_time: bool,
     /// Whether it is Jepsen's bank test: each read has the balances of all accounts, and writes are not known.
     pub(super) is_bank: bool,
+    /// Whether reads of values that several transactions wrote were left out.
+    pub(super) has_repeats: bool,
     /// Whether times are nanoseconds, and not positions.
     pub(crate) has_clock: bool,
     pub(crate) claimed: Option<Level>,
@@ -86,6 +89,11 @@ pub struct Tables {
 }
 
 impl Tables {
+    /// Whether it is Jepsen's bank test, of which only totals and balances are checked.
+    pub const fn is_bank(&self) -> bool {
+        self.is_bank
+    }
+
     /// The level that the store claimed when the history was recorded.
     pub const fn claimed(&self) -> Option<Level> {
         self.claimed

@@ -45,6 +45,7 @@ pub(crate) mod history;
 mod index;
 pub(crate) mod level;
 mod object;
+mod repeats;
 mod search;
 mod stages;
 mod store_tasks;
@@ -57,6 +58,7 @@ pub use finding::{Dependency, Edge, Finding};
 pub use history::{History, Tables, Transaction};
 pub use index::RepeatedWrite;
 pub use level::Level;
+pub use repeats::check_with_repeats;
 
 use crate::{invariant::Outcome, verdict::Judgeable};
 use stages::Checker;

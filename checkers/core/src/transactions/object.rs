@@ -115,7 +115,10 @@ impl Object for Transaction {
     fn why_nothing_was_tested(history: &History) -> &'static str {
         let tables = &history.tables;
         if tables.is_bank {
-            "balances can be checked only if some were read, and only from snapshot isolation up"
+            "balances can be checked only if some were read, and only from snapshot isolation up; they cannot confirm a stronger level"
+        } else if tables.has_repeats {
+            "values are written more than once, and too many reads do not tell their writers; write unique values, or decide \
+             strict serializability of registers with --model multi-register"
         } else if store_tasks::has_only_failed_splits(history) {
             "no region was split, although clients asked for that"
         } else if tables.values.contains(&Scalar::Deleted) {

@@ -64,6 +64,9 @@ struct Search<'s, 'h> {
     steps: u64,
 }
 
+/// The number of blocks in the smallest window.
+const WINDOW: usize = 2_048;
+
 const FORWARD: usize = 0;
 const BACKWARD: usize = 1;
 
@@ -87,35 +90,29 @@ pub(super) fn cycle(
         traversals: 0,
         steps: 0,
     };
-    let (mut open, mut may_decide) = (blocks.open.clone(), false);
+    // Keys are numbered in the order of their first use, so neighbours interact most. Settling them window by window keeps the
+    // rounds that one conflict takes from visiting all keys.
+    let mut open = blocks.open.clone();
+    let boundary = |at: usize| {
+        blocks.open.get(at).map_or(blocks.open.len(), |block| {
+            blocks.open.partition_point(|other| other.key < block.key)
+        })
+    };
+    let mut size = WINDOW;
     loop {
-        let (mut has_overlap, mut has_assigned) = (false, false);
-        for of_key in open.chunk_by_mut(|one, other| one.key == other.key) {
-            of_key.sort_by_key(|block| search.position[block.first as usize]);
-            for pair in of_key.windows(2) {
-                search.steps += 1;
-                if search.is_ordered(pair[0], pair[1])
-                    || search.is_ordered(pair[1], pair[0]) && has_assigned
-                {
-                    continue;
-                }
-                if search.steps > max_steps {
-                    return Err(OutOfSteps);
-                }
-                if search.reached.is_empty() {
-                    search.link(view);
-                }
-                has_overlap = true;
-                match search.resolve(pair[0], pair[1], may_decide) {
-                    Ok(assigned) => has_assigned |= assigned,
-                    Err(cycle) => return Ok(Some(view.nodes.edges(cycle))),
-                }
+        for start in (0..open.len().saturating_sub(size / 2).max(1)).step_by(size / 2) {
+            if let Some(cycle) = search.settle(
+                &mut open[boundary(start)..boundary(start + size)],
+                view,
+                max_steps,
+            )? {
+                return Ok(Some(cycle));
             }
         }
-        if !has_overlap {
+        if size >= open.len() {
             return Ok(None);
         }
-        may_decide = !has_assigned;
+        size *= 4;
     }
 }
 
@@ -146,6 +143,45 @@ fn likely_order(index: &Index<'_>) -> Vec<u32> {
 }
 
 impl<'s> Search<'s, '_> {
+    /// Orders the blocks of some keys until none overlap, or returns the cycle that prevents it.
+    fn settle(
+        &mut self,
+        open: &mut [Block],
+        view: &View<'_>,
+        max_steps: u64,
+    ) -> Result<Option<Vec<Edge>>, OutOfSteps> {
+        let mut may_decide = false;
+        loop {
+            let (mut has_overlap, mut has_assigned) = (false, false);
+            for of_key in open.chunk_by_mut(|one, other| one.key == other.key) {
+                of_key.sort_by_key(|block| self.position[block.first as usize]);
+                for pair in of_key.windows(2) {
+                    self.steps += 1;
+                    if self.is_ordered(pair[0], pair[1])
+                        || self.is_ordered(pair[1], pair[0]) && has_assigned
+                    {
+                        continue;
+                    }
+                    if self.steps > max_steps {
+                        return Err(OutOfSteps);
+                    }
+                    if self.reached.is_empty() {
+                        self.link(view);
+                    }
+                    has_overlap = true;
+                    match self.resolve(pair[0], pair[1], may_decide) {
+                        Ok(assigned) => has_assigned |= assigned,
+                        Err(cycle) => return Ok(Some(view.nodes.edges(cycle))),
+                    }
+                }
+            }
+            if !has_overlap {
+                return Ok(None);
+            }
+            may_decide = !has_assigned;
+        }
+    }
+
     /// The arcs that hold if `first` precedes `second`.
     fn arcs(&self, first: Block, second: Block) -> impl Iterator<Item = Arc> + use<'s> {
         let readers = self
@@ -237,9 +273,10 @@ impl<'s> Search<'s, '_> {
 
     /// Removes the links of all assignments that rest on a decision. The topological order stays valid.
     fn take_back(&mut self, decision: u32) {
-        self.steps += self.tentative.len() as u64;
+        let first = self.tentative.partition_point(|at| *at < decision);
+        self.steps += (self.tentative.len() - first) as u64;
         let assignments = &self.assignments;
-        let affected = self.tentative.extract_if(.., |at| {
+        let affected = self.tentative.extract_if(first.., |at| {
             assignments[*at as usize].rests_on.contains(&decision)
         });
         for link in affected.flat_map(|at| assignments[at as usize].links.clone()) {

@@ -216,8 +216,10 @@ impl<'h> Checker<'h> {
 pub(super) fn check_bank(history: &History, level: Level) -> Verdict {
     let (locals, reads) = bank::check(history);
     let is_tested = level.isolation >= Isolation::Snapshot && reads > 0;
-    let found = is_tested
-        .then(|| forbidden(&locals, level))
+    let found = is_tested.then(|| forbidden(&locals, level));
+    // A lost transfer or a stale read keeps the total.
+    let found = found
+        .filter(|violations| !violations.is_empty() || level == Level::SNAPSHOT_ISOLATION)
         .ok_or(Reason::NothingTested);
     let mut verdict = conclude(level, found, Exercised::default());
     verdict.figures.decided_by =

@@ -1,0 +1,73 @@
+//! Turns puts and deletes that have an `expected` value into compare-and-sets.
+
+use std::collections::BTreeSet;
+
+use compact_str::format_compact;
+use sibcheck_checkers_core::raw_json::Raw;
+
+use super::{
+    Remark,
+    event::Function,
+    pairing::{Operation, Operations},
+};
+
+fn condition(operation: &Operation) -> Option<Raw<'_>> {
+    Raw(operation.versions.as_ref()?[0].as_deref()?).field("expected")
+}
+
+/// Applies the conditions, and returns a remark on what was assumed or ignored.
+pub(super) fn apply(
+    Operations { list, .. }: &mut Operations,
+    expects_absent: Option<bool>,
+) -> Option<Remark> {
+    // Beside compare-and-sets, the field may be theirs, and have a default in other records.
+    let has_swaps = list
+        .iter()
+        .any(|operation| operation.function == Function::CompareAndSet);
+    let only_zeros = has_swaps
+        && list
+            .iter()
+            .filter_map(condition)
+            .all(|expected| expected.0 == "0");
+    let is_empty = |expected: &Raw<'_>| only_zeros || matches!(expected.0, "null" | "\"\"");
+    let expected: BTreeSet<_> = list
+        .iter()
+        .filter_map(condition)
+        .filter(|expected| !is_empty(expected))
+        .map(|expected| expected.0)
+        .collect();
+    let values = || {
+        list.iter()
+            .flat_map(|operation| [operation.asked(), operation.answered()])
+            .flatten()
+    };
+    if !expected.is_empty()
+        && !values()
+            .flat_map(|value| value.items().chain([value]))
+            .any(|value| expected.contains(value.0))
+    {
+        return Some(Remark::new(
+            Remark::IGNORED_CONDITIONS,
+            "ignored",
+            "the field expected of puts, which has no value of the file".to_owned(),
+        ));
+    }
+    let mut is_assumed = false;
+    for operation in list {
+        let (expected, new) = match (condition(operation), operation.function, operation.asked()) {
+            (Some(expected), Function::Delete, _) if !is_empty(&expected) => (expected, Raw::NULL),
+            (Some(expected), Function::Write, Some(new)) if !is_empty(&expected) => (expected, new),
+            (Some(_), Function::Write, Some(new)) if expects_absent.unwrap_or(!has_swaps) => {
+                (Raw::NULL, new)
+            }
+            _ => continue,
+        };
+        is_assumed |= expected.is_null() && expects_absent.is_none();
+        (operation.asked, operation.function) = (
+            Some(format_compact!("[{},{}]", expected.0, new.0)),
+            Function::CompareAndSet,
+        );
+    }
+    let text = "a put with an empty expected value requires that its key is absent";
+    is_assumed.then(|| Remark::new(Remark::EXPECTS_ABSENT, "assumed", text.to_owned()))
+}
