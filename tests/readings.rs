@@ -247,6 +247,11 @@ fn a_deciding_assumption_gives_unknown_and_both_options_settle_it() {
             "--expects-absent yes",
             "--expects-absent no",
         ),
+        (
+            edn("1 lock > :ok :value 5; 1 unlock > :ok; 2 lock > :ok :value 4"),
+            "--model fenced-mutex",
+            "--model mutex",
+        ),
         (siblings, "--revisions no", "--revisions yes"),
         (
             edn("1 acquire > :ok; 2 release > :ok"),

@@ -38,7 +38,7 @@ def execute(state: Event, request: Event) -> Event:
 
 
 def simulate(kind: str, count: int, clients: int, timeouts: int, is_violated: bool) -> Iterator[Event]:
-    """A correct history. A violated one then ends with an operation that no order allows."""
+    """A correct history. A violated one then ends with a read of nothing, or with two acquisitions."""
     rng, processes = random.Random(1), list(range(clients))
     state: Event = {}
     active: dict[int, list[Event]] = {}
@@ -103,7 +103,8 @@ def compare(kind: str, name: str, events: Iterator[Event], is_hopeless: bool = F
     print(f"| {kind} {name} | {verdicts[0]} | {times[0]:.3f} | {verdicts[1]} | {times[1]:.3f} |", flush=True)
     assert verdicts[0] == verdicts[1] or "unknown" in verdicts
     if verdicts[1] != "unknown":
-        ratios.setdefault(kind, []).append(times[0] / times[1])
+        for group in [kind] + [f"{kind} over 0.1 s"] * (max(times) > 0.1):
+            ratios.setdefault(group, []).append(times[0] / times[1])
     return verdicts[1] != "unknown"
 
 

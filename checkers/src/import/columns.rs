@@ -91,7 +91,10 @@ const SPELLINGS: [(Column, &str); 25] = [
          received receivedat answered responded respondedat stop stopped until",
     ),
     (Column::Time, "time timestamp ts at"),
-    (Column::Status, "status outcome ok success succeeded"),
+    (
+        Column::Status,
+        "status outcome ok success succeeded committed",
+    ),
     (Column::Swapped, "swapped"),
     (Column::Error, "error"),
     (Column::Node, "node"),

@@ -371,7 +371,7 @@ impl Refusal {
 }
 
 /// Whether a status or an error says that a key does not exist.
-pub(super) fn is_not_found(said: Raw<'_>) -> bool {
+pub(crate) fn is_not_found(said: Raw<'_>) -> bool {
     let word: String = said
         .as_name()
         .chars()

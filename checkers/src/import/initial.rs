@@ -3,11 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Remark;
-use crate::registers::history::{Action, History, Interner, Operation, Status, Time, ValueId};
 use crate::{
     AnyJudged, Outcome,
     judged::Conditional,
-    registers::{Budget, judge_claim},
+    registers::{
+        Budget,
+        history::{Action, History, Interner, Operation, Status, Time, ValueId},
+        judge_claim,
+    },
 };
 
 /// The most initial values that are tried by judging the history with each.

@@ -77,6 +77,7 @@ pub use plain::write_registers;
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 
 use columns::{Column, Fields};
+pub(crate) use event::is_not_found;
 use pipeline::Settings;
 
 use crate::{

@@ -1,5 +1,7 @@
 //! Reads operations of any kind for a model. The value of each event is the object of all its fields.
 
+use std::{borrow::Cow, collections::BTreeSet};
+
 use sibcheck_checkers_core::{
     interned::NameTable,
     raw_json::{Raw, push_string},
@@ -19,35 +21,34 @@ use crate::{
     sequential::{Exchange, History},
 };
 
-/// A JSON object with the given fields, and then the other ones of several objects.
-fn merged(first: &[(&str, Option<Raw<'_>>)], objects: &[Option<Raw<'_>>]) -> String {
-    let (mut text, mut names) = (
-        String::with_capacity(128),
-        std::collections::BTreeSet::new(),
-    );
+/// A JSON object with the given fields, and then the other ones of two objects.
+fn merged(first: &[(&str, Option<Raw<'_>>)], inner: Option<Raw<'_>>, outer: Raw<'_>) -> String {
     let first = first
         .iter()
-        .filter_map(|(name, value)| Some(((*name).into(), (*value)?)));
-    for (name, value) in first.chain(objects.iter().flatten().flat_map(|object| object.fields())) {
-        if !names.contains(&name) {
-            text.push(if names.is_empty() { '{' } else { ',' });
-            push_string(&mut text, &name);
-            match value
-                .0
-                .strip_prefix("\":")
-                .filter(|_| name == "f" || name == "type")
-            {
-                Some(keyword) => text.extend([":\"", keyword]),
-                None => text.extend([":", value.0]),
-            }
-            names.insert(name);
+        .filter_map(|(name, value)| Some((Cow::from(*name), (*value)?)));
+    let inner = || inner.into_iter().flat_map(Raw::fields);
+    let shadowed: BTreeSet<_> = inner().map(|(name, _)| name).collect();
+    let others = inner().chain(outer.fields().filter(|(name, _)| !shadowed.contains(name)));
+    let mut text = String::with_capacity(outer.0.len());
+    text.push('{');
+    for (name, value) in first
+        .clone()
+        .chain(others.filter(|(name, _)| first.clone().all(|(given, _)| given != *name)))
+    {
+        if text.len() > 1 {
+            text.push(',');
+        }
+        push_string(&mut text, &name);
+        match value
+            .0
+            .strip_prefix("\":")
+            .filter(|_| name == "f" || name == "type")
+        {
+            Some(keyword) => text.extend([":\"", keyword]),
+            None => text.extend([":", value.0]),
         }
     }
-    if text.is_empty() {
-        "{}".to_owned()
-    } else {
-        text + "}"
-    }
+    text + "}"
 }
 
 /// The event with these fields, or the invocation and the completion of a record.
@@ -125,7 +126,8 @@ pub(super) fn events(
                 ("key", key),
                 ("process", client),
             ],
-            &[inner, Some(Raw(&all))],
+            inner,
+            Raw(&all),
         ))),
         marks: Marks::default(),
         versions: None,
@@ -233,11 +235,7 @@ pub(super) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
         {
             Some([key, value]) => (
                 Some(Key::of(key, true).name),
-                merged(
-                    &[("key", Some(key)), ("value", Some(value))],
-                    &[Some(event)],
-                )
-                .into(),
+                merged(&[("key", Some(key)), ("value", Some(value))], None, event).into(),
             ),
             None => (None, event.0.into()),
         };

@@ -28,6 +28,9 @@ pub(super) fn integer(raw: Raw<'_>) -> Result<i128, String> {
 
 /// A name in small letters, without separators.
 pub(super) fn plain(name: &str) -> CompactString {
+    if name.bytes().all(|byte| byte.is_ascii_lowercase()) {
+        return name.into();
+    }
     name.chars()
         .filter(char::is_ascii_alphanumeric)
         .map(|letter| letter.to_ascii_lowercase())
@@ -52,14 +55,18 @@ impl<'t> Event<'t> {
             value,
             is_used: Cell::new(false),
         };
-        Self(Raw(text).fields().map(field).collect())
+        let mut fields = Vec::with_capacity(8);
+        fields.extend(Raw(text).fields().map(field));
+        Self(fields)
     }
 
     /// The first field with one of these plain names, even if it is null.
     pub(super) fn get(&self, names: &[&str]) -> Option<Raw<'t>> {
-        let field = names
-            .iter()
-            .find_map(|name| self.0.iter().find(|field| field.plain == name))?;
+        let field = names.iter().find_map(|name| {
+            self.0
+                .iter()
+                .find(|field| field.plain.len() == name.len() && field.plain == name)
+        })?;
         field.is_used.set(true);
         Some(field.value)
     }

@@ -34,6 +34,8 @@ pub enum BuiltIn {
     Mutex,
     /// A lock whose owner is the client that acquired it.
     OwnedMutex,
+    /// A lock whose acquisitions return their fencing token as their value.
+    FencedMutex,
     /// A counter.
     Counter,
     /// A set with removal.
@@ -136,10 +138,11 @@ impl BuiltIn {
                 },
                 budget,
             ),
-            Self::Mutex | Self::OwnedMutex => check(
+            Self::Mutex | Self::OwnedMutex | Self::FencedMutex => check(
                 history,
                 mutex::Mutex {
                     clients_own: self == Self::OwnedMutex,
+                    values_are_tokens: self == Self::FencedMutex,
                 },
                 budget,
             ),

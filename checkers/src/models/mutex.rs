@@ -9,6 +9,8 @@ use crate::sequential::{Call, Model, Step};
 pub(super) struct Mutex {
     /// Whether a request without an owner is made for its client.
     pub(super) clients_own: bool,
+    /// Whether the value that an acquisition returns is its token.
+    pub(super) values_are_tokens: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -107,6 +109,11 @@ impl Decode for Mutex {
             .map(value);
         let token = if acquires { response } else { Some(request) }
             .and_then(|event| event.given(&["token", "fence", "fencingtoken"]));
+        let token = token.or_else(|| {
+            response
+                .filter(|it| acquires && self.values_are_tokens && it.flag().is_none())?
+                .given(&["value"])
+        });
         // An attempt may fail although the lock is free.
         if response.is_some_and(|response| response.rejects(request)) {
             return Ok(None);

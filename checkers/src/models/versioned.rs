@@ -6,7 +6,10 @@ use super::{
     Decode,
     event::{Event, NULL, Value, plain, unknown, value},
 };
-use crate::sequential::{Call, Model, Step};
+use crate::{
+    import::is_not_found,
+    sequential::{Call, Model, Step},
+};
 
 /// The names of a condition, and those of the version in a response.
 pub(super) const CONDITIONS: &[&str] = &[
@@ -188,7 +191,13 @@ impl Decode for Versioned {
                     .given(&["result"])
                     .filter(|word| word.0.starts_with("\"Err")))
             })
-            .map(|error| plain(error.0))
+            .map(|error| {
+                if is_not_found(error) {
+                    "errnokey".into()
+                } else {
+                    plain(error.0)
+                }
+            })
             .unwrap_or_default();
         let response = response
             .filter(|_| matches!(&*error, "" | "ok" | "errnokey" | "errversion" | "errmaybe"));

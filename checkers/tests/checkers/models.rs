@@ -34,8 +34,8 @@ fn request(model: BuiltIn, dice: &mut Dice) -> Json {
         BuiltIn::Revisioned => {
             json!({"f": name(["get", "put", "put", "get"]), "value": a, "if_match": (kind == 1).then_some(b * 10)})
         }
-        BuiltIn::Mutex | BuiltIn::OwnedMutex => {
-            json!({"f": name(["acquire", "release", "acquire", "release"]), "owner": (model == BuiltIn::Mutex).then_some(a)})
+        BuiltIn::Mutex | BuiltIn::OwnedMutex | BuiltIn::FencedMutex => {
+            json!({"f": name(["acquire", "release", "acquire", "release"]), "owner": (model != BuiltIn::OwnedMutex).then_some(a)})
         }
         BuiltIn::Counter => {
             json!({"f": name(["read", "decrement", "add-and-get", "get-and-add"]), "value": b})
@@ -92,7 +92,12 @@ fn execute(model: BuiltIn, state: &[i64], request: &Json, hint: &Json) -> Vec<(J
             vec![(json!({}), vec![owner, second])]
         }
         (_, "acquire") if first == 0 => (second + 1..9)
-            .map(|token| (json!({"token": token}), vec![owner, token]))
+            .map(|token| {
+                (
+                    json!({if model == BuiltIn::FencedMutex { "value" } else { "token" }: token}),
+                    vec![owner, token],
+                )
+            })
             .chain(same(rejected))
             .collect(),
         (_, "release") if first == owner => {

@@ -43,9 +43,11 @@ fn alternatives(
     }
     if judged.outcome() == Outcome::Valid {
         if reading.detected == Some(BuiltIn::Mutex) {
-            add("--model mutex", "--model owned-mutex", &|it| {
-                it.model = Some(Choice::BuiltIn(BuiltIn::OwnedMutex));
-            });
+            for model in [BuiltIn::OwnedMutex, BuiltIn::FencedMutex] {
+                add("--model mutex", &format!("--model {model}"), &|it| {
+                    it.model = Some(Choice::BuiltIn(model));
+                });
+            }
         }
         if reading.has(Remark::DROPPED_TOMBSTONES) {
             add("--tombstones hidden", "--tombstones shown", &|it| {

@@ -174,7 +174,10 @@ impl Texts<'_> {
     /// The state of `text` followed by `added`.
     fn number(&mut self, text: &str, added: &str) -> State {
         let compare = |observed: &&str| -> Ordering {
-            observed.bytes().cmp(text.bytes().chain(added.bytes()))
+            observed
+                .as_bytes()
+                .split_at(text.len().min(observed.len()))
+                .cmp(&(text.as_bytes(), added.as_bytes()))
         };
         let at = self
             .observed
