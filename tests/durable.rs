@@ -185,6 +185,33 @@ fn folders_that_hold_a_value_beyond_the_depth_limit_open() {
     }
 }
 
+/// Release b63fba9 wrote this folder, with snapshots and later entries, and gave these responses.
+#[test]
+fn a_folder_with_regions_opens_with_all_its_versions() {
+    let saved = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/regions");
+    let folder = support::empty_folder("durable-regions");
+    for (path, bytes) in files(&saved) {
+        fs::write(folder.join(path.file_name().unwrap()), bytes).unwrap();
+    }
+    // The second time, the log also has entries of this release.
+    for _ in 0..2 {
+        let mut node = Node::alone("raft", &folder);
+        for line in include_str!("released/regions.jsonl").lines() {
+            let [mut request, expected]: [Json; 2] = serde_json::from_str(line).unwrap();
+            request["msg_id"] = 2.into();
+            let response = node.ask(&request);
+            for (field, value) in expected.as_object().unwrap() {
+                assert_eq!(&response[field], value, "{request}");
+            }
+        }
+        for key in ["a", "z"] {
+            let write = json!({"type": "write", "msg_id": 3, "key": key, "value": 0});
+            assert_eq!(node.ask(&write)["type"], "write_ok");
+        }
+        node.kill();
+    }
+}
+
 #[test]
 fn without_a_folder_nothing_is_kept_and_the_environment_names_one() {
     let folder = support::empty_folder("durable-environment");

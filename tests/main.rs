@@ -17,6 +17,7 @@ mod findings;
 mod fuzz;
 mod guide;
 mod libraries;
+mod mixed;
 mod namespaces;
 mod node;
 mod page;

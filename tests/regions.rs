@@ -11,12 +11,13 @@ use sibcheck_server::Server;
 
 use crate::support::{Said, empty_folder, sibcheck};
 
-const STORES: [&str; 5] = [
+const STORES: [&str; 6] = [
     "raft:occ",
     "raft:snapshots",
     "raft:mvcc",
     "raft:regions",
     "raft:2pc",
+    "raft:mixed",
 ];
 
 const ALL_FAULTS: &str =
@@ -35,7 +36,7 @@ fn correct_stores_keep_their_levels_and_use_every_mechanism() {
     let folder = empty_folder("regions-correct");
     for (store, nodes) in STORES
         .into_iter()
-        .zip([3, 5, 3, 4, 3])
+        .zip([3, 5, 3, 4, 3, 3])
         .chain([("raft:occ", 1)])
     {
         let faults = if nodes > 1 { ALL_FAULTS } else { "crash" };
@@ -187,7 +188,7 @@ fn versions_timestamps_and_regions_in_a_history_are_checked() {
 }
 
 /// Sends each request to a served node, and compares the fields that the expected response has.
-fn converse(exchanges: &[(Json, Json)]) -> Json {
+pub(crate) fn converse(exchanges: &[(Json, Json)]) -> Json {
     let mut server = Server::of_store("raft".parse().unwrap(), Duration::from_secs(1));
     let init = (
         json!({"type": "init", "node_id": "n1", "node_ids": ["n1"]}),
@@ -198,6 +199,10 @@ fn converse(exchanges: &[(Json, Json)]) -> Json {
         let mut message = json!({"src": "c1", "dest": "n1", "body": request});
         message["body"]["msg_id"] = 1.into();
         server.line(message.to_string().as_bytes());
+        // Long requests continue in a timer.
+        while let Some(due) = server.next_timer() {
+            server.advance(due);
+        }
         response = server.take_output()[0].parse::<Json>().unwrap()["body"].take();
         for (field, value) in expected.as_object().unwrap() {
             assert_eq!(&response[field], value, "{request} gave {response}");

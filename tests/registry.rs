@@ -58,6 +58,7 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         for (shard, file) in [("1/2", "1.json"), ("2/2", "2.json")] {
             run(&[
                 &check[..],
+                &["--shrink-for", "0s"],
                 &["--shard", shard, "--format", "json", "--output", file],
             ]
             .concat());

@@ -44,8 +44,10 @@ class Etcd(shim.Shim):
     def on_cas(self, body):
         compare = {"key": encode(body["key"]), "target": "VALUE", "value": encode(body["from"])}
         put = {"requestPut": {"key": encode(body["key"]), "value": encode(body["to"])}}
-        if not self.call("txn", compare=[compare], success=[put]).get("succeeded"):
-            raise shim.Error(shim.MISMATCH)
+        get = {"requestRange": {"key": encode(body["key"])}}
+        response = self.call("txn", compare=[compare], success=[put], failure=[get])
+        if not response.get("succeeded"):
+            raise shim.Error(shim.MISMATCH if response["responses"][0]["response_range"].get("kvs") else shim.ABSENT)
 
 
 Etcd().run()

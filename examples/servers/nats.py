@@ -1,5 +1,9 @@
 #!/usr/bin/env python3
-"""The key-value store of NATS JetStream as registers. A read first publishes a barrier, and then asks the leader."""
+"""The key-value store of NATS JetStream as registers.
+
+A deposed leader may serve a get (nats-server#7146). So a read counts only once it has written its value back, on the
+condition that the key has not changed.
+"""
 
 import base64
 import json
@@ -24,7 +28,7 @@ class Nats(shim.Shim):
         if self.address == self.first:
             stream = {"name": "KV_b", "subjects": ["$KV.b.>"], "max_msgs_per_subject": 1, "discard": "new"}
             self.call("$JS.API.STREAM.CREATE.KV_b", {**stream, "num_replicas": len(self.addresses)})
-        return self.call("$KV.b.barrier", 0)
+        return self.call("$KV.b.ready", 0)
 
     def call(self, to, body, header=""):
         inbox, head, payload = "_INBOX." + uuid.uuid4().hex, f"NATS/1.0\r\n{header}\r\n", json.dumps(body)
@@ -41,22 +45,29 @@ class Nats(shim.Shim):
             raise shim.Error(ERRORS.get(response["error"].get("err_code"), shim.UNKNOWN), response["error"]["description"])
         return response
 
-    def get(self, key):
-        self.call("$KV.b.barrier", 0)
-        message = self.call("$JS.API.STREAM.MSG.GET.KV_b", {"last_by_subj": subject(key)})["message"]
-        return json.loads(base64.b64decode(message["data"])), message["seq"]
+    def update(self, key, change):
+        """Atomically replaces a key's content by `change` of it, and returns the old one: [value], or [] if absent."""
+        try:
+            message = self.call("$JS.API.STREAM.MSG.GET.KV_b", {"last_by_subj": subject(key)})["message"]
+            old, sequence = json.loads(base64.b64decode(message["data"])), message["seq"]
+        except shim.Error as error:
+            if error.code != shim.ABSENT:
+                raise
+            old, sequence = [], 0
+        self.call(subject(key), change(old), f"Nats-Expected-Last-Subject-Sequence: {sequence}\r\n")
+        if not old:
+            raise shim.Error(shim.ABSENT)
+        return old
 
     def on_read(self, body):
-        return {"value": self.get(body["key"])[0]}
+        return {"value": self.update(body["key"], lambda old: old)[0]}
 
     def on_write(self, body):
-        self.call(subject(body["key"]), body["value"])
+        self.call(subject(body["key"]), [body["value"]])
 
     def on_cas(self, body):
-        value, sequence = self.get(body["key"])
-        if value != body["from"]:
+        if self.update(body["key"], lambda old: [body["to"]] if old == [body["from"]] else old) != [body["from"]]:
             raise shim.Error(shim.MISMATCH)
-        self.call(subject(body["key"]), body["to"], f"Nats-Expected-Last-Subject-Sequence: {sequence}\r\n")
 
 
 Nats().run()

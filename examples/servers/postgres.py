@@ -16,6 +16,8 @@ import shim
 
 LEVEL = "repeatable read" if "--repeatable-read" in sys.argv else "serializable"
 APPEND = "insert into lists values ({}, array[{}]) on conflict (key) do update set list = lists.list || excluded.list"
+# Serialization failure and deadlock. After another error, such as 40003, the transaction may have committed.
+ROLLBACKS = (b"C40001", b"C40P01")
 STARTUP = struct.pack("!i", 3 << 16) + b"user\0postgres\0\0"
 
 
@@ -31,8 +33,9 @@ def exchange(stream, kind, payload):
     while kind != b"Z":
         kind, length = struct.unpack("!ci", stream.read(5))
         data = stream.read(length - 4)
-        if kind == b"E":  # the states 40… are rollbacks; after others the transaction may have committed
-            raise shim.Error(shim.CONFLICT if b"\0C40" in data else shim.UNKNOWN, data.decode().replace("\0", " "))
+        if kind == b"E":
+            is_rolled_back = any(field in ROLLBACKS for field in data.split(b"\0"))
+            raise shim.Error(shim.CONFLICT if is_rolled_back else shim.UNKNOWN, data.decode().replace("\0", " "))
         value = json.loads(data[6:]) if kind == b"D" else value
     return value
 

@@ -5,7 +5,7 @@ import json
 
 import shim
 
-CAS = "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('SET', KEYS[1], ARGV[2]) end"
+CAS = "local old = redis.call('GET', KEYS[1]) if old == ARGV[1] then redis.call('SET', KEYS[1], ARGV[2]) end return old"
 
 
 def call(address, port, *words):
@@ -57,8 +57,9 @@ class Sentinel(shim.Shim):
         self.at_primary("SET", body["key"], json.dumps(body["value"]))
 
     def on_cas(self, body):
-        if self.at_primary("EVAL", CAS, 1, body["key"], json.dumps(body["from"]), json.dumps(body["to"])) is None:
-            raise shim.Error(shim.MISMATCH)
+        old = self.at_primary("EVAL", CAS, 1, body["key"], json.dumps(body["from"]), json.dumps(body["to"]))
+        if old != json.dumps(body["from"]):
+            raise shim.Error(shim.ABSENT if old is None else shim.MISMATCH)
 
 
 Sentinel().run()

@@ -4,7 +4,8 @@
 //! probes which dialects it speaks. [`services`] implements Maelstrom's services. Starting and tracing the processes is
 //! left to `sibcheck-process`. This crate is internal: users depend on `sibcheck`.
 
-mod big_integers;
 pub mod driver;
 pub mod program_under_test;
 pub mod services;
+
+use sibcheck_simulator::protocol::big_integers;

@@ -52,6 +52,7 @@ samples! {
     "store-2pc-occ": "store-2pc-occ-commits";
     "store-2pc-snapshots": "store-2pc-snapshots-reads";
     "store-2pc-transactions": "store-2pc-transactions-execute";
+    "store-mixed": "store-mixed-shares-keys";
 }
 
 /// The samples of the dialect of this name; none when there are none.

@@ -171,6 +171,11 @@ const TWO_PHASES: Row = Row::speaking(
     "store-2pc-transactions",
     "raft with two-phase commit across regions",
 );
+const MIXED: Row = Row::speaking(
+    "raft:mixed",
+    "store-mixed",
+    "raft with all its interfaces on the same keys",
+);
 
 /// The correct stores. Other quorums and ways to read are parsed from the name.
 pub(crate) static CORRECT: &[Row] = &[
@@ -192,6 +197,7 @@ pub(crate) static CORRECT: &[Row] = &[
     Row::speaking("raft:mvcc", "store-mvcc", "raft with reads at a timestamp"),
     REGIONS,
     TWO_PHASES,
+    MIXED,
     Row::transactional(
         "txn:read-committed",
         Isolation::ReadCommitted,

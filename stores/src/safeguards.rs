@@ -49,6 +49,8 @@ pub(crate) enum Safeguard {
     AskPrimary,
     /// Every timestamp is replicated before it is handed out.
     ReplicatedOracle,
+    /// A write outside the first region gets its timestamp from the oracle.
+    OrderedWrites,
     /// The rejection of a heartbeat of an earlier term confirms no round of the current one.
     RoundsOfOneTerm,
     /// Hinted keys are sent to their owners.

@@ -16,6 +16,7 @@ pub struct Store {
     profile: StoreName,
     /// `None` for a configuration that has no row of its own, such as `dynamo:5-3-3`.
     row: Option<&'static Row>,
+    is_legacy: bool,
 }
 
 impl Store {
@@ -24,6 +25,7 @@ impl Store {
         let of_row = |row: &'static Row| Self {
             profile: row.base,
             row: Some(row),
+            is_legacy: false,
         };
         let released = Flaw::ALL.map(|flaw| StoreName::Faulty(flaw).into());
         let later = BUGS[released.len()..].iter().map(of_row);
@@ -36,6 +38,7 @@ impl Store {
         Self {
             profile: OCC.base,
             row: Some(&OCC),
+            is_legacy: false,
         }
     }
 
@@ -74,6 +77,18 @@ impl Store {
         self.row?.isolation
     }
 
+    /// Makes `raft` send the messages of the releases with plans up to version 4, whose failures depend on that timing.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_legacy(self, is_legacy: bool) -> Self {
+        Self { is_legacy, ..self }
+    }
+
+    #[doc(hidden)]
+    pub const fn is_legacy(self) -> bool {
+        self.is_legacy
+    }
+
     pub(crate) fn mutation(self) -> Mutation {
         self.bug().map_or(Mutation::Nothing, |bug| bug.mutation)
     }
@@ -84,6 +99,7 @@ impl From<StoreName> for Store {
         Self {
             profile,
             row: profile.flaw().map(Flaw::row),
+            is_legacy: false,
         }
     }
 }

@@ -1,19 +1,22 @@
 //! Lets the nodes of the store `raft` serve the clients of registers and of transactions in process.
 
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 use sibcheck_checkers_core::calls::Model;
 use sibcheck_stores::{
-    Change, EffectsOf, Load, RegisterAct, RegisterRequest, RequestId, Setting, Store, StoreNode,
+    Change, EffectsOf, Load, RegisterAct, RegisterAnswer, RegisterRequest, RequestId, Setting,
+    Store, StoreNode,
+    raft::freshness::{Answered, Freshness},
     regions::{self, RegionNode, Response, key_of},
 };
 
 use super::{
     Serves,
-    serves::{numbered_request, register_reply, transaction_reply, transaction_request},
+    serves::{numbered_request, parse_micro_op, register_reply, transaction_reply},
     store_messages,
 };
 use crate::{
     plans::Plan,
+    simulation::Nanos,
     workloads::{Calls, Registers, Request, calls, registers},
 };
 
@@ -115,31 +118,60 @@ impl Serves<Registers> for SimulatedRegionNode {
 }
 
 impl Serves<Calls> for SimulatedRegionNode {
-    type Recorder = ();
+    /// Whether the dialect is `store-mixed`, whose clients need whole responses.
+    type Recorder = bool;
 
-    fn recorder(_: &Plan) {}
+    fn recorder(plan: &Plan) -> bool {
+        plan.transactions()
+            .is_some_and(|options| options.messages == calls::Messages::Mixed)
+    }
 
     fn behaviour(_: u32) -> Model {
         Model::Transactions
     }
 
     fn asked(request: Request<Calls>) -> regions::Request {
-        if let Json::Object(body) = &request.ask.asked {
-            let kind = request.ask.asked["type"].as_str().unwrap_or_default();
-            // Clients send nothing malformed.
-            return store_messages::decode(kind, body).unwrap_or(regions::Request::Regions);
-        }
-        let mut request = transaction_request(request);
-        if let RegisterAct::Transaction(parts) = &mut request.act {
-            for (key, _) in parts {
-                *key = key_of(&key.as_str().into());
-            }
-        }
-        regions::Request::Register(request)
+        let body = &request.ask.asked;
+        let keyed = |operations: &Json| {
+            let parts = operations.as_array().into_iter().flatten();
+            RegisterAct::Transaction(
+                parts
+                    .map(|part| (key_of(&part["key"]), parse_micro_op(part).1))
+                    .collect(),
+            )
+        };
+        let (Some(fields), Some(kind)) = (body.as_object(), body["type"].as_str()) else {
+            return regions::Request::Register(RegisterRequest::new(request.key, keyed(body)));
+        };
+        // Clients send nothing malformed.
+        let act = match kind {
+            "txn_execute" => keyed(&body["operations"]),
+            "write" => RegisterAct::Write(body["value"].clone()),
+            "read" | "follower_read" | "ryw_read" => RegisterAct::Read,
+            _ => return store_messages::decode(kind, fields).unwrap_or(regions::Request::Regions),
+        };
+        let staleness = body["max_staleness_ms"].as_u64().map(Nanos::from_millis);
+        regions::Request::Register(RegisterRequest {
+            numbered: store_messages::numbered(fields).unwrap_or_default(),
+            fresh: staleness
+                .map(Freshness::Within)
+                .or(body["last_write_index"].as_u64().map(Freshness::After)),
+            ..RegisterRequest::new(key_of(&body["key"]), act)
+        })
     }
 
-    fn answered((): &mut (), response: Response) -> calls::Reply {
+    fn answered(is_mixed: &mut bool, response: Response) -> calls::Reply {
         match response {
+            Response::Register(Answered { answer, basis }) if *is_mixed => {
+                calls::Reply::Answered(match answer {
+                    RegisterAnswer::Value(value) => json!({"value": value}),
+                    RegisterAnswer::Done => json!({"commit_index": basis.map(|basis| basis.index)}),
+                    RegisterAnswer::Each { index, answers } => {
+                        json!({"log_index": index, "results": store_messages::results(&answers)})
+                    }
+                    _ => return transaction_reply(answer.into()),
+                })
+            }
             Response::Register(answered) => transaction_reply(answered),
             Response::Decided(regions::Decision::Aborted { .. }) => calls::Reply::Refused,
             // Of a response's type, clients need only to know whether it is an error.

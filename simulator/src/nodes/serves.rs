@@ -208,7 +208,7 @@ pub(super) fn register_reply(response: Answered) -> registers::Reply {
     }
 }
 
-pub(super) fn transaction_request(request: Request<Calls>) -> RegisterRequest {
+fn transaction_request(request: Request<Calls>) -> RegisterRequest {
     let operations = request.ask.asked.as_array().into_iter().flatten();
     let transaction = RegisterAct::Transaction(operations.map(parse_micro_op).collect());
     RegisterRequest::new(request.key, transaction)
@@ -230,7 +230,7 @@ pub(super) fn transaction_reply(response: Answered) -> calls::Reply {
 }
 
 /// Decodes one micro-operation of a transaction from the clients' JSON.
-fn parse_micro_op(operation: &Json) -> (Key, RegisterAct) {
+pub(super) fn parse_micro_op(operation: &Json) -> (Key, RegisterAct) {
     let act = match operation["op"].as_str() {
         Some("put") => RegisterAct::Write(operation["value"].clone()),
         Some("delete") => RegisterAct::Delete,

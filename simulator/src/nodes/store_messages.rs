@@ -3,7 +3,7 @@
 use serde_json::{Map, Value as Json, json};
 use sibcheck_clocks::Actor;
 use sibcheck_stores::{
-    Key,
+    Key, NumberedWrite, RegisterAnswer,
     regions::{
         Decision, Descriptor, Failure, Mode, RegionStatus, Request, Response, Value, key_of,
     },
@@ -94,6 +94,22 @@ impl<'j> Fields<'j> {
     }
 }
 
+/// The client's own number for a write, if it has one.
+///
+/// # Errors
+///
+/// When only one of its two fields is there.
+pub fn numbered(body: &Map<String, Json>) -> Result<Option<NumberedWrite>, String> {
+    match (body.get("client_id"), body.get("seq").map(Json::as_u64)) {
+        (None, None) => Ok(None),
+        (Some(client), Some(Some(number))) => {
+            let client = client.as_str().map_or_else(|| client.to_string(), str::to_owned);
+            Ok(Some(NumberedWrite { client, number }))
+        }
+        _ => Err("a write that may be sent again needs a \"client_id\" and a \"seq\" that is a whole number".to_owned()),
+    }
+}
+
 /// Decodes a request of one of the [`TYPES`].
 ///
 /// # Errors
@@ -143,10 +159,12 @@ pub fn decode(kind: &str, body: &Map<String, Json>) -> Result<Request, String> {
         "region_put" => Request::InRegion {
             key: key()?,
             value: Some(fields.get("value")?.clone()),
+            numbered: numbered(body)?,
         },
         "region_get" => Request::InRegion {
             key: key()?,
             value: None,
+            numbered: None,
         },
         "region_split" => Request::Split {
             region: fields.number("region_id")?,
@@ -161,10 +179,19 @@ pub fn failure(failure: &Failure) -> Map<String, Json> {
     let code = match failure {
         Failure::Unavailable => ErrorCode::TemporarilyUnavailable,
         Failure::Unknown => ErrorCode::Timeout,
-        Failure::Expired => ErrorCode::Crash,
+        Failure::Expired | Failure::StaleRetry => ErrorCode::Crash,
         _ => ErrorCode::PreconditionFailed,
     };
     error_body(code, &failure.to_string())
+}
+
+/// The `results` of a `txn_execute_ok`.
+pub fn results(answers: &[RegisterAnswer]) -> Vec<Json> {
+    let result = |answer: &RegisterAnswer| match answer {
+        RegisterAnswer::Value(value) => json!({"value": value}),
+        _ => json!({"ok": true}),
+    };
+    answers.iter().map(result).collect()
 }
 
 fn range(region: &Descriptor) -> Json {
@@ -183,10 +210,10 @@ pub fn encode(kind: &str, response: Response, names: &[Actor]) -> Map<String, Js
         Response::Begun(start) => json!({"txn_id": format!("t{start}")}),
         Response::Version(version) => match kind {
             "mvcc_put" => json!({"version": version.number, "timestamp": version.timestamp}),
-            "mvcc_get" => {
+            "occ_read" => json!({"value": version.value.json(), "version": version.number}),
+            _ => {
                 json!({"value": version.value.json(), "version": version.number, "as_of_timestamp": version.timestamp})
             }
-            _ => json!({"value": version.value.json(), "version": version.number}),
         },
         Response::Decided(Decision::Committed { version, .. }) => {
             json!({"committed": true, "new_version": version})
@@ -201,7 +228,9 @@ pub fn encode(kind: &str, response: Response, names: &[Actor]) -> Map<String, Js
         Response::InRegion(region, _) if kind == "region_put" => {
             json!({"region_id": region.id, "key_range": range(&region)})
         }
-        Response::InRegion(region, value) => json!({"value": value, "region_id": region.id}),
+        Response::InRegion(region, value) => {
+            json!({"value": value, "region_id": region.id, "key_range": range(&region)})
+        }
         Response::Regions(regions) => {
             let status = |RegionStatus {
                               descriptor: region,

@@ -33,6 +33,7 @@ impl PlanFile {
         let store = store.or(plan.store.map(Store::from));
         let setup = Setup {
             client_retries: plan.has_retries(),
+            legacy_timestamps: store.is_some_and(Store::is_legacy),
             ..Setup::default()
         };
         Self { plan, store, setup }
@@ -86,7 +87,14 @@ impl PlanFile {
             found => return Err(PlanError::Version { found }),
         };
         let setup = match setup {
-            None if plan.sibcheck_plan < FILE_VERSION => implied_setup(&plan),
+            None if plan.sibcheck_plan < FILE_VERSION => Setup {
+                // A plan that is meant to pass tests the store of today.
+                legacy_timestamps: store.is_some_and(|store| {
+                    store.profile().has_registers()
+                        && (store.bug().is_some() || plan.violated.is_some())
+                }),
+                ..implied_setup(&plan)
+            },
             setup => setup.unwrap_or_default(),
         };
         plan.set_retries(setup.client_retries);
@@ -97,6 +105,7 @@ impl PlanFile {
                 what: "is namespaces, which needs a program in real time: use simulated".to_owned(),
             });
         }
+        let store = store.map(|store| store.with_legacy(setup.legacy_timestamps));
         Ok(Self { plan, store, setup })
     }
 

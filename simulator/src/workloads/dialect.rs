@@ -143,6 +143,7 @@ const LATER: &[fn() -> AnySchema] = &[
     || transactions(TransactionOptions::of(Messages::RegionSnapshots)),
     || transactions(TransactionOptions::of(Messages::RegionExecute)),
     || AnySchema::Siblings(Box::new(siblings::schema::dvv_full())),
+    || transactions(TransactionOptions::of(Messages::Mixed)),
     #[cfg(test)]
     tests::later,
 ];

@@ -33,6 +33,7 @@ fn access(
         Request::InRegion {
             key: key(number),
             value,
+            numbered: None,
         },
     ) {
         Some(Response::InRegion(_, value)) => value,
@@ -165,5 +166,99 @@ fn overwrites_and_deletes_leave_a_bounded_state() {
         };
         let (early, late) = (peak(0..20_000), peak(20_000..60_000));
         assert!(late < early * 3 / 2, "{early}, then {late} bytes");
+    }
+}
+
+fn register(number: u32, act: RegisterAct) -> Request {
+    Request::Register(RegisterRequest::new(key(number), act))
+}
+
+#[test]
+fn a_write_outside_the_first_region_takes_three_entries() {
+    for (is_legacy, expected) in [(true, [4, 4]), (false, [4, 14])] {
+        let store: sibcheck_simulator::stores::Store = "raft".parse().unwrap();
+        let mut cluster = RegionCluster::new(store.with_legacy(is_legacy), 3);
+        split(&mut cluster, 1);
+        cluster.run_for(SECOND);
+        let messages = [0, 1].map(|region| {
+            let leader = regions(&mut cluster, 0)[region as usize].leader.unwrap();
+            let without_heartbeats = (0..50).map(|_| {
+                let before = cluster.messages();
+                access(&mut cluster, leader, region, Some(1.into()));
+                cluster.messages() - before
+            });
+            without_heartbeats.min().unwrap()
+        });
+        assert_eq!(messages, expected);
+    }
+}
+
+#[test]
+fn concurrent_writers_and_readers_of_one_key_all_succeed() {
+    let mut cluster = cluster(3);
+    split(&mut cluster, 1);
+    cluster.run_for(SECOND);
+    let requests: Vec<_> = (0..600)
+        .map(|at| {
+            cluster.run_for(Nanos::from_micros(100));
+            let act = if at % 4 == 0 {
+                RegisterAct::Read
+            } else {
+                RegisterAct::Write(at.into())
+            };
+            cluster.send(at % 3, register(1, act))
+        })
+        .collect();
+    cluster.run_for(Nanos::from_millis(20));
+    for id in requests {
+        assert!(matches!(
+            cluster.take_response(id),
+            Some(Response::Register(_))
+        ));
+    }
+}
+
+#[test]
+fn the_index_of_a_transaction_covers_each_of_its_regions() {
+    let mut cluster = cluster(1);
+    split(&mut cluster, 1);
+    let mut index = |request| match cluster.call(0, request) {
+        Some(Response::Register(answered)) => answered.basis.unwrap().index,
+        other => panic!("{other:?}"),
+    };
+    let write = RegisterAct::Write(1.into());
+    let before = (0..30).map(|_| index(register(1, write.clone()))).max();
+    let both = RegisterAct::Transaction(vec![(key(0), write.clone()), (key(1), write)]);
+    assert!(Some(index(register(0, both))) > before);
+}
+
+#[test]
+fn a_snapshot_sees_no_write_that_a_later_read_has_missed() {
+    let mut cluster = cluster(3);
+    split(&mut cluster, 1);
+    cluster.run_for(SECOND);
+    let [oracle, owner] = [0, 1].map(|at| regions(&mut cluster, 0)[at].leader.unwrap());
+    for round in 0..150 {
+        cluster.send(round % 3, register(1, RegisterAct::Write(round.into())));
+        cluster.run_for(Nanos::from_micros(100).times(round.into()));
+        let Some(Response::Begun(transaction)) =
+            cluster.call(oracle, Request::Begin(Mode::Snapshot))
+        else {
+            panic!()
+        };
+        let later = access(&mut cluster, owner, 1, None);
+        cluster.run_for(Nanos::from_millis(20));
+        let Some(Response::Version(seen)) = cluster.call(
+            0,
+            Request::Read {
+                transaction,
+                key: key(1),
+            },
+        ) else {
+            panic!()
+        };
+        let [seen, later] =
+            [seen.value.json(), later.as_ref()].map(|value| value.and_then(Json::as_u64));
+        assert!(seen <= later, "round {round}");
     }
 }

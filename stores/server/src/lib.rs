@@ -33,7 +33,7 @@ use serde_json::{Map, Value as Json, json};
 use sibcheck_base::{outside::Outside, time::nanos, timers::Timers};
 use sibcheck_clocks::Actor;
 use sibcheck_simulator::{
-    protocol::{Envelope, ErrorCode, Malformed, error_body, object, parse_line},
+    protocol::{Envelope, ErrorCode, Malformed, big_integers, error_body, object, parse_line},
     simulation::Nanos,
     workloads::{Registers, Siblings},
 };
@@ -278,7 +278,7 @@ impl Server {
         }
     }
 
-    /// Parses a line, and refuses a request that is nested too deeply.
+    /// Parses a line, and refuses a request that is nested too deeply or has an integer that would be rounded.
     fn parse(&self, line: &[u8]) -> Result<Envelope, Malformed> {
         #[derive(Deserialize)]
         struct Message<Body> {
@@ -293,7 +293,17 @@ impl Server {
         }
         // The envelope and the body are two levels.
         if nested::depth(line) <= MAX_FIELD_DEPTH + 2 {
-            return parse_line(line);
+            let envelope = parse_line(line)?;
+            let is_of_peer = self
+                .node
+                .as_ref()
+                .is_some_and(|node| node.peer_type() == envelope.kind());
+            if !is_of_peer && big_integers::wrap(line).len() != line.len() {
+                return Err(envelope.malformed(
+                    "an integer has more than 64 bits and would be rounded; send it as a string",
+                ));
+            }
+            return Ok(envelope);
         }
         let what = format!("a field is nested more than {MAX_FIELD_DEPTH} levels deep");
         // Fields that are skipped may have any depth.

@@ -124,22 +124,7 @@ fn lease(field: impl Fn(&str) -> Result<u64, Malformed>) -> Result<Map<String, J
 
 /// The client's own number for a write, if it has one.
 fn numbered(envelope: &Envelope) -> Result<Option<NumberedWrite>, Malformed> {
-    let (client, number) = (envelope.body.get("client_id"), envelope.body.get("seq"));
-    if client.is_none() && number.is_none() {
-        return Ok(None);
-    }
-    let client = client.map(|client| {
-        client
-            .as_str()
-            .map_or_else(|| client.to_string(), str::to_owned)
-    });
-    match (client, number.and_then(Json::as_u64)) {
-        (Some(client), Some(number)) => Ok(Some(NumberedWrite { client, number })),
-        _ => Err(envelope.malformed(
-            "a write that may be sent again needs a \"client_id\" and a \"seq\" that is a whole number"
-                .to_owned(),
-        )),
-    }
+    store_messages::numbered(&envelope.body).map_err(|what| envelope.malformed(what))
 }
 
 /// The parts of a transaction: what is done, in their order.
@@ -351,11 +336,7 @@ impl Served<Registers> for RegionNode {
                 body
             }
             RegisterAnswer::Each { index, answers } => {
-                let result = |answer: &RegisterAnswer| match answer {
-                    RegisterAnswer::Value(value) => json!({"value": value}),
-                    _ => json!({"ok": true}),
-                };
-                let results: Vec<Json> = answers.iter().map(result).collect();
+                let results = store_messages::results(&answers);
                 object(json!({
                     "type": "txn_execute_ok",
                     "committed": true,
@@ -370,11 +351,8 @@ impl Served<Registers> for RegionNode {
                 error_body(ErrorCode::PreconditionFailed, &text)
             }
             RegisterAnswer::Unavailable => store_messages::failure(&regions::Failure::Unavailable),
-            // The state machine has refused a retry. The error is indefinite, since the first attempt may have succeeded.
             RegisterAnswer::Unknown if basis.is_some() => {
-                let text = "the client's session has expired or has a later seq, so this write was not run again; \
-                            the result of an earlier attempt is unknown";
-                error_body(ErrorCode::Crash, text)
+                store_messages::failure(&regions::Failure::StaleRetry)
             }
             RegisterAnswer::Unknown => store_messages::failure(&regions::Failure::Unknown),
         }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::routing::Descriptor;
-use crate::{Key, RegisterAnswer, RegisterRequest, raft::freshness::Answered};
+use crate::{Key, NumberedWrite, RegisterAnswer, RegisterRequest, raft::freshness::Answered};
 
 /// What a key holds. Unlike `Option<Json>`, it tells a stored null from an absent key in JSON.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -107,12 +107,16 @@ pub enum Request {
         value: Value,
         timestamp: u64,
     },
-    /// Reads the latest version up to a timestamp.
+    /// Reads the latest version up to a timestamp, or up to the present if that is earlier.
     GetAt { key: Key, timestamp: u64 },
     /// Discards the versions that no read at the safe point or later needs. It is the present at the latest.
     Collect { safe_point: u64 },
     /// Writes a key, or reads it if there is no value, and tells its region.
-    InRegion { key: Key, value: Option<Json> },
+    InRegion {
+        key: Key,
+        value: Option<Json>,
+        numbered: Option<NumberedWrite>,
+    },
     /// Lists the regions.
     Regions,
     /// Splits a region, so that a new one begins at `key`.
@@ -162,6 +166,11 @@ pub enum Failure {
     /// The request may still take effect.
     #[error("the leader is gone; the request may still take effect")]
     Unknown,
+    /// A retry that the state machine no longer has the response for.
+    #[error(
+        "the client's session has expired or has a later seq, so this write was not run again; the result of an earlier attempt is unknown"
+    )]
+    StaleRetry,
     /// The transaction was never begun.
     #[error("no such transaction was begun; send occ_begin first")]
     UnknownTransaction,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::{
     api::{Decision, Failure, RegionStatus, Response},
     mechanisms::Mechanism,
-    operation::{Op, Operation, OracleOp, Outcome, TransactionId},
+    operation::{Op, Operation, OracleOp, Order, Outcome, TransactionId},
     routing::{Descriptor, key_of, position},
     tasks::Coordinator,
 };
@@ -22,10 +22,10 @@ const RETRY_TICKS: u64 = 25;
 const LOCK_TIMEOUT_TICKS: u64 = 4;
 
 /// The key and the options of a request to a region.
-pub(super) type Target = RegisterRequest<()>;
+pub(super) type Target = RegisterRequest<Order>;
 
 pub(super) fn target(key: &Key) -> Target {
-    RegisterRequest::new(key.clone(), RegisterAct::Read).map(drop)
+    RegisterRequest::new(key.clone(), RegisterAct::Read).map(|_| Order::Local)
 }
 
 /// A region's response.
@@ -71,9 +71,12 @@ impl Coordinator {
         target: Target,
         op: Op,
     ) -> Result<(Outcome, Basis), Failure> {
-        let response = self
-            .submit(group, target.map(|()| Operation { epoch, op }))
-            .await;
+        let request = target.map(|order| Operation {
+            epoch,
+            op,
+            order: if self.is_legacy { Order::Legacy } else { order },
+        });
+        let response = self.submit(group, request).await;
         if matches!(response.answer, Outcome::TooOld(_)) {
             self.count(Mechanism::TooOld);
         }
@@ -81,6 +84,34 @@ impl Coordinator {
             Some(basis) => Ok((response.answer, basis)),
             None => Err(response.answer.into()),
         }
+    }
+
+    /// Takes steps 1 and 2 of `ordering.rs` if the operation is a write that needs them.
+    /// They change no value, so any failure is definite.
+    async fn order_write(
+        &self,
+        region: &Descriptor,
+        key: &Key,
+        op: &Op,
+    ) -> Result<Option<Order>, Failure> {
+        if region.id == FIRST_GROUP || !self.orders_writes() || !op.is_one_phase() {
+            return Ok(None);
+        }
+        let written = op.accesses(key).filter(|(_, is_written)| *is_written);
+        let keys: Vec<Key> = written.map(|(key, _)| key.clone()).collect();
+        if keys.is_empty() {
+            return Ok(None);
+        }
+        let Ok((Outcome::Number(intent), _)) = self
+            .send((region.id, region.epoch), target(key), Op::Intend(keys))
+            .await
+        else {
+            return Err(Failure::Unavailable);
+        };
+        Ok(Some(Order::After {
+            timestamp: self.oracle(OracleOp::Reserve).await?,
+            intent: Some(intent),
+        }))
     }
 
     /// Sends the operation that `op` makes for the key's region. After a stale epoch it waits until this node's replicas
@@ -91,11 +122,34 @@ impl Coordinator {
         op: impl Fn(&Descriptor) -> Op,
     ) -> Result<Served, Failure> {
         let deadline = self.ticks() + RETRY_TICKS;
+        let mut order = target.act;
         loop {
             if let Some(region) = self.route(&target.key) {
+                let op = op(&region);
+                let act = self
+                    .order_write(&region, &target.key, &op)
+                    .await?
+                    .unwrap_or(order);
                 let (outcome, basis) = self
-                    .send((region.id, region.epoch), target.clone(), op(&region))
+                    .send(
+                        (region.id, region.epoch),
+                        Target {
+                            act,
+                            ..target.clone()
+                        },
+                        op,
+                    )
                     .await?;
+                if outcome == Outcome::NeedsTimestamp {
+                    if order != target.act {
+                        return Err(Failure::Unavailable);
+                    }
+                    order = Order::After {
+                        timestamp: self.oracle(OracleOp::Timestamp).await?,
+                        intent: None,
+                    };
+                    continue;
+                }
                 if outcome != Outcome::StaleEpoch {
                     return Ok(Served {
                         outcome,

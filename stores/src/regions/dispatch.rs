@@ -2,7 +2,8 @@
 
 use super::{
     api::{Failure, Request, Response},
-    coordinator::target,
+    coordinator::{Target, target},
+    mvcc::LATEST,
     operation::{Op, OracleOp, Outcome},
     tasks::{Coordinator, Task},
 };
@@ -51,15 +52,29 @@ async fn serve(
             node.oracle(OracleOp::Advance(timestamp)).await?;
             node.version(&key, Op::Put(timestamp, value)).await?
         }
-        Request::GetAt { key, timestamp } => node.version(&key, Op::Get(timestamp)).await?,
+        Request::GetAt { key, timestamp } => {
+            node.version(&key, Op::Get(timestamp.min(LATEST - 1)))
+                .await?
+        }
         Request::Collect { safe_point } => node.collect(safe_point).await?,
-        Request::InRegion { key, value } => {
+        Request::InRegion {
+            key,
+            value,
+            numbered,
+        } => {
             let act = value.map_or(RegisterAct::Read, RegisterAct::Write);
             let served = node
-                .execute(&target(&key), |_| Op::Register(act.clone()))
+                .execute(
+                    &Target {
+                        numbered,
+                        ..target(&key)
+                    },
+                    |_| Op::Register(act.clone()),
+                )
                 .await?;
             let value = match served.outcome {
                 Outcome::Register(RegisterAnswer::Value(value)) => value,
+                Outcome::Register(RegisterAnswer::Unknown) => return Err(Failure::StaleRetry),
                 _ => None,
             };
             Response::InRegion((*served.region).clone(), value)

@@ -18,6 +18,7 @@
 //! | version chains, tombstones, garbage collection | `mvcc.rs` |
 //! | locks, validation, prewrite, commit records | `participant.rs` |
 //! | the timestamp oracle | `oracle.rs` |
+//! | the timestamps of writes and reads outside two-phase commit | `ordering.rs` |
 //! | client sessions, deduplication | `sessions.rs` |
 
 mod api;
@@ -29,6 +30,7 @@ mod mvcc;
 mod node;
 mod operation;
 mod oracle;
+mod ordering;
 mod participant;
 mod region;
 mod routing;

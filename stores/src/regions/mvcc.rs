@@ -1,7 +1,8 @@
 //! Multi-version storage: each key has a chain of versions in the order of their timestamps. A write adds a version and
 //! a delete a tombstone, so a read in the past never conflicts with a write.
 //!
-//! Garbage collection discards what no read at the *safe point* or later can return. Reads below it are refused.
+//! Garbage collection discards what no read at the *safe point* or later can return. Reads below it are refused. An
+//! automatic collection takes only from the keys with the most old versions, and raises only their safe points.
 
 use std::collections::BTreeMap;
 
@@ -21,12 +22,17 @@ pub(super) const LATEST: u64 = u64::MAX;
 /// The least [`Mvcc::growth`] between two automatic collections.
 const COLLECTION_INTERVAL: usize = 8_192;
 
+/// How many old versions, and how many records of transactions, an automatic collection leaves alone.
+pub(super) const SPARED: usize = 1_024;
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Chain {
     /// The number of the version that was added last.
     writes: u64,
     /// Never empty.
     versions: Vec<Version>,
+    #[serde(default)]
+    safe_point: u64,
 }
 
 impl Chain {
@@ -34,6 +40,14 @@ impl Chain {
     fn up_to(&self, timestamp: u64) -> usize {
         self.versions
             .partition_point(|version| version.timestamp <= timestamp)
+    }
+
+    /// The versions that no read at the safe point or later needs.
+    fn garbage(&self, safe_point: u64) -> &[Version] {
+        let overwritten = self.up_to(safe_point).saturating_sub(1);
+        // A delete with a local timestamp is one above the safe point if the region has seen no later timestamp.
+        let is_deleted = matches!(self.versions[overwritten..], [Version { value: Value::Absent, timestamp, .. }] if timestamp <= safe_point + 1);
+        &self.versions[..overwritten + usize::from(is_deleted)]
     }
 
     fn bytes(&self, key: &Key) -> usize {
@@ -57,6 +71,11 @@ fn bytes(value: &Json) -> usize {
     }
 }
 
+/// What a version counts towards a collection.
+fn weight(value: &Value) -> usize {
+    1 + value.json().map_or(0, bytes) / 1_024
+}
+
 /// The versions of a region's keys.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Mvcc {
@@ -65,8 +84,17 @@ pub(super) struct Mvcc {
     /// The greatest timestamp of the oracle that the region has seen.
     max_timestamp: u64,
     safe_point: u64,
-    /// The version number of keys without a chain. It is that of any tombstone that was collected, or greater, so that
-    /// no key returns to an earlier number.
+    /// The safe point of keys without a chain.
+    #[serde(default)]
+    absent_safe_point: u64,
+    /// The records of transactions that began before this timestamp were collected.
+    #[serde(default)]
+    pub(super) records_from: u64,
+    /// Whether the latest entry is one of this release, and not `Order::Legacy`.
+    #[serde(default)]
+    pub(super) is_ordered: bool,
+    /// New chains continue from this version number. It is that of any tombstone that was collected, or greater, so
+    /// that no number stands for two values of a key.
     absent_number: u64,
     /// The size of the keys and their latest values.
     bytes: usize,
@@ -95,16 +123,29 @@ impl Mvcc {
         self.growth >= COLLECTION_INTERVAL.max(self.live_keys)
     }
 
-    pub(super) const fn versions(&self) -> usize {
-        self.versions
+    /// Its cost in a snapshot, in log entries. Every write adds a version, which costs far less than its entry.
+    pub(super) fn size(&self) -> usize {
+        if self.is_ordered {
+            self.chains.len().max(self.versions / 4)
+        } else {
+            self.versions
+        }
     }
 
     pub(super) const fn bytes(&self) -> usize {
         self.bytes
     }
 
-    pub(super) const fn safe_point(&self) -> u64 {
+    pub(super) fn safe_point(&self, key: &Key) -> u64 {
+        let own = self.chains.get(key).map(|chain| chain.safe_point);
+        self.safe_point.max(own.unwrap_or(self.absent_safe_point))
+    }
+
+    /// The least start timestamp with which a transaction can still be validated.
+    pub(super) fn oldest_start(&self) -> u64 {
         self.safe_point
+            .max(self.absent_safe_point)
+            .max(self.records_from)
     }
 
     pub(super) const fn max_timestamp(&self) -> u64 {
@@ -124,7 +165,11 @@ impl Mvcc {
     /// The latest version of a key up to a timestamp. O(log keys + log versions).
     pub(super) fn get(&self, key: &Key, timestamp: u64) -> Version {
         let absent = || Version {
-            number: self.absent_number,
+            number: if self.is_ordered {
+                0
+            } else {
+                self.absent_number
+            },
             ..Version::default()
         };
         self.find(key, timestamp).cloned().unwrap_or_else(absent)
@@ -143,6 +188,23 @@ impl Mvcc {
             })
     }
 
+    /// Whether a version number is that of the key's latest version. A key without versions is read as number 0.
+    pub(super) fn is_latest(&self, key: &Key, number: u64) -> bool {
+        number == self.latest(key).1 || number == self.get(key, LATEST).number
+    }
+
+    /// Whether [`Self::write`] would replace the key's latest version.
+    pub(super) fn is_open(&self, key: &Key) -> bool {
+        self.latest(key).0 > self.max_timestamp
+    }
+
+    /// Whether that holds for any key from a position on. O(keys log keys).
+    pub(super) fn is_any_open(&self, start: &str) -> bool {
+        self.chains
+            .keys()
+            .any(|key| *position(key) >= *start && self.is_open(key))
+    }
+
     pub(super) fn value(&self, key: &Key) -> Option<&Json> {
         self.find(key, LATEST)?.value.json()
     }
@@ -152,11 +214,12 @@ impl Mvcc {
         let empty = || Chain {
             writes: self.absent_number,
             versions: Vec::with_capacity(1),
+            safe_point: self.absent_safe_point,
         };
         let chain = self.chains.entry(key.clone()).or_insert_with(empty);
         self.bytes -= chain.bytes(key);
         chain.writes += 1;
-        self.growth += 1 + value.json().map_or(0, bytes) / 1_024;
+        self.growth += weight(&value);
         let version = Version {
             timestamp,
             number: chain.writes,
@@ -176,8 +239,8 @@ impl Mvcc {
         chain.writes
     }
 
-    /// The timestamp of a write that does not ask the oracle. It is above every snapshot that has read from this region,
-    /// and not above any that the oracle hands out later. Such writes share a timestamp while no reader comes between.
+    /// The timestamp of a write in one phase. It is above every snapshot that has read from this region,
+    /// and not above any that the oracle hands out later.
     pub(super) const fn local_timestamp(&self) -> u64 {
         self.max_timestamp + 1
     }
@@ -248,15 +311,46 @@ impl Mvcc {
 
     /// Discards the versions that were overwritten by `safe_point`, and keys with nothing but an old tombstone. O(versions).
     pub(super) fn collect(&mut self, safe_point: u64) {
-        self.chains.retain(|_, chain| {
-            chain.versions.drain(..chain.up_to(safe_point).saturating_sub(1));
-            // A delete with a local timestamp is one above the safe point if the region has seen no later timestamp.
-            let is_garbage = matches!(chain.versions[..], [Version { value: Value::Absent, timestamp, .. }] if timestamp <= safe_point + 1);
-            if is_garbage {
-                self.absent_number = self.absent_number.max(chain.writes);
+        for chain in self.chains.values_mut() {
+            chain.versions.drain(..chain.garbage(safe_point).len());
+        }
+        self.remove_empty_chains();
+    }
+
+    /// Like [`Self::collect`], but spares the keys with the least garbage. O(versions + keys log keys).
+    pub(super) fn collect_busiest(&mut self, safe_point: u64) {
+        let garbage = |chain: &Chain| {
+            chain
+                .garbage(safe_point)
+                .iter()
+                .map(|old| weight(&old.value))
+                .sum::<usize>()
+        };
+        let mut chains: Vec<_> = self
+            .chains
+            .values_mut()
+            .map(|chain| (garbage(chain), chain))
+            .collect();
+        chains.sort_by_key(|(garbage, _)| *garbage);
+        let mut total = 0;
+        for (garbage, chain) in chains {
+            total += garbage;
+            if total > SPARED {
+                chain.versions.drain(..chain.garbage(safe_point).len());
+                chain.safe_point = chain.safe_point.max(safe_point);
             }
-            !is_garbage
-        });
+        }
+        self.remove_empty_chains();
+    }
+
+    fn remove_empty_chains(&mut self) {
+        for (_, chain) in self
+            .chains
+            .extract_if(.., |_, chain| chain.versions.is_empty())
+        {
+            self.absent_number = self.absent_number.max(chain.writes);
+            self.absent_safe_point = self.absent_safe_point.max(chain.safe_point);
+        }
         self.recount();
     }
 

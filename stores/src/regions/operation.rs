@@ -13,6 +13,7 @@ use crate::{Key, RegisterAct, RegisterAnswer, raft::GroupId};
 pub(crate) struct Operation {
     pub(super) epoch: u64,
     pub(super) op: Op,
+    pub(super) order: Order,
 }
 
 #[derive(Deserialize)]
@@ -21,6 +22,8 @@ enum StoredOperation {
     Routed {
         epoch: u64,
         op: Op,
+        #[serde(default)]
+        order: Order,
     },
     /// From before there were regions.
     Register(RegisterAct),
@@ -29,10 +32,11 @@ enum StoredOperation {
 impl From<StoredOperation> for Operation {
     fn from(stored: StoredOperation) -> Self {
         match stored {
-            StoredOperation::Routed { epoch, op } => Self { epoch, op },
+            StoredOperation::Routed { epoch, op, order } => Self { epoch, op, order },
             StoredOperation::Register(act) => Self {
                 epoch: 0,
                 op: Op::Unversioned(act),
+                order: Order::Legacy,
             },
         }
     }
@@ -43,6 +47,7 @@ impl From<RegisterAct> for Operation {
         Self {
             epoch: 0,
             op: Op::Register(act),
+            order: Order::Local,
         }
     }
 }
@@ -55,6 +60,21 @@ impl Operation {
             _ => RegisterAct::Read,
         }
     }
+}
+
+/// How an operation is ordered with the oracle's timestamps.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Order {
+    /// An entry of an earlier release. Other nodes may have applied it already, so it keeps the rules of that release.
+    #[default]
+    Legacy,
+    /// By the timestamps that the region has seen.
+    Local,
+    /// Not at all: the client accepts a stale value.
+    Stale,
+    /// After a fresh timestamp. A write names its intent.
+    After { timestamp: u64, intent: Option<u64> },
 }
 
 /// Identifies the commit of a transaction.
@@ -99,12 +119,17 @@ pub(super) enum Op {
     GetSnapshot(u64),
     Put(u64, Value),
     Increment,
+    /// Registers an intent to write these keys, and returns its log index.
+    Intend(Vec<Key>),
     Prewrite(Prewrite),
     /// Commits a transaction at its primary key, unless it is decided. A client's retry gets the `results`.
     Commit {
         transaction: TransactionId,
         timestamp: u64,
         results: Vec<RegisterAnswer>,
+        /// The greatest log index of its prewrites.
+        #[serde(default)]
+        prewritten_at: u64,
     },
     /// Aborts a transaction at its primary key, unless it is decided.
     Abort {
@@ -125,12 +150,58 @@ pub(super) enum Op {
     Oracle(OracleOp),
 }
 
+impl Op {
+    /// Whether it changes nothing.
+    pub(super) const fn is_read(&self) -> bool {
+        matches!(
+            self,
+            Self::Register(RegisterAct::Read)
+                | Self::Get(_)
+                | Self::Describe
+                | Self::Oracle(OracleOp::LookUp(_))
+        )
+    }
+
+    /// Whether it reads or writes the latest values without locking them.
+    pub(super) const fn is_one_phase(&self) -> bool {
+        matches!(
+            self,
+            Self::Register(_)
+                | Self::Increment
+                | Self::Prewrite(Prewrite {
+                    one_phase_after: Some(_),
+                    ..
+                })
+        )
+    }
+
+    /// The keys whose latest values it uses, each with whether it may write that key.
+    pub(super) fn accesses<'a>(&'a self, key: &'a Key) -> impl Iterator<Item = (&'a Key, bool)> {
+        let (own, parts, mutations): (_, &[_], &[_]) = match self {
+            Self::Register(RegisterAct::Transaction(parts)) => (None, parts, &[]),
+            Self::Register(act) => (Some((key, *act != RegisterAct::Read)), &[], &[]),
+            Self::Increment => (Some((key, true)), &[], &[]),
+            Self::Prewrite(prewrite) => (None, &[], &prewrite.mutations),
+            _ => (None, &[], &[]),
+        };
+        let parts = parts
+            .iter()
+            .map(|(key, act)| (key, *act != RegisterAct::Read));
+        let mutations = mutations
+            .iter()
+            .map(|each| (&each.key, each.write.is_some()));
+        own.into_iter().chain(parts).chain(mutations)
+    }
+}
+
 /// An operation of the first region's oracle.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum OracleOp {
     /// Hands out a timestamp.
     Timestamp,
+    /// Hands out a timestamp, and leaves the next one to a write.
+    Reserve,
     /// Hands out a timestamp, and records that a transaction began at it.
     Begin(Mode),
     /// Makes all later timestamps exceed this one.
@@ -154,6 +225,8 @@ pub(crate) enum Outcome {
     Begun(Option<Mode>),
     /// The region has been split since the operation was routed.
     StaleEpoch,
+    /// The operation has to be sent again with a fresh timestamp.
+    NeedsTimestamp,
     /// Not all keys of the transaction are in the region.
     CrossRegion,
     /// Another transaction has locked the key.

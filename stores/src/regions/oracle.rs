@@ -41,6 +41,10 @@ impl Oracle {
     pub(super) fn apply(&mut self, op: OracleOp) -> Outcome {
         match op {
             OracleOp::Timestamp => self.last += 1,
+            OracleOp::Reserve => {
+                self.last += 2;
+                return Outcome::Number(self.last - 1);
+            }
             OracleOp::Begin(mode) => {
                 self.last += 1;
                 self.begun.insert(self.last, mode);

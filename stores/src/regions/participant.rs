@@ -88,6 +88,12 @@ impl Participant {
         })
     }
 
+    /// Whether any commit of the transaction with this start timestamp is decided.
+    pub(super) fn has_ended(&self, start: u64) -> bool {
+        let id = |digest| TransactionId { start, digest };
+        self.records.range(id(0)..=id(u64::MAX)).next().is_some()
+    }
+
     /// Validates a transaction's keys in this region, and commits or locks them.
     pub(super) fn prewrite(
         &mut self,
@@ -102,24 +108,14 @@ impl Participant {
             ..
         } = prewrite;
         self.check_undecided(*transaction)?;
-        let with_digest = |digest| TransactionId {
-            digest,
-            ..*transaction
-        };
         let is_other_commit = |lock: &Lock| {
             lock.transaction.start == transaction.start && lock.transaction != *transaction
         };
-        if self
-            .records
-            .range(with_digest(0)..=with_digest(u64::MAX))
-            .next()
-            .is_some()
-            || self.locks.values().any(is_other_commit)
-        {
+        if self.has_ended(transaction.start) || self.locks.values().any(is_other_commit) {
             return Err(Outcome::OtherCommit);
         }
-        if transaction.start < mvcc.safe_point() {
-            return Err(Outcome::TooOld(mvcc.safe_point()));
+        if transaction.start < mvcc.oldest_start() {
+            return Err(Outcome::TooOld(mvcc.oldest_start()));
         }
         for Mutation { key, .. } in mutations {
             if self
@@ -183,7 +179,7 @@ impl Participant {
             .is_none_or(|lock| lock.transaction != transaction)
         {
             // It was decided, and the record was collected.
-            return Err(Outcome::TooOld(mvcc.safe_point()));
+            return Err(Outcome::TooOld(mvcc.oldest_start()));
         }
         self.release(mvcc, transaction, Some(timestamp));
         let version = mvcc.latest(primary).1;
@@ -203,9 +199,9 @@ impl Participant {
     ) -> Result<Outcome, Outcome> {
         self.check_undecided(transaction)?;
         mvcc.observe(transaction.start);
-        if !self.release(mvcc, transaction, None) && transaction.start < mvcc.safe_point() {
+        if !self.release(mvcc, transaction, None) && transaction.start < mvcc.oldest_start() {
             // It may have committed, but then none of its locks is left anywhere.
-            return Err(Outcome::TooOld(mvcc.safe_point()));
+            return Err(Outcome::TooOld(mvcc.oldest_start()));
         }
         Ok(self.record(transaction, Decision::Aborted { conflict }, None))
     }
@@ -292,11 +288,13 @@ fn conflicts(
     mutation: &Mutation,
     safeguards: Safeguards,
 ) -> bool {
-    let (timestamp, number) = mvcc.latest(&mutation.key);
+    let (timestamp, _) = mvcc.latest(&mutation.key);
     let is_written = mutation.write.is_some();
     match prewrite.mode {
         Mode::Optimistic => {
-            mutation.read.is_some_and(|read| read != number)
+            mutation
+                .read
+                .is_some_and(|read| !mvcc.is_latest(&mutation.key, read))
                 && (is_written || safeguards.has(Safeguard::ValidateReads))
         }
         Mode::Snapshot => {

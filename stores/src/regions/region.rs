@@ -7,9 +7,10 @@ use serde_json::Value as Json;
 
 use super::{
     api::{Decision, RegionStatus, Value, Version},
-    mvcc::{LATEST, Mvcc},
-    operation::{Op, Operation, OracleOp, Outcome},
+    mvcc::{LATEST, Mvcc, SPARED},
+    operation::{Op, Operation, OracleOp, Order, Outcome},
     oracle::Oracle,
+    ordering::Intents,
     participant::Participant,
     routing::{Descriptor, position},
     sessions::Sessions,
@@ -17,7 +18,7 @@ use super::{
 use crate::{
     Key, NumberedWrite, RegisterAct, RegisterAnswer,
     raft::{
-        GroupId, StateMachine,
+        FIRST_GROUP, GroupId, StateMachine,
         identity::Position,
         log::Snapshot,
         state::{Applying, Command},
@@ -33,6 +34,7 @@ pub struct State {
     #[serde(rename = "registers", deserialize_with = "versions_or_registers")]
     pub(super) mvcc: Mvcc,
     participant: Participant,
+    intents: Intents,
     /// Used only in the first region.
     oracle: Oracle,
     /// The initial snapshots of the regions that were split off. Each stays until a majority of its group has it, since
@@ -79,10 +81,11 @@ impl StateMachine for State {
         if let Err(duplicate) = self.sessions.admit(request) {
             return duplicate;
         }
+        self.mvcc.is_ordered = act.order != Order::Legacy;
+        self.intents.expire(entry.index);
         self.mvcc.growth += usize::from(!matches!(act.op, Op::Unversioned(_)));
         if self.mvcc.is_collection_due() {
-            self.collect(self.next_safe_point, entry.safeguards);
-            (self.mvcc.growth, self.next_safe_point) = (0, self.mvcc.max_timestamp());
+            self.collect_automatically(entry.safeguards);
         }
         let (Ok(outcome) | Err(outcome)) = self.execute(key, act, numbered.as_ref(), entry);
         self.sessions.complete(request, *oldest, outcome.clone());
@@ -90,17 +93,13 @@ impl StateMachine for State {
     }
 
     fn is_query(operation: &Operation) -> bool {
-        matches!(
-            operation.op,
-            Op::Register(RegisterAct::Read)
-                | Op::Get(_)
-                | Op::Describe
-                | Op::Oracle(OracleOp::LookUp(_))
-        )
+        operation.op.is_read() && !matches!(operation.order, Order::After { .. })
     }
 
     fn query(&self, key: &Key, operation: &Operation, safeguards: Safeguards) -> Outcome {
-        let checked = self.check_epoch(operation, safeguards);
+        let checked = self
+            .check_epoch(operation, safeguards)
+            .and_then(|()| self.check_order(key, operation));
         let (Ok(outcome) | Err(outcome)) = checked.and_then(|()| self.read(key, &operation.op));
         outcome
     }
@@ -115,7 +114,7 @@ impl StateMachine for State {
 
     fn size(&self) -> usize {
         let children = self.children.iter().map(|child| child.state.size());
-        self.mvcc.versions()
+        self.mvcc.size()
             + self.participant.size()
             + self.oracle.size()
             + self.sessions.size()
@@ -133,6 +132,13 @@ impl StateMachine for State {
     fn clear_sessions(&mut self) {
         self.sessions = Sessions::default();
     }
+}
+
+fn check_timestamp(timestamp: u64, safe_point: u64) -> Result<(), Outcome> {
+    if timestamp < safe_point {
+        return Err(Outcome::TooOld(safe_point));
+    }
+    Ok(())
 }
 
 /// Operations return `Err` if they are refused.
@@ -166,7 +172,9 @@ impl State {
 
     fn check_epoch(&self, operation: &Operation, safeguards: Safeguards) -> Result<(), Outcome> {
         let is_checked = match operation.op {
-            Op::Oracle(_) | Op::Describe | Op::Split(_) | Op::ForgetChild(_) => false,
+            Op::Oracle(_) | Op::Describe | Op::Split(_) | Op::ForgetChild(_) | Op::Intend(_) => {
+                false
+            }
             Op::Register(RegisterAct::Write(_)) => safeguards.has(Safeguard::EpochCheck),
             _ => true,
         };
@@ -176,9 +184,53 @@ impl State {
         Ok(())
     }
 
-    fn check_timestamp(&self, timestamp: u64) -> Result<(), Outcome> {
-        if timestamp < self.mvcc.safe_point() {
-            return Err(Outcome::TooOld(self.mvcc.safe_point()));
+    /// Fails if a write that is yet to be applied could get a timestamp at which the operation reads.
+    fn check_order(
+        &self,
+        key: &Key,
+        Operation { op, order, .. }: &Operation,
+    ) -> Result<(), Outcome> {
+        let is_unordered = *order == Order::Local
+            && match *op {
+                Op::Get(timestamp) => timestamp != LATEST && timestamp > self.mvcc.max_timestamp(),
+                _ => {
+                    op.is_one_phase() && op.accesses(key).any(|(key, _)| self.intents.contains(key))
+                }
+            };
+        if is_unordered {
+            Err(Outcome::NeedsTimestamp)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Moves the region's timestamp to where a logged operation takes effect.
+    fn advance(
+        &mut self,
+        key: &Key,
+        Operation { op, order, .. }: &Operation,
+    ) -> Result<(), Outcome> {
+        if let Order::After { timestamp, intent } = *order {
+            self.mvcc.observe(timestamp);
+            if intent.is_some_and(|intent| !self.intents.remove(intent)) {
+                return Err(Outcome::NeedsTimestamp);
+            }
+        }
+        // Writes of the first region share a timestamp until a key is written again, here or after a split.
+        let needs_next = || match op {
+            Op::Prewrite(prewrite) if self.participant.has_ended(prewrite.transaction.start) => {
+                false
+            }
+            Op::Split(_) => {
+                self.descriptor.can_split_at(key) && self.mvcc.is_any_open(&position(key))
+            }
+            _ => op
+                .accesses(key)
+                .any(|(key, is_written)| is_written && self.mvcc.is_open(key)),
+        };
+        if self.mvcc.is_ordered && self.descriptor.id == FIRST_GROUP && needs_next() {
+            self.oracle.apply(OracleOp::Timestamp);
+            self.mvcc.observe(self.oracle.last());
         }
         Ok(())
     }
@@ -186,12 +238,12 @@ impl State {
     fn read(&self, key: &Key, op: &Op) -> Result<Outcome, Outcome> {
         Ok(match *op {
             Op::Get(timestamp) => {
-                self.check_timestamp(timestamp)?;
+                check_timestamp(timestamp, self.mvcc.safe_point(key))?;
                 self.participant.check_read(key, timestamp)?;
                 Outcome::Version(self.mvcc.get(key, timestamp))
             }
             Op::Oracle(OracleOp::LookUp(start)) => {
-                self.check_timestamp(start)?;
+                check_timestamp(start, self.mvcc.oldest_start())?;
                 self.oracle.look_up(start)
             }
             Op::Describe => Outcome::Region(self.status(None)),
@@ -209,8 +261,13 @@ impl State {
         numbered: Option<&NumberedWrite>,
         entry: Applying<'_>,
     ) -> Result<Outcome, Outcome> {
+        self.advance(key, operation)?;
         self.check_epoch(operation, entry.safeguards)?;
-        if Self::is_query(operation) {
+        self.check_order(key, operation)?;
+        if let (Op::Get(timestamp), Order::After { .. }) = (&operation.op, operation.order) {
+            return self.read(key, &Op::Get(self.mvcc.max_timestamp().min(*timestamp)));
+        }
+        if operation.op.is_read() {
             return self.read(key, &operation.op);
         }
         let Self {
@@ -238,6 +295,10 @@ impl State {
                 return self.read(key, &Op::Get(if is_snapshot { *timestamp } else { LATEST }));
             }
             Op::Put(timestamp, value) => return self.put(key, *timestamp, value),
+            Op::Intend(keys) => {
+                self.intents.add(entry.index, keys.clone());
+                return Ok(Outcome::Number(entry.index));
+            }
             Op::Increment => {
                 participant.check_write(key)?;
                 let count = mvcc.value(key).and_then(Json::as_i64).unwrap_or(0);
@@ -250,6 +311,7 @@ impl State {
                 transaction,
                 timestamp,
                 results,
+                prewritten_at,
             } => {
                 let outcome = participant.commit(mvcc, (*transaction, key), *timestamp)?;
                 if let (Some(write), Outcome::Decided(Decision::Committed { .. })) =
@@ -258,7 +320,7 @@ impl State {
                     self.sessions.remember(
                         write,
                         RegisterAnswer::Each {
-                            index: entry.index,
+                            index: entry.index.max(*prewritten_at),
                             answers: results.clone(),
                         },
                     );
@@ -309,7 +371,7 @@ impl State {
     }
 
     fn put(&mut self, key: &Key, timestamp: u64, value: &Value) -> Result<Outcome, Outcome> {
-        self.check_timestamp(timestamp)?;
+        check_timestamp(timestamp, self.mvcc.safe_point(key))?;
         self.participant.check_write(key)?;
         let found = self.mvcc.get(key, timestamp);
         let number = if !self.mvcc.has_version(key, timestamp) {
@@ -325,6 +387,21 @@ impl State {
             number,
             ..Version::default()
         }))
+    }
+
+    fn collect_automatically(&mut self, safeguards: Safeguards) {
+        let safe_point = self.next_safe_point;
+        if self.mvcc.is_ordered {
+            self.mvcc.collect_busiest(safe_point);
+            if self.participant.size() + self.oracle.size() > SPARED {
+                self.mvcc.records_from = self.mvcc.records_from.max(safe_point);
+                self.participant.collect(safe_point);
+                self.oracle.collect(safe_point);
+            }
+        } else {
+            self.collect(safe_point, safeguards);
+        }
+        (self.mvcc.growth, self.next_safe_point) = (0, self.mvcc.max_timestamp());
     }
 
     fn collect(&mut self, safe_point: u64, safeguards: Safeguards) {

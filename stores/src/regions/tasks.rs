@@ -21,11 +21,15 @@ use super::{
 use crate::{
     RegisterAnswer, RegisterRequest, RequestId,
     raft::{GroupId, freshness::Answered},
-    safeguards::Safeguards,
+    safeguards::{Safeguard, Safeguards},
 };
 
 /// What a suspended task waits for.
 #[derive(Debug)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "nearly every call is the large one"
+)]
 pub(super) enum Call {
     /// The response of a group.
     Submit(GroupId, RegisterRequest<Operation>),
@@ -64,15 +68,23 @@ pub(super) struct Coordinator {
     shared: Arc<Mutex<Shared>>,
     pub(super) me: u32,
     pub(super) safeguards: Safeguards,
+    /// Whether it sends the operations of earlier releases, to replay a plan that they saved.
+    pub(super) is_legacy: bool,
 }
 
 impl Coordinator {
-    pub(super) fn new(me: u32, safeguards: Safeguards) -> Self {
+    pub(super) fn new(me: u32, safeguards: Safeguards, is_legacy: bool) -> Self {
         Self {
             shared: Arc::default(),
             me,
             safeguards,
+            is_legacy,
         }
+    }
+
+    /// Whether writes outside the first region take the steps of `ordering.rs`.
+    pub(super) fn orders_writes(&self) -> bool {
+        !self.is_legacy && self.safeguards.has(Safeguard::OrderedWrites)
     }
 
     /// The lock is never contended. It only lets a node move between threads.

@@ -14,14 +14,14 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use sibcheck_base::random::mixed;
+use sibcheck_base::{random::mixed, time::Nanos};
 
 use super::{
     api::{Decision, Failure, Mode, Response, Value, Version},
     coordinator::{Served, Target, target},
     mechanisms::Mechanism,
     mvcc::{LATEST, Mvcc},
-    operation::{Mutation, Op, OracleOp, Outcome, Prewrite, TransactionId},
+    operation::{Mutation, Op, OracleOp, Order, Outcome, Prewrite, TransactionId},
     routing::{Descriptor, position},
     tasks::Coordinator,
 };
@@ -111,8 +111,8 @@ fn in_region(mutations: &[Mutation], region: &Descriptor) -> usize {
 
 /// The result of the first phase.
 enum Prewritten {
-    /// All keys are locked, and have these values.
-    All(Vec<Value>),
+    /// All keys are locked, and have these values. A replica that has applied this log index has its region's locks.
+    All(Vec<Value>, u64),
     /// One region has all keys, and has decided at once.
     InOneRegion(Outcome, Basis),
     /// A region has refused, or not responded.
@@ -210,7 +210,11 @@ impl Coordinator {
     /// Executes a request for registers: as one operation, or in two phases if its keys are in several regions.
     pub(super) async fn register(&self, mut request: RegisterRequest) -> Result<Answered, Failure> {
         let act = std::mem::replace(&mut request.act, RegisterAct::Read);
-        let mut request = request.map(drop);
+        let order = match request.fresh {
+            None | Some(Freshness::Within(Nanos::ZERO)) => Order::Local,
+            Some(_) => Order::Stale,
+        };
+        let mut request = request.map(|_| order);
         let parts = match &act {
             RegisterAct::Transaction(parts) => &parts[..],
             _ => &[],
@@ -296,13 +300,13 @@ impl Coordinator {
     /// another node, too.
     async fn run_commit(&self, commit: Commit) -> Result<Decided, Failure> {
         let transaction = commit.id;
-        let (values, refusal) = match self.prewrite(&commit).await {
-            Prewritten::All(values) => (Some(values), None),
+        let (values, refusal, prewritten_at) = match self.prewrite(&commit).await {
+            Prewritten::All(values, index) => (Some(values), None, index),
             Prewritten::InOneRegion(outcome, basis) => {
                 self.count_decision(&outcome, Mechanism::OnePhaseCommit);
                 return Ok((outcome, basis, Vec::new()));
             }
-            Prewritten::Refused(outcome) => (None, outcome),
+            Prewritten::Refused(outcome) => (None, outcome, 0),
         };
         let (mut primary, mut results) = (target(&commit.primary.key), Vec::new());
         let op = if let Some(values) = values
@@ -326,6 +330,7 @@ impl Coordinator {
                 transaction,
                 timestamp,
                 results: results.clone(),
+                prewritten_at,
             }
         } else if let Some(Outcome::Conflict(key)) = &refusal {
             Op::Abort {
@@ -362,17 +367,24 @@ impl Coordinator {
         let is_committed = matches!(outcome, Outcome::Decided(Decision::Committed { .. }));
         let other_commit =
             refusal.filter(|refusal| *refusal == Outcome::OtherCommit && !is_committed);
-        Ok((other_commit.unwrap_or(outcome), basis, results))
+        // The client may read its own writes with this index in any of the regions.
+        let index = basis.index.max(prewritten_at);
+        Ok((
+            other_commit.unwrap_or(outcome),
+            Basis { index, ..basis },
+            results,
+        ))
     }
 
     /// The first phase: validates and locks the keys, region by region.
     async fn prewrite(&self, commit: &Commit) -> Prewritten {
-        let (all, mut values) = (&commit.mutations, Vec::new());
+        let (all, mut values, mut index) = (&commit.mutations, Vec::new(), 0);
         let has_all = |region: &Descriptor| {
             commit.parts.is_empty() && all.iter().all(|mutation| region.contains(&mutation.key))
         };
-        // A commit in one phase must come after every snapshot that has begun. The first region has the oracle and knows them.
+        // A commit in one phase must come after every snapshot that has begun. `ordering.rs` sees to that.
         let fresh = match self.route(&commit.primary.key) {
+            _ if self.orders_writes() => Some(0),
             Some(region) if region.id != FIRST_GROUP && has_all(&region) => {
                 self.oracle(OracleOp::Timestamp).await.ok()
             }
@@ -402,6 +414,7 @@ impl Coordinator {
             else {
                 return Prewritten::Refused(None);
             };
+            index = basis.index.max(index);
             match outcome {
                 Outcome::Prewritten(found) => values.extend(found),
                 _ if one_phase_after(&region).is_some() => {
@@ -410,7 +423,7 @@ impl Coordinator {
                 _ => return Prewritten::Refused(Some(outcome)),
             }
         }
-        Prewritten::All(values)
+        Prewritten::All(values, index)
     }
 
     fn count_decision(&self, outcome: &Outcome, commit: Mechanism) {

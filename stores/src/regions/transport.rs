@@ -20,6 +20,7 @@ use crate::raft::{
 pub struct Envelope(pub(super) Box<Content>);
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[expect(clippy::large_enum_variant, reason = "its envelope boxes it")]
 pub(super) enum Content {
     /// A message of the first group.
     #[serde(rename = "told")]

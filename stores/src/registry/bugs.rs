@@ -2,7 +2,7 @@
 
 use sibcheck_base::invariant::Invariant;
 
-use super::{OCC, REGIONS, Row, SNAPSHOTS, TWO_PHASES, quorums};
+use super::{MIXED, OCC, REGIONS, Row, SNAPSHOTS, TWO_PHASES, quorums};
 use crate::{
     StoreName::{Dotted, Dynamo, Raft, RaftTransactions, Versioned},
     dynamo::{Disks, Durable, Hints, Names, Quorums, Reaping, Trees, Views},
@@ -613,6 +613,13 @@ pub(crate) static BUGS: &[Row] = &[
         Omit(Safeguard::RoundsOfOneTerm),
         Invariant::Linearizability,
         "the rejection of a heartbeat of an earlier term confirms the leader's reads",
+    )
+    .source("a former bug of this store"),
+    Row::without(
+        "faulty:local-timestamps",
+        &MIXED,
+        Safeguard::OrderedWrites,
+        "a write skips the oracle, so a snapshot that began earlier sees it",
     )
     .source("a former bug of this store"),
 ];

@@ -123,7 +123,7 @@ pub fn from_calls(
                     None => {}
                 },
                 Some("append") => builder.append(key, &value)?,
-                Some("split" | "gc") => {}
+                Some("split" | "gc" | "retry") => {}
                 _ => builder.write(key, &value)?,
             }
         }

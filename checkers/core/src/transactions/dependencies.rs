@@ -11,8 +11,9 @@
 use super::{
     final_reads,
     finding::{Dependency, Local},
-    graph::{Graph, Groups},
+    graph::{Arc, Graph, Groups},
     index::{Index, Locals, NONE, note},
+    interfaces::{self, Interface},
     level::Order,
 };
 use crate::{history::Status, index::number};
@@ -55,13 +56,19 @@ pub(super) fn certain(index: &Index<'_>, order: Order) -> Graph {
     if order == Order::RealTime && index.history.tables.has_real_time {
         add_real_time(index, &mut graph);
     }
+    if index.is_mixed {
+        interfaces::add_freshness(index, &mut graph);
+        graph.reads_at_commit = (0..index.len())
+            .map(|each| index.interface(each) != Some(Interface::Snapshot))
+            .collect();
+    }
     graph
 }
 
 /// Orders each transaction after the last successful one of its client. One of unknown outcome may commit at any time.
 fn add_session_order(index: &Index<'_>, graph: &mut Graph) {
     let mut last = vec![NONE; index.history.clients.len()];
-    for transaction in index.committed() {
+    for transaction in index.committed().filter(|each| !index.may_be_stale(*each)) {
         let operation = &index.history.operations[transaction as usize];
         let last = &mut last[operation.client as usize];
         if *last != NONE {
@@ -79,15 +86,21 @@ fn add_real_time(index: &Index<'_>, graph: &mut Graph) {
     for transaction in index.committed() {
         let operation = &index.history.operations[transaction as usize];
         // At equal times invocations come first, so that such transactions are concurrent.
-        events.push((operation.invoked, false, transaction));
+        if !index.may_be_stale(transaction) {
+            events.push((operation.invoked, false, transaction, transaction));
+        }
         let completed = operation
             .completed
             .filter(|_| operation.status == Status::Ok);
-        events.extend(completed.map(|time| (time, true, transaction)));
+        events.extend(completed.map(|time| (time, true, transaction, transaction)));
+        let snapshot = index.after_snapshot(transaction);
+        events.extend(snapshot.map(|(time, next)| (time, false, next, transaction)));
     }
     events.sort_unstable();
     let (mut hub, mut is_open) = (NONE, false);
-    for (_, is_completion, transaction) in events {
+    for (_, is_completion, next, transaction) in events {
+        let is_snapshot = next != transaction;
+        let is_completion = is_completion || is_snapshot;
         if is_completion && !is_open {
             let previous = std::mem::replace(&mut hub, graph.add_hub());
             if previous != NONE {
@@ -95,7 +108,10 @@ fn add_real_time(index: &Index<'_>, graph: &mut Graph) {
             }
         }
         if is_completion {
-            graph.add(transaction, hub, Dependency::Realtime, NONE);
+            graph.arcs.push(Arc {
+                reader: if is_snapshot { transaction } else { NONE },
+                ..Arc::new(transaction, hub, Dependency::Realtime, NONE)
+            });
         } else if hub != NONE {
             graph.add(hub, transaction, Dependency::Realtime, NONE);
         }

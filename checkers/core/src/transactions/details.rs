@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use super::Interface;
 use crate::shown;
 
 /// A region in a response.
@@ -60,6 +61,14 @@ pub(crate) struct Details {
     /// Whether the client asked for garbage collection.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     gc: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) interface: Option<Interface>,
+    /// The first operation that was invoked after this one had taken its snapshot.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) snapshot_before: Option<u32>,
+    /// How stale a follower read may be.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) max_staleness_ms: Option<u64>,
 }
 
 impl Details {
@@ -79,6 +88,9 @@ impl Details {
                 .filter(|_| first["op"] == "split")
                 .map(str::to_owned),
             gc: first["op"] == "gc",
+            interface: Interface::deserialize(&first["interface"]).ok(),
+            snapshot_before: u32::deserialize(&result["snapshot_before"]).ok(),
+            max_staleness_ms: first["max_staleness_ms"].as_u64(),
         };
         if details.versions.iter().all(Option::is_none) {
             details.versions.clear();
@@ -97,6 +109,9 @@ impl Details {
                 .join(", ")
         };
         let parts = [
+            self.interface.map(|interface| interface.shown().to_owned()),
+            self.max_staleness_ms
+                .map(|most| format!("at most {most} ms stale")),
             (!versions.is_empty()).then(|| format!("versions read: {}", versions.join(" "))),
             self.timestamp
                 .map(|timestamp| format!("at timestamp {timestamp}")),

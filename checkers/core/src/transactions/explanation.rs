@@ -272,6 +272,12 @@ fn cycle_kind(edges: &[Edge]) -> FindingKind {
     let has_order = data.len() < edges.len();
     let count = |wanted| data.iter().filter(|edge| **edge == wanted).count();
     match data[..] {
+        _ if edges
+            .iter()
+            .any(|edge| edge.dependency == Realtime && edge.reader.is_some()) =>
+        {
+            kinds::WRONG_VERSION
+        }
         [Rw] => kinds::STALE_READ,
         [Wr] => kinds::FUTURE_READ,
         [Rw, Rw] if !has_order => kinds::WRITE_SKEW,
@@ -367,6 +373,9 @@ pub(super) fn cycle(history: &History, violation: &Violation<Transaction>) -> St
                 first_write(edge.to)
             ),
             Dependency::Process => "one client ran them in this order".to_owned(),
+            Dependency::Realtime if edge.reader.is_some() => {
+                format!("{from} took its snapshot before {to} began")
+            }
             Dependency::Realtime => format!("{from} completed before {to} began"),
             Dependency::Forced => {
                 let read = read(edge.reader.unwrap_or(edge.to), Some(edge.to));

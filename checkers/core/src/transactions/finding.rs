@@ -45,7 +45,8 @@ pub struct Edge {
     /// The key, as an index into the history's keys.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<u32>,
-    /// The third transaction of [`Dependency::Forced`], or the final read that shows an overwrite.
+    /// The third transaction of [`Dependency::Forced`], or the final read that shows an overwrite. For
+    /// [`Dependency::Realtime`] it is the first transaction, if only its snapshot precedes the second.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reader: Option<OpId>,
     /// Whether no read shows this order of two versions, but the other order also leads to a cycle.

@@ -46,6 +46,8 @@ pub(super) struct Graph {
     transactions: u32,
     hubs: u32,
     pub(super) arcs: Vec<Arc>,
+    /// By transaction: whether it is serializable even in the split graph. Empty if none is.
+    pub(super) reads_at_commit: Vec<bool>,
 }
 
 /// Numbers grouped by a key.
@@ -82,6 +84,7 @@ impl Graph {
             transactions,
             hubs: 0,
             arcs: Vec::new(),
+            reads_at_commit: Vec::new(),
         }
     }
 
@@ -145,8 +148,9 @@ impl Graph {
             .then(|| self.view(is_split, &keep).cycle())?
     }
 
-    const fn nodes(&self, is_split: bool) -> Nodes {
+    fn nodes(&self, is_split: bool) -> Nodes<'_> {
         Nodes {
+            reads_at_commit: &self.reads_at_commit,
             transactions: self.transactions,
             hubs: self.hubs,
             is_split,
@@ -170,13 +174,14 @@ impl Graph {
 
 /// The numbering of a view's nodes: commits and hubs have their own numbers, and starts follow.
 #[derive(Clone, Copy)]
-pub(super) struct Nodes {
+pub(super) struct Nodes<'g> {
+    reads_at_commit: &'g [bool],
     transactions: u32,
     hubs: u32,
     is_split: bool,
 }
 
-impl Nodes {
+impl Nodes<'_> {
     pub(super) const fn len(self) -> usize {
         (self.transactions + self.hubs + if self.is_split { self.transactions } else { 0 }) as usize
     }
@@ -196,7 +201,12 @@ impl Nodes {
     }
 
     pub(super) fn tail(self, arc: &Arc) -> u32 {
-        if arc.dependency == Dependency::Rw {
+        let is_from_start = match arc.dependency {
+            Dependency::Rw => self.reads_at_commit.get(arc.from as usize) != Some(&true),
+            Dependency::Realtime => arc.reader != NONE,
+            _ => false,
+        };
+        if is_from_start {
             self.start(arc.from)
         } else {
             arc.from
@@ -236,7 +246,7 @@ impl Nodes {
 /// Some arcs of a graph, by the node that they lead to.
 pub(super) struct View<'g> {
     pub(super) arcs: &'g [Arc],
-    pub(super) nodes: Nodes,
+    pub(super) nodes: Nodes<'g>,
     pub(super) incoming: Groups,
 }
 

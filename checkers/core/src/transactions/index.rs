@@ -96,6 +96,8 @@ pub(super) struct Index<'h> {
     /// By key: whether a transaction that did not fail deletes it.
     pub(super) is_deleted: Vec<bool>,
     pub(super) has_ambiguous_reads: bool,
+    /// Whether each transaction is held to the promise of its interface.
+    pub(super) is_mixed: bool,
     pub(super) locals: Locals,
 }
 
@@ -174,6 +176,7 @@ impl<'h> Index<'h> {
             is_ordered: vec![false; versions],
             is_deleted: vec![false; history.keys.len()],
             has_ambiguous_reads: false,
+            is_mixed: false,
             locals: Locals::new(),
         };
         index.find_writes()?;

@@ -43,6 +43,7 @@ mod finding;
 mod graph;
 pub(crate) mod history;
 mod index;
+mod interfaces;
 pub(crate) mod level;
 mod object;
 mod repeats;
@@ -57,6 +58,8 @@ pub use convert::{NotTransactions, check_registers};
 pub use finding::{Dependency, Edge, Finding};
 pub use history::{History, Tables, Transaction};
 pub use index::RepeatedWrite;
+#[doc(hidden)]
+pub use interfaces::Interface;
 pub use level::Level;
 pub use repeats::check_with_repeats;
 
@@ -105,7 +108,9 @@ pub fn check(history: &History, level: Level, max_steps: u64) -> Result<Verdict,
     if history.tables.is_bank {
         return Ok(stages::check_bank(history, level));
     }
-    Ok(Checker::of(history, max_steps)?.check(level))
+    let mut checker = Checker::of(history, max_steps)?;
+    checker.index.is_mixed = level == Level::STRICT_SERIALIZABLE && interfaces::are_named(history);
+    Ok(checker.check(level))
 }
 
 /// Checks a history for every level. The verdict is that of the weakest, and its [`Figures`] have all outcomes. A bank

@@ -50,7 +50,7 @@ struct Conflict {
 struct Search<'s, 'h> {
     index: &'s Index<'h>,
     blocks: &'s Blocks,
-    nodes: Nodes,
+    nodes: Nodes<'s>,
     position: Vec<u32>,
     links: Vec<Link>,
     /// By node: the next nodes with their links, and the same against the arcs. Built at the first overlap.

@@ -20,7 +20,7 @@ type Found = Result<Vec<Violation<Transaction>>, Reason>;
 
 /// What all levels of a history have in common.
 pub(super) struct Checker<'h> {
-    index: Index<'h>,
+    pub(super) index: Index<'h>,
     final_reads: final_reads::Tested,
     max_steps: u64,
 }
@@ -80,7 +80,10 @@ impl<'h> Checker<'h> {
         });
         let mut verdict = conclude(level, found, exercised);
         verdict.figures.decided_by = store_tasks::has_timestamps(index.history)
-            .then_some("by the timestamps that clients chose");
+            .then_some("by the timestamps that clients chose")
+            .or(index
+                .is_mixed
+                .then_some("by the promise of each operation's interface"));
         verdict
     }
 
@@ -113,7 +116,9 @@ impl<'h> Checker<'h> {
         }
         match deletes::contradiction(index)? {
             None => Ok(violations),
-            Some(proof) if level == Level::STRICT_SERIALIZABLE => Ok(vec![violation(proof, 0, 0)]),
+            Some(proof) if level == Level::STRICT_SERIALIZABLE && !index.is_mixed => {
+                Ok(vec![violation(proof, 0, 0)])
+            }
             Some(_) => Err(Reason::NothingTested),
         }
     }
@@ -141,8 +146,8 @@ impl<'h> Checker<'h> {
         let mut graph = dependencies::certain(index, level.order);
         let writes_only = level.isolation == Isolation::ReadUncommitted;
         let stages: &[Stage] = &[
-            (false, &[Dependency::Ww]),
-            (false, &[Dependency::Ww, Dependency::Wr]),
+            (index.is_mixed, &[Dependency::Ww]),
+            (index.is_mixed, &[Dependency::Ww, Dependency::Wr]),
         ];
         if let Some(edges) = weakest_cycle(&graph, &stages[..if writes_only { 1 } else { 2 }]) {
             return cycle(edges);
@@ -162,7 +167,7 @@ impl<'h> Checker<'h> {
         if !lost_updates.is_empty() {
             return Ok(forbidden(&lost_updates, level));
         }
-        let is_split = level.isolation == Isolation::Snapshot;
+        let is_split = level.isolation == Isolation::Snapshot || index.is_mixed;
         let all = &[Dependency::Ww, Dependency::Wr, Dependency::Rw][..];
         if let Some(edges) = weakest_cycle(
             &graph,

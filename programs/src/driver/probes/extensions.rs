@@ -1,10 +1,6 @@
 //! Probes for the dialects that a program speaks besides those that are detected by their message types.
 
-use sibcheck_simulator::workloads::{
-    Dialect,
-    calls::{Messages, TransactionOptions},
-    registers::Task,
-};
+use sibcheck_simulator::workloads::{Dialect, calls::Messages, registers::Task};
 
 use super::Prober;
 
@@ -63,10 +59,11 @@ impl Prober {
             [Messages::Execute, Messages::Occ, Messages::Regions].map(position)
             && self.collects_garbage()
         {
+            // Nothing shows that all interfaces of a program share their keys, as `store-mixed` requires.
             let combined = Dialect::all().iter().filter(|dialect| {
-                dialect
-                    .transactions()
-                    .is_some_and(TransactionOptions::combines_tasks)
+                dialect.transactions().is_some_and(|options| {
+                    options.combines_tasks() && options.messages != Messages::Mixed
+                })
             });
             let regions = found.remove(regions);
             found.splice(1..1, combined.cloned().chain([regions]));

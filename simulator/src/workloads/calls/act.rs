@@ -1,12 +1,12 @@
 //! What a client does in one step, and the weight of each request.
 
 use serde::{Deserialize, Deserializer, Serialize, de::Error as _};
-use sibcheck_checkers_core::{Claim, calls::Call};
+use sibcheck_checkers_core::{Claim, calls::Call, transactions::Interface};
 
 use super::{
     Calls, Messages, Schema, Spec, TransactionOptions,
     micro_ops::{MicroOps, Verb},
-    spec,
+    mixed, spec,
 };
 use crate::{
     choices::{Choices, narrow},
@@ -33,6 +33,9 @@ pub struct Act {
     /// The timestamp at which it reads or writes, where clients choose that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) timestamp: Option<u32>,
+    /// The interface, where clients have several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) interface: Option<Interface>,
     /// Where within this commit or split a fault begins that waits for a write.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) fault_point: Option<FaultPoint>,
@@ -72,6 +75,7 @@ impl Act {
             more_keys: None,
             txn: MicroOps::default(),
             timestamp: None,
+            interface: None,
             fault_point: None,
             pause_ns: None,
         }
@@ -201,6 +205,13 @@ fn draw_transaction(
         Some((verb, _)) => [(verb, 0)].into_iter().collect(),
         None => MicroOps::draw(options.length(), verbs, choices),
     });
+    if options.messages == Messages::Mixed && other.is_none() {
+        let (interface, steps) = mixed::draw(act.txn, choices);
+        act = Act {
+            interface: Some(interface),
+            ..Act::transaction(steps)
+        };
+    }
     if options.messages == Messages::Mvcc {
         act.timestamp = Some(10 * narrow(choices.between(Purpose::Operations, 1, TIMESTAMPS)));
     }
@@ -312,6 +323,13 @@ impl Drawing<Calls> for Mix {
                 key,
             )
         };
+        if let Some(Interface::Register | Interface::Execute) = act.interface {
+            let written = act.txn.iter().filter(|(verb, _)| verb.is_write()).last()?;
+            return Some(Act {
+                interface: Some(Interface::OwnWrites),
+                ..Act::transaction([next(written)].into_iter().collect())
+            });
+        }
         if act.txn.has_writes() || act.is_split() {
             return Some(Act {
                 fault_point: None,

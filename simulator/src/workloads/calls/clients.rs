@@ -13,7 +13,8 @@ use sibcheck_stores::Key;
 
 use super::{
     Act, Ask, Calls, Messages, RequestState,
-    micro_ops::{MicroOps, Verb},
+    micro_ops::Verb,
+    mixed::Session,
     spec,
     store_tasks::{Conversation, LAST_TIMESTAMP},
 };
@@ -66,6 +67,10 @@ pub struct Clients {
     messages: Messages,
     /// The operation in progress of each client, where one may take several requests.
     conversations: BTreeMap<usize, Conversation>,
+    /// The number of operations so far, without the final reads.
+    begun: u32,
+    /// By client, in `store-mixed`.
+    sessions: BTreeMap<usize, Session>,
     /// The timestamps at which each key was written.
     timestamps: BTreeSet<(u16, u32)>,
 }
@@ -86,6 +91,8 @@ impl workloads::Clients<Calls> for Clients {
             refused: None,
             messages: Messages::Execute,
             conversations: BTreeMap::new(),
+            begun: 0,
+            sessions: BTreeMap::new(),
             timestamps: BTreeSet::new(),
         }
     }
@@ -98,10 +105,16 @@ impl workloads::Clients<Calls> for Clients {
 
     fn follow_up(&mut self, call: workloads::Call, reply: &mut Reply) -> Option<Ask> {
         let conversation = self.conversations.get_mut(&call.client)?;
+        if let Some(session) = self.sessions.get_mut(&call.client) {
+            session.observe(&conversation.request, reply, self.begun);
+        }
         let Some(last) = conversation.advance(std::mem::replace(reply, Reply::Uncertain)) else {
             return Some(ask(conversation));
         };
         *reply = last;
+        if let Some(session) = self.sessions.get(&call.client) {
+            session.annotate(reply);
+        }
         None
     }
 
@@ -121,8 +134,9 @@ impl workloads::Clients<Calls> for Clients {
     }
 
     fn begin(&mut self, call: workloads::Call, act: Act, _log: &[Operation]) -> Invocation<Calls> {
+        self.begun = call.op.0 + 1;
         if !act.txn.is_empty() {
-            return self.transaction(call.client, (act.txn, act.timestamp), false);
+            return self.transaction(call.client, act, false);
         }
         self.has_fixed_shapes = true;
         let value = act.value.and_then(|value| self.values.get(value as usize));
@@ -325,14 +339,23 @@ fn ask(conversation: &Conversation) -> Ask {
 impl Clients {
     fn final_transaction(&mut self, call: workloads::Call) -> Invocation<Calls> {
         let read = u16::try_from(call.key).map(|key| (Verb::Read, key));
-        self.transaction(call.client, (read.into_iter().collect(), None), true)
+        self.transaction(
+            call.client,
+            Act::transaction(read.into_iter().collect()),
+            true,
+        )
     }
 
     /// Begins a transaction. Each write gets the next value of its key.
     fn transaction(
         &mut self,
         client: usize,
-        (steps, timestamp): (MicroOps, Option<u32>),
+        Act {
+            txn: steps,
+            timestamp,
+            interface,
+            ..
+        }: Act,
         last: bool,
     ) -> Invocation<Calls> {
         let operations = steps.iter().filter_map(|(verb, key)| {
@@ -361,8 +384,14 @@ impl Clients {
             }
             Some(operation)
         });
-        let operations: Vec<Json> = operations.collect();
-        let conversation = Conversation::begin(self.messages, &operations);
+        let mut operations: Vec<Json> = operations.collect();
+        let session =
+            (self.messages == Messages::Mixed).then(|| self.sessions.entry(client).or_default());
+        let conversation =
+            match session.and_then(|session| session.begin(client, interface, &mut operations)) {
+                Some(request) => Some(Conversation::new(self.messages, &operations, request)),
+                None => Conversation::begin(self.messages, &operations),
+            };
         let mut invocation = invocation(Act::transaction(steps).call, operations.into(), last);
         self.conversations.remove(&client);
         if let Some(conversation) = conversation {

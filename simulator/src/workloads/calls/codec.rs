@@ -7,7 +7,7 @@ use sibcheck_checkers_core::{
 };
 use sibcheck_clocks::Actor;
 
-use super::{Ask, Calls, Reply, Schema, kafka, spec, store_tasks};
+use super::{Ask, Calls, Reply, Schema, kafka, mixed, spec, store_tasks};
 use crate::{
     protocol::{ErrorCode, message_type, object},
     workloads::{self, Request},
@@ -51,8 +51,12 @@ impl<'p> workloads::Codec<'p, Calls> for Codec {
         let kind = sent.asked["type"]
             .as_str()
             .filter(|_| self.is_whole_body(sent));
-        let known =
-            kind.and_then(|kind| store_tasks::TYPES.into_iter().find(|known| *known == kind));
+        let known = kind.and_then(|kind| {
+            store_tasks::TYPES
+                .into_iter()
+                .chain(mixed::TYPES)
+                .find(|known| *known == kind)
+        });
         known.unwrap_or_else(|| self.schema.kind(sent.call))
     }
 

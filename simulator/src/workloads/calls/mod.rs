@@ -14,6 +14,7 @@ mod echo;
 mod g_set;
 mod kafka;
 mod micro_ops;
+mod mixed;
 mod queue;
 mod schema;
 mod store_tasks;

@@ -60,12 +60,16 @@ impl Conversation {
             (_, Messages::Regions) => json!({"type": "region_put", "key": key, "value": value}),
             _ => return None,
         };
-        Some(Self {
+        Some(Self::new(messages, operations, request))
+    }
+
+    pub(super) fn new(messages: Messages, operations: &[Json], request: Json) -> Self {
+        Self {
             messages,
             operations: operations.to_vec(),
             results: Vec::new(),
             request,
-        })
+        }
     }
 
     /// Whether the latest request is one that changes the store.
@@ -95,6 +99,12 @@ impl Conversation {
                 return self.split(body["regions"].as_array().map_or(&[], Vec::as_slice));
             }
             "occ_commit" | "region_split" => {}
+            "txn_execute" => return Some(Reply::Answered(body["results"].take())),
+            "mvcc_get" if self.results.len() + 1 < self.operations.len() => {
+                self.results.push(json!({"value": body["value"]}));
+                self.request["read_timestamp"] = body["as_of_timestamp"].take();
+                return None;
+            }
             _ => {
                 let region = (self.messages == Messages::Regions)
                     .then(|| region(&body["region_id"], &body["key_range"]));
@@ -180,7 +190,7 @@ fn region(id: &Json, bounds: &Json) -> Option<Json> {
 /// Checks the response to a request, and returns its body as the reply.
 pub(crate) fn decode(request: &str, mut body: Json) -> Result<Reply, String> {
     make_numbers_exact(&mut body);
-    let is_read = matches!(request, "occ_read" | "mvcc_get" | "region_get");
+    let is_read = request.ends_with("read") || request.ends_with("_get");
     if body["type"] == "error" {
         return Ok(match body.as_object().and_then(ErrorCode::of) {
             Some(ErrorCode::KeyDoesNotExist) if is_read => Reply::Answered(json!({})),
@@ -200,7 +210,8 @@ pub(crate) fn decode(request: &str, mut body: Json) -> Result<Reply, String> {
             body["version"].is_u64() || body["value"].is_null(),
             "a whole number",
         ),
-        "occ_commit" if body["committed"] == false => return Ok(Reply::Refused),
+        "occ_commit" | "txn_execute" if body["committed"] == false => return Ok(Reply::Refused),
+        "txn_execute" => ("results", body["results"].is_array(), "a list"),
         "occ_commit" => ("committed", body["committed"] == true, "true or false"),
         "region_info" => (
             "regions",

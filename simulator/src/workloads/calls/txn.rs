@@ -44,6 +44,9 @@ pub enum Messages {
     /// `Execute` with splits and garbage collection.
     #[serde(rename = "store-2pc-transactions")]
     RegionExecute,
+    /// All interfaces of the store `raft` on the same keys.
+    #[serde(rename = "store-mixed")]
+    Mixed,
 }
 
 /// A dialect of transactions, with what is claimed of its stores. A plan holds this in place of the dialect's name.
@@ -89,7 +92,10 @@ impl TransactionOptions {
     pub const fn combines_tasks(self) -> bool {
         matches!(
             self.messages,
-            Messages::RegionOcc | Messages::RegionSnapshots | Messages::RegionExecute
+            Messages::RegionOcc
+                | Messages::RegionSnapshots
+                | Messages::RegionExecute
+                | Messages::Mixed
         )
     }
 
@@ -97,7 +103,7 @@ impl TransactionOptions {
     pub(crate) const fn is_interactive(self) -> bool {
         matches!(
             self.messages,
-            Messages::Occ | Messages::RegionOcc | Messages::RegionSnapshots
+            Messages::Occ | Messages::RegionOcc | Messages::RegionSnapshots | Messages::Mixed
         )
     }
 
@@ -147,6 +153,7 @@ impl TransactionOptions {
             Messages::RegionOcc => "store-2pc-occ",
             Messages::RegionSnapshots => "store-2pc-snapshots",
             Messages::RegionExecute => "store-2pc-transactions",
+            Messages::Mixed => "store-mixed",
         }
     }
 

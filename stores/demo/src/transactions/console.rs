@@ -251,6 +251,7 @@ impl Console {
                 Request::InRegion {
                     key: key(&write.key),
                     value: write.value.clone(),
+                    numbered: None,
                 },
             );
             self.in_flight.push((id, self.history.transactions.len()));
@@ -432,6 +433,7 @@ impl Console {
         let response = self.call(Request::InRegion {
             key: key(word),
             value: written.clone(),
+            numbered: None,
         })?;
         let (status, is_write) = (status(response.as_ref()), written.is_some());
         let (value, mut text) = match response {
@@ -478,6 +480,7 @@ impl Console {
         let region = match self.call(Request::InRegion {
             key: key(word),
             value: None,
+            numbered: None,
         })? {
             Some(Response::InRegion(region, _)) => region.id,
             other => return Ok(refusal(other)),

@@ -108,7 +108,7 @@ impl StoreNode for RegionNode {
             split_size: SPLIT_SIZE,
             counts_transactions: store.dialect().is_some(),
             outbox: Outbox::new(host.nodes),
-            coordinator: Coordinator::new(host.me, host.safeguards),
+            coordinator: Coordinator::new(host.me, host.safeguards, store.is_legacy()),
             spawned: VecDeque::new(),
             calls: VecDeque::new(),
             waiting: BTreeMap::new(),

@@ -16,7 +16,7 @@ const OPEN: &str = r#"{"sibcheck:integer":""#;
 const CLOSE: &str = r#""}"#;
 
 /// Wraps each integer of a JSON text that has more than 64 bits. O(length of the text).
-pub(crate) fn wrap(text: &[u8]) -> Cow<'_, [u8]> {
+pub fn wrap(text: &[u8]) -> Cow<'_, [u8]> {
     /// Numbers with fewer characters fit.
     const MIN_LENGTH: usize = 20;
     let mut wrapped = Vec::new();
@@ -56,7 +56,7 @@ fn is_big(number: &str) -> bool {
 }
 
 /// Serializes a message, with its wrapped integers unwrapped.
-pub(crate) fn to_text(message: &Json) -> String {
+pub fn to_text(message: &Json) -> String {
     let text = message.to_string();
     if !text.contains(OPEN) {
         return text;
@@ -75,7 +75,7 @@ pub(crate) fn to_text(message: &Json) -> String {
 
 /// Turns a wrapped integer into a floating-point number if that prints as the same digits: some languages respond in
 /// this form when a client has sent `1e20`. Distinct integers stay distinct.
-pub(crate) fn restore_floats(value: &mut Json) {
+pub fn restore_floats(value: &mut Json) {
     let digits = value.get(FIELD).and_then(Json::as_str);
     let float = digits.and_then(|digits| digits.parse::<f64>().ok());
     if let Some(float) = float.filter(|float| Some(float.to_string().as_str()) == digits) {
