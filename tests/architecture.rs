@@ -471,7 +471,7 @@ const LONG: [(&str, &str); 7] = [
         "one table, whose order is released",
     ),
     (
-        "programs/process/src/running.rs",
+        "programs/process/src/running/mod.rs",
         "one state: a running process, its pipes and its end",
     ),
     (

@@ -123,3 +123,27 @@ fn shells_and_man_get_what_they_need() {
     let page = fs::read_to_string(folder.join("man1/sibcheck-check.1")).unwrap();
     assert!(page.contains("replica\\-monotonic"), "{page}");
 }
+
+/// As in `junit-10.xsd` of Jenkins's xUnit plugin.
+#[test]
+fn junit_has_only_attributes_that_jenkins_allows() {
+    let xml = support::run_line(
+        &empty_folder("ci-junit"),
+        "check --store dotted --seed 1 --runs 9 --format junit",
+    )
+    .expect(0, &["checks of no thin air"])
+    .stdout;
+    for (tag, allowed) in [
+        ("<testsuites ", "name tests failures errors"),
+        ("<testsuite ", "name tests skipped errors failures time"),
+        ("<testcase ", "name classname"),
+    ] {
+        let line = xml.split(tag).nth(1).unwrap().lines().next().unwrap();
+        let names: String = line
+            .split('"')
+            .step_by(2)
+            .filter_map(|name| name.strip_suffix('='))
+            .collect();
+        assert_eq!(names, allowed);
+    }
+}

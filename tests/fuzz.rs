@@ -158,3 +158,25 @@ fn kept_plans_are_mutated_only_on_request() {
     assert_eq!(operations(""), random);
     assert_ne!(operations("--mutate"), random);
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_full_disk_neither_hides_a_violation_nor_accuses_a_node() {
+    let folder = empty_folder("fuzz-full-disk");
+    let on_small_disk = |line: &str| {
+        let line = format!("mkdir -p small && mount -t tmpfs -o size=200k none small && {line}");
+        let mut shell = std::process::Command::new("unshare");
+        shell.args(["-rm", "sh", "-c", &line, env!("CARGO_BIN_EXE_sibcheck")]);
+        shell.current_dir(&folder).output().map(Said::of)
+    };
+    if !on_small_disk("true").is_ok_and(|said| said.code == Some(0)) {
+        return crate::support::skip("user namespaces");
+    }
+    on_small_disk(r#""$0" fuzz --store faulty:follower-reads --seed 1 --runs 200 --shrink-for 0s --corpus small --format junit"#).unwrap().expect(1, &["<failure", "No space left"]);
+    for dialect in ["", "--dialect lin-kv"] {
+        let line = format!(
+            r#""$0" check --bin "'$0' node --store raft" {dialect} --nodes 5 --runs 1 --faults none --results small"#
+        );
+        on_small_disk(&line).unwrap().expect(5, &["is full"]);
+    }
+}

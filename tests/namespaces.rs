@@ -28,7 +28,7 @@ fn cluster() -> Option<Namespaces> {
     match Namespaces::create(Some(SIBCHECK.as_ref()), names, &folder) {
         Ok(cluster) => Some(cluster),
         Err(error) if error.to_string().contains("sudo") && std::env::var_os("CI").is_none() => {
-            println!("skipped: {error}");
+            crate::support::skip(&format!("network namespaces: {error}"));
             None
         }
         Err(error) => panic!("{error}"),

@@ -72,7 +72,7 @@ fn plans_of_version_1_for_programs_run_as_they_did() {
         .output()
         .is_err()
     {
-        println!("skipped: there is no python3 on this machine");
+        crate::support::skip("python3");
         return;
     }
     for (name, node) in [

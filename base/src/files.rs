@@ -261,6 +261,20 @@ pub fn can_hold_files(folder: &Path) -> io::Result<()> {
     tried
 }
 
+/// Whether the disk of a folder, or the user's quota on it, lacks room for another MiB.
+#[doc(hidden)]
+pub fn is_disk_full(folder: &Path) -> bool {
+    let probe = folder.join(".sibcheck-space");
+    let written = fs::write(&probe, vec![1; 1 << 20]);
+    let _ = fs::remove_file(probe);
+    written.is_err_and(|error| {
+        matches!(
+            error.kind(),
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
+        )
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -210,7 +210,26 @@ impl Checked {
 
     /// What was requested but not exercised, one sentence each.
     pub fn untested(&self) -> Vec<String> {
-        self.gaps().iter().map(Gap::to_string).collect()
+        let latency = "the limits of latency: the nodes' timers do not follow the clock of lockstep; use --time virtual or --time real";
+        let latency = (self.measurable_limits() != self.limits).then(|| latency.to_owned());
+        self.gaps()
+            .iter()
+            .map(Gap::to_string)
+            .chain(latency)
+            .collect()
+    }
+
+    fn measurable_limits(&self) -> Limits {
+        if self
+            .tally
+            .situations
+            .count(sibcheck_campaign::UNSEEN_TIMERS)
+            > 0
+        {
+            self.limits.without_latencies()
+        } else {
+            self.limits
+        }
     }
 
     /// Advice on how to exercise what is still untested.
@@ -262,7 +281,7 @@ impl Checked {
         if self.limits.are_none() || self.proof.is_some() {
             return Vec::new();
         }
-        let mut exceeded = self.limits.exceeded(self.tally.efficiency());
+        let mut exceeded = self.measurable_limits().exceeded(self.tally.efficiency());
         exceeded.extend(self.limits.unavailable(&self.tally));
         exceeded
     }

@@ -69,11 +69,22 @@ impl Writer for JunitReport {
             for case in &mut suite.test_cases {
                 // CI servers group test cases by class name.
                 case.set_classname(suite.name.clone());
+                // The schema of Jenkins's xUnit plugin has neither this attribute, nor `skipped` at the root.
+                let checks = case.assertions.take();
+                suite.properties.extend(
+                    checks.map(|count| {
+                        property(&format!("checks of {}", case.name.as_str()), &count)
+                    }),
+                );
             }
             document.add_test_suite(suite);
         }
         // Writing to a string cannot fail.
-        document.to_string().unwrap_or_default()
+        document.to_string().unwrap_or_default().replacen(
+            &format!(" skipped=\"{}\"", document.skipped),
+            "",
+            1,
+        )
     }
 }
 

@@ -86,6 +86,7 @@ impl From<SettingsError> for Failure {
             SettingsError::Node(failure) if failure.kind() == FailureKind::BusyMachine => {
                 Exit::Inconclusive
             }
+            SettingsError::Node(failure) if failure.is_of_machine() => Exit::Machine,
             SettingsError::Node(_) => Exit::Node,
         };
         Self {

@@ -121,7 +121,7 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
             check_dialects(&mut probes, &mut report)?;
         }
         for (number, (name, case)) in cases.iter().enumerate() {
-            let result = run_case(probes.program(), case, number, &mut report);
+            let result = run_case(probes.program(), case, number, &mut report)?;
             report.cases.push(Conformed {
                 name: name.clone(),
                 result,
@@ -224,7 +224,7 @@ fn compare_samples(program: &Program, report: &mut Report) -> Result<(), Failure
     let samples = samples_of(&name).filter(|_| built_in);
     for (number, sample) in samples.enumerate() {
         let (name, script) = parse(sample.name, sample.text)?;
-        let result = run_case(program, &script, number, report);
+        let result = run_case(program, &script, number, report)?;
         if program.strict {
             report.cases.push(Conformed { name, result });
         } else {
@@ -234,17 +234,23 @@ fn compare_samples(program: &Program, report: &mut Report) -> Result<(), Failure
     Ok(())
 }
 
-fn run_case(program: &Program, case: &Case, number: usize, report: &mut Report) -> CaseResult {
+fn run_case(
+    program: &Program,
+    case: &Case,
+    number: usize,
+    report: &mut Report,
+) -> Result<CaseResult, Failure> {
     let program = Program {
         folder: program.folder.join(format!("case-{number}")),
         ..program.clone()
     };
     let patience = Duration::from_millis(case.timeout_ms);
     match converse(&program, &case.input, case.expected.len(), patience) {
-        Ok(lines) => CaseResult::Lines(case.difference(&lines)),
+        Ok(lines) => Ok(CaseResult::Lines(case.difference(&lines))),
+        Err(failure) if failure.is_of_machine() => Err(Failure::machine(failure.to_string())),
         Err(failure) => {
             report.machine_was_busy |= failure.kind() == FailureKind::BusyMachine;
-            CaseResult::Failed(failure.without_place().to_string())
+            Ok(CaseResult::Failed(failure.without_place().to_string()))
         }
     }
 }

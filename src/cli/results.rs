@@ -68,7 +68,12 @@ pub(super) fn print_report(
     verbose: bool,
 ) -> Result<Exit, Failure> {
     complete_pages(report);
-    format.print(verbose, ReportContent::Check(report))?;
+    format
+        .print(verbose, ReportContent::Check(report))
+        .map_err(|failure| Failure {
+            exit: failure.exit.and(report.exit()),
+            ..failure
+        })?;
     Ok(report.exit())
 }
 

@@ -427,6 +427,11 @@ impl Probes {
         if draft.declared.has_size() || draft.is_restless {
             return Ok(None);
         }
+        if self.depth == Depth::Fuzz && draft.shape.has_leader() {
+            return Ok(Some(
+                "the usual one: more runs give more failovers than more clients do".to_owned(),
+            ));
+        }
         if self
             .same_leader(draft)
             .is_none_or(|earlier| earlier.groups > 1)

@@ -60,7 +60,7 @@ fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
             ] {
                 assert_eq!(said.stderr.contains(inferred), *expected, "{said:?}");
             }
-            assert!(matches!(said.code, Some(0 | 3)), "{said:?}");
+            assert_eq!(said.code, Some(0), "{said:?}");
         },
     );
 }
@@ -90,7 +90,7 @@ fn two_phase_commit_is_searched_where_nodes_offer_it() {
         "--runs 1 --ops 10 --faults none",
     );
     assert!(said.stderr.contains("dialect store-2pc-occ"), "{said:?}");
-    assert!(matches!(said.code, Some(0 | 3)), "{said:?}");
+    assert_eq!(said.code, Some(0), "{said:?}");
 }
 
 #[test]

@@ -20,6 +20,7 @@ mod formats;
 mod leaders;
 mod library;
 mod lockstep;
+mod machine;
 mod orphans;
 mod outside;
 mod power;

@@ -68,7 +68,7 @@ struct Node {
 impl Node {
     fn start(argv: &[&str]) -> Option<Self> {
         if !supported() {
-            eprintln!("skipped: this system does not show threads");
+            crate::support::skip("/proc");
             return None;
         }
         let installed = Command::new(argv[0])
@@ -77,7 +77,7 @@ impl Node {
             .stdin(Stdio::null())
             .status();
         if installed.is_err() {
-            eprintln!("skipped: no {}", argv[0]);
+            crate::support::skip(argv[0]);
             return None;
         }
         let scratch = Scratch::new();
@@ -306,7 +306,7 @@ fn closed_pipes_of_a_living_program_are_named() {
     ] {
         let scratch = Scratch::new();
         let Ok(mut process) = Process::spawn(&scratch.launch(&["python3", "-c", program])) else {
-            eprintln!("skipped: no python3");
+            crate::support::skip("python3");
             return;
         };
         let mut out = Vec::new();

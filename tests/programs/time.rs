@@ -173,8 +173,7 @@ fn the_same_seed_gives_the_same_run_with_timers_and_randomness() {
                     "300ms",
                 ];
                 let said = Said::by(&mut check(&folder, &bin, "3", &flags));
-                // In a single run, some faults may affect nothing.
-                assert!(matches!(said.code, Some(0 | 3)), "{said:?}");
+                assert_eq!(said.code, Some(0), "{said:?}");
                 let saved = folder.join("sibcheck-results/program-seed-1");
                 ["history.jsonl", "trace.jsonl"].map(|file| fs::read(saved.join(file)).unwrap())
             })
@@ -212,55 +211,6 @@ fn a_crash_falls_between_an_answer_and_the_file_that_should_have_come_before_it(
     // In lockstep, everything that follows an answer is finished before a crash can happen.
     let missed = run("--reply-first", "lockstep");
     assert_ne!(missed.code, Some(1), "{missed:?}");
-}
-
-/// Forbids ptrace, as some containers do, and then executes the rest of its arguments.
-const WITHOUT_PTRACE: &str = r#"
-import ctypes, os, struct, sys
-# The call's number; is it ptrace? EPERM; else allowed.
-code = b"".join(struct.pack("=HBBI", *each) for each in [(32, 0, 0, 0), (21, 0, 1, 101), (6, 0, 0, 0x50001), (6, 0, 0, 0x7fff0000)])
-class Program(ctypes.Structure): _fields_ = [("length", ctypes.c_ushort), ("code", ctypes.c_char_p)]
-libc = ctypes.CDLL(None)
-if libc.prctl(38, 1, 0, 0, 0) or libc.prctl(22, 2, ctypes.byref(Program(4, code)), 0, 0): sys.exit(99)
-os.execvp(sys.argv[1], sys.argv[1:])
-"#;
-
-#[test]
-fn where_ptrace_is_refused_it_is_said_why_and_what_would_permit_it() {
-    if !have("python3") {
-        return;
-    }
-    let folder = empty_folder("time-without-ptrace");
-    let bin = format!("python3 {NODES}/gossip_store.py --gossip 0.25");
-    for (time, code) in [("auto", 0), ("virtual", 4)] {
-        let brief = ["--runs", "1", "--ops", "9", "--faults", "none"];
-        let sibcheck = check(
-            &folder,
-            &bin,
-            "1",
-            &[&brief[..], &["--time", time]].concat(),
-        );
-        let mut refused = Command::new("python3");
-        refused
-            .args(["-c", WITHOUT_PTRACE])
-            .arg(sibcheck.get_program());
-        refused.args(sibcheck.get_args());
-        refused.current_dir(&folder);
-        for (name, value) in sibcheck.get_envs() {
-            refused.env(name, value.unwrap_or_default());
-        }
-        let said = Said::by(&mut refused);
-        assert_eq!(said.code, Some(code), "{time}: {said:?}");
-        // The lines may be wrapped anywhere.
-        let told = said.unwrapped();
-        for words in [
-            "Operation not permitted",
-            "it needs ptrace and seccomp",
-            "--cap-add SYS_PTRACE",
-        ] {
-            assert!(told.contains(words), "{time}: {words}: {said:?}");
-        }
-    }
 }
 
 #[test]
@@ -353,8 +303,7 @@ fn check_runtime(folder: &Path, bin: &str, runs: &str) {
     let faults = ["--faults", "partition,loss,pause,crash"];
     let flags = [&time[..], &brief, &faults].concat();
     let said = Said::by(&mut check(folder, bin, "3", &flags));
-    // In few runs, some faults may affect nothing.
-    assert!(matches!(said.code, Some(0 | 3)), "{bin}: {said:?}");
+    assert_eq!(said.code, Some(0), "{bin}: {said:?}");
     let program = program(&said);
     assert_eq!(program["real_time_because"], Json::Null, "{bin}");
     assert_eq!(program["failure"], Json::Null, "{bin}");

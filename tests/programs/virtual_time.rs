@@ -662,3 +662,37 @@ fn many_programs_at_once() {
         assert_eq!(traced.texts(), [number.to_string()]);
     }
 }
+
+#[test]
+fn unusual_calls_behave_as_on_linux_or_are_reported() {
+    let program = empty_folder("virtual-time-linux").join("linux");
+    let program = program.to_str().unwrap();
+    let source = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/programs/virtual_time/linux.c"
+    );
+    if !compiled("cc", &[source, "-pthread", "-o", program]) {
+        return;
+    }
+    for case in [
+        "expirations",
+        "exec",
+        "blocked-fault",
+        "spinning-thread",
+        "random",
+        "affinity",
+        "ignored-signal",
+        "poll",
+        "epoll",
+    ] {
+        let leaks = Traced::start(&format!("linux-{case}"), &[program, case], 1)
+            .leave()
+            .leaks;
+        let reported = usize::from(matches!(case, "exec" | "spinning-thread"));
+        assert_eq!(
+            (leaks.calls.len(), leaks.crept),
+            (reported, 0),
+            "{case}: {leaks:?}"
+        );
+    }
+}

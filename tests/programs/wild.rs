@@ -263,7 +263,7 @@ fn answers_out_of_order_find_their_requests() {
     }
     let brief = [&VC[..], &["--shrink-for", "0s", "--patience-ms", "200"]].concat();
     let (code, report) = check("unordered", &brief);
-    assert!([Some(0), Some(3)].contains(&code), "{report}");
+    assert_eq!(code, Some(0), "{report}");
     assert!(!report.contains("VIOLATED"), "{report}");
 }
 

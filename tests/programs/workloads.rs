@@ -65,8 +65,7 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
     };
     of_each(&correct_examples(&folder), |(bin, dialect)| {
         let right = check(bin, &["--runs", "2"]);
-        // In few runs, some faults may affect nothing.
-        assert!(matches!(right.code, Some(0 | 3)), "{bin}: {right:?}");
+        assert_eq!(right.code, Some(0), "{bin}: {right:?}");
         assert!(
             right.stdout.contains(&format!("dialect {dialect}")),
             "{right:?}"

@@ -48,11 +48,22 @@ pub(crate) fn stderr(output: &Output) -> String {
     String::from_utf8(output.stderr.clone()).unwrap()
 }
 
+/// Says that the current test, or a part of it, cannot run here. With `SIBCHECK_NO_SKIP` the test fails instead.
+pub(crate) fn skip(needs: &str) {
+    let line = format!(
+        "SKIPPED {}: it needs {needs}\n",
+        thread::current().name().unwrap_or("a part of a test")
+    );
+    assert!(env::var_os("SIBCHECK_NO_SKIP").is_none(), "{line}");
+    // The test harness would capture `eprintln!`, and drop it for a test that passes.
+    std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes()).unwrap();
+}
+
 /// Compiles a program. Without the compiler, prints a message and returns false.
 #[track_caller]
 pub(crate) fn compiled(compiler: &str, words: &[impl AsRef<OsStr>]) -> bool {
     let Ok(done) = Command::new(compiler).args(words).output() else {
-        println!("skipped: there is no {compiler} on this machine");
+        skip(compiler);
         return false;
     };
     let told = String::from_utf8_lossy(&done.stderr);
@@ -68,7 +79,7 @@ pub(crate) fn have(program: &str) -> bool {
         .output()
         .is_ok();
     if !have {
-        println!("skipped: there is no {program} on this machine");
+        skip(program);
     }
     have
 }

@@ -44,7 +44,7 @@ use std::{
 use super::{
     now,
     threads::{self, Blocking, LastPid, SchedStat, State, TaskStatus, Thread},
-    wakeups,
+    tracer, wakeups,
 };
 
 /// The number of passes over the tracked threads before the program counts as busy, because some of them keep running.
@@ -178,6 +178,10 @@ impl IdleDetector {
     /// Starts a new wait for the program to become idle.
     pub(super) fn begin_wait(&mut self) {
         for tracked in &mut self.tracked {
+            if self.spawns_are_reported {
+                // `check_traced` does not keep the counters current. The next check reports an error.
+                let _ = tracked.update_schedstat();
+            }
             tracked.initial_schedstat = tracked.schedstat;
         }
         self.invalidate();
@@ -262,6 +266,44 @@ impl IdleDetector {
             self.last_scan = Some((last, scanned_at));
         }
         Ok(Activity::Busy)
+    }
+
+    /// A cheaper check for a traced program, whose caller must then find no ptrace-stop pending. If each thread is seen
+    /// blocked and the CPU time of all is the same before and after, none has run to wake another.
+    ///
+    /// Returns `None` if it takes [`IdleDetector::check`] to tell.
+    pub(super) fn check_traced(&mut self) -> Option<Activity> {
+        let (root, has_one_thread) = (self.root, self.tracked.len() == 1);
+        let processes = self.tracked.iter().map(|tracked| tracked.thread.process);
+        let children: BTreeSet<u32> = processes.filter(|process| *process != root).collect();
+        let cpu_time = || {
+            let all = children
+                .iter()
+                .copied()
+                .chain([root])
+                .filter(|_| !has_one_thread);
+            all.map(tracer::cpu_time).sum::<Option<Duration>>()
+        };
+        let before = cpu_time()?;
+        for index in 0..self.tracked.len() {
+            let thread = &self.tracked[index].thread;
+            // The standard input of a child may be a file.
+            let awaits_event = |syscall, arguments| {
+                thread.process == root && tracer::awaits_event(syscall, arguments)
+            };
+            match thread.blocked_state(awaits_event).ok()? {
+                Some(State::Sleeping) => continue,
+                Some(State::Runnable) => self.tracked[..=index].rotate_right(1),
+                None if thread.tid != root => drop(self.tracked.remove(index)),
+                _ => return None,
+            }
+            return Some(Activity::Busy);
+        }
+        Some(if cpu_time()? == before {
+            Activity::Idle
+        } else {
+            Activity::Busy
+        })
     }
 
     /// Whether no thread can wake up without new input. The result is current only while the program is idle.

@@ -252,6 +252,21 @@ pub enum ExternalError {
     },
 }
 
+impl ExternalError {
+    /// Whether the machine has failed or run out of something, as opposed to the program.
+    #[doc(hidden)]
+    pub fn is_of_machine(&self) -> bool {
+        use rustix::io::Errno;
+        match self {
+            Self::Spawn { source, .. } => matches!(
+                Errno::from_io_error(source),
+                Some(Errno::AGAIN | Errno::NOMEM | Errno::MFILE | Errno::NFILE)
+            ),
+            _ => matches!(self, Self::Create { .. } | Self::System { .. }),
+        }
+    }
+}
+
 fn format_status(status: Option<ExitStatus>) -> String {
     status.map_or_else(|| "status unknown".to_owned(), |status| status.to_string())
 }

@@ -173,7 +173,34 @@ impl Thread {
     pub(super) fn blocking_syscall(&self) -> Option<(u32, [u64; 6])> {
         let mut buffer = [0; SYSCALL_BYTES];
         let length = self.syscall.as_ref()?.read_at(&mut buffer, 0).ok()?;
-        let mut fields = str::from_utf8(&buffer[..length]).ok()?.split_whitespace();
+        Self::parse_syscall(&buffer[..length])
+    }
+
+    /// Reads whether the thread is runnable or sleeps, mostly with one syscall; `None` if it is gone. A thread in a
+    /// ptrace-stop may pass for sleeping.
+    pub(super) fn blocked_state(
+        &self,
+        awaits_event: impl Fn(u32, [u64; 6]) -> bool,
+    ) -> io::Result<Option<State>> {
+        let mut buffer = [0; SYSCALL_BYTES];
+        let file = self
+            .syscall
+            .as_ref()
+            .ok_or(io::ErrorKind::PermissionDenied)?;
+        let Some(length) = none_if_gone(file.read_at(&mut buffer, 0))? else {
+            return Ok(None);
+        };
+        match Self::parse_syscall(&buffer[..length]) {
+            None if buffer[0] == b'r' => Ok(Some(State::Runnable)),
+            Some((syscall, arguments)) if awaits_event(syscall, arguments) => {
+                Ok(Some(State::Sleeping))
+            }
+            _ => self.state(),
+        }
+    }
+
+    fn parse_syscall(text: &[u8]) -> Option<(u32, [u64; 6])> {
+        let mut fields = str::from_utf8(text).ok()?.split_ascii_whitespace();
         let syscall = fields.next()?.parse().ok()?;
         let mut arguments = [0; 6];
         for argument in &mut arguments {

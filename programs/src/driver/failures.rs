@@ -66,5 +66,10 @@ pub(super) fn of_process(error: &ExternalError) -> NodeFailure {
         ExternalError::Died { stderr_file, .. } => Some(stderr_file.clone()),
         _ => None,
     };
-    NodeFailure::with_message(kind, error.to_string(), log)
+    let failure = NodeFailure::with_message(kind, error.to_string(), log);
+    if error.is_of_machine() {
+        failure.of_machine()
+    } else {
+        failure
+    }
 }

@@ -44,6 +44,7 @@ pub use probes::{
 };
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
+pub(crate) use timers::has_real_timers;
 pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
 use wire::Packet;
 pub use wire::Wire;

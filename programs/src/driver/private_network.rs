@@ -16,7 +16,7 @@ use sibcheck_simulator::{
     workloads::Workload,
 };
 
-use super::{External, FailureKind, Packet, Program};
+use super::{External, FailureKind, NodeFailure, Packet, Program};
 
 /// How often packets are counted, besides whenever a fault begins or ends.
 const COUNT_INTERVAL: Duration = Duration::from_millis(100);
@@ -105,7 +105,9 @@ impl<W: Workload> External<'_, W> {
     ) -> Option<T> {
         let result = action(self.network.as_mut()?).map_err(|error| {
             let what = format!("its network namespace failed: {error}");
-            self.fail(FailureKind::Start, 0, &what, "run the check again");
+            let failure =
+                NodeFailure::with_message(FailureKind::Start, what + "; run the check again", None);
+            self.failure.get_or_insert(failure.of_machine());
         });
         result.ok()
     }

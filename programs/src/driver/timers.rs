@@ -64,7 +64,7 @@ pub struct IsolatedBehaviour {
 pub fn probe_isolated(program: &Program, nodes: u32) -> Result<IsolatedBehaviour, String> {
     let folder = program.folder.join("timers");
     let found = with_words!(program.dialect.words(), W, schema => {
-        observe::<W>(program, schema, nodes, &folder)
+        observe::<W>(program, schema, nodes, &folder, true)
     });
     // The folder is useful only after a failure, and nothing here counts as one.
     let _ = fs::remove_dir_all(&folder);
@@ -88,6 +88,14 @@ pub fn probe_isolated(program: &Program, nodes: u32) -> Result<IsolatedBehaviour
     }
 }
 
+/// Whether an isolated node on the machine's clock writes something by itself, or may do so because it is never idle.
+pub(crate) fn has_real_timers(program: &Program, nodes: u32) -> bool {
+    let folder = program.folder.join("timers");
+    let found = with_words!(program.dialect.words(), W, schema => observe::<W>(program, schema, nodes, &folder, false));
+    let _ = fs::remove_dir_all(&folder);
+    found.is_ok_and(|found| found.is_none_or(|observation| observation.timestamps.len() > 1))
+}
+
 /// The observations of an isolated node.
 struct Observation {
     /// The start of the observation, then the times at which a timer made the node write something.
@@ -102,14 +110,15 @@ struct Environment {
     ids: MessageIds,
 }
 
-/// Starts a node in virtual time.
+/// Starts a node.
 fn start(
     program: &Program,
     node: &str,
     folder: &std::path::Path,
+    is_virtual: bool,
 ) -> Result<Process, ExternalError> {
     let launch = Launch {
-        tracing: Some(Tracing {
+        tracing: is_virtual.then(|| Tracing {
             seed: 0,
             stream: 0,
             clock: NodeClock::default(),
@@ -167,6 +176,7 @@ fn observe<W: Workload>(
     schema: &W::Words,
     nodes: u32,
     folder: &std::path::Path,
+    is_virtual: bool,
 ) -> Result<Option<Observation>, ExternalError> {
     let names: Vec<_> = (0..nodes).map(|node| program.names.of(node)).collect();
     let Some(node) = names.first() else {
@@ -175,7 +185,7 @@ fn observe<W: Workload>(
             acknowledged: true,
         }));
     };
-    let mut process = start(program, node.as_str(), folder)?;
+    let mut process = start(program, node.as_str(), folder, is_virtual)?;
     let values = [W::plain_value(0, true)];
     let mut codec = W::Speaker::new(schema, &names, 1, Some(&values));
     let mut pending = Vec::new();
@@ -250,6 +260,11 @@ fn observe_timers(
     let idle_since = process.time().unwrap_or_default();
     let mut timestamps = vec![idle_since];
     let mut lines = Vec::new();
+    if !process.is_traced() {
+        process.wait(MAX_REAL_TIME, &mut lines)?;
+        timestamps.extend(lines.first().map(|_| now() - began));
+        return Ok(Some(timestamps));
+    }
     let mut last_input = idle_since;
     while timestamps.len() < MAX_SAMPLES {
         let timestamp = match fire_next_timer(process, idle_since + OBSERVATION_TIME, &mut lines)? {

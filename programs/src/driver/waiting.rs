@@ -3,6 +3,7 @@
 use std::{sync::atomic::Ordering, time::Duration};
 
 use sibcheck_base::time::nanos;
+use sibcheck_checkers_core::calls::Model;
 use sibcheck_process::{Process, await_any, now};
 use sibcheck_simulator::{
     nodes::{Grace, Output},
@@ -51,6 +52,18 @@ impl<W: Workload> External<'_, W> {
             self.record_timeout(request, node);
         }
         all
+    }
+
+    /// Whether stable latencies would be wrong: the run is in lockstep, and a node may have timers on the machine's clock.
+    pub(crate) fn has_unseen_timers(&mut self) -> bool {
+        self.time.is_lockstep()
+            && matches!(
+                self.program.dialect.model(),
+                Some(Model::Broadcast | Model::GSet)
+            )
+            && (0..)
+                .take(self.members.len())
+                .any(|node| self.wait_real_time(node, Duration::ZERO, &mut Vec::new()))
     }
 
     /// Lets the nodes' timers run. `changed` tells whether the last round changed the final reads.

@@ -30,7 +30,7 @@ use sibcheck_base::{
     files::{create_folder, remove_folder},
     outside,
 };
-use sibcheck_campaign::{CampaignOn, RunError, Subject, add_counts, check_run};
+use sibcheck_campaign::{CampaignOn, RunError, Subject, UNSEEN_TIMERS, add_counts, check_run};
 use sibcheck_checkers_core::Outcome;
 use sibcheck_process::{self as process, CpuPin, Leaks};
 use sibcheck_simulator::{
@@ -340,6 +340,9 @@ impl ProgramUnderTest {
         let (mut recorded, trace) = runner::drive_recorded(plan, &mut nodes);
         let history = &recorded.history;
         nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
+        if nodes.has_unseen_timers() {
+            recorded.run.situations.push((UNSEEN_TIMERS, 1));
+        }
         nodes.finish();
         drop(pin);
         if let Some(behaviours) = &mut stats.behaviours {
@@ -352,7 +355,9 @@ impl ProgramUnderTest {
         if let Some(found) = nodes.leaks() {
             stats.leaks.add(found);
         }
-        let failure = nodes.failure().cloned();
+        let failure = nodes
+            .failure()
+            .map(|failure| failure.clone().unless_disk_is_full(&folder));
         recorded.run.machine_was_busy = failure
             .as_ref()
             .is_some_and(|failure| failure.kind() == FailureKind::BusyMachine);
@@ -364,6 +369,10 @@ impl ProgramUnderTest {
             recorded.history.nodes.clone(),
         );
         let checked = check_run::<W>(plan, recorded)?;
+        let (of_machine, failure) = match failure {
+            Some(failure) if failure.is_of_machine() => (Some(failure.without_place()), None),
+            failure => (None, failure),
+        };
         let found = checked.told.outcome() == Outcome::Violated || kind.is_some();
         let logging = self.logging.filter(|_| purpose == Purpose::Search);
         let kept = found || purpose == Purpose::Repeat || logging.is_some();
@@ -379,12 +388,15 @@ impl ProgramUnderTest {
         drop(nodes);
         let node_failed = kind
             .is_some_and(|kind| kind != FailureKind::Restless && kind != FailureKind::Interrupted);
-        let keeps_folder = purpose == Purpose::Search && node_failed;
+        let keeps_folder = purpose == Purpose::Search && node_failed && of_machine.is_none();
         if !keeps_folder {
             fs::remove_dir_all(&folder).map_err(|error| io_error("remove", &folder, &error))?;
         }
         if kind == Some(FailureKind::Interrupted) {
             return Err(RunError::Interrupted);
+        }
+        if let Some(failure) = of_machine.filter(|_| checked.told.outcome() != Outcome::Violated) {
+            return Err(RunError::Machine(failure.to_string()));
         }
         Ok(Observed {
             judged: checked,

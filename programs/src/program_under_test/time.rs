@@ -8,7 +8,9 @@ use sibcheck_simulator::{
     workloads::{Dialect, Workload as _},
 };
 
-use crate::driver::{Followers, IsolatedBehaviour, Prober, Program, probe_isolated};
+use crate::driver::{
+    Followers, IsolatedBehaviour, Prober, Program, has_real_timers, probe_isolated,
+};
 
 /// The requested faults need virtual time, which is not available.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -89,6 +91,9 @@ pub fn settle_time(
         }
         return Ok(None);
     }
+    // These programs often have timeouts and backoffs that only contention or a lost message starts.
+    let has_hidden_timers =
+        program.dialect.is_maelstrom_workload() && program.dialect.has_shared_state();
     match probe_isolated(program, shape.nodes) {
         Ok(IsolatedBehaviour { period, answers }) => {
             // Both settings are given together, or detected together.
@@ -98,9 +103,7 @@ pub fn settle_time(
                 .period
                 .or(period)
                 .or(has_service_loss.then_some(SERVICE_RETRY_INTERVAL));
-            // These programs often have timeouts and backoffs that only contention or a lost message starts.
-            let dialect = &program.dialect;
-            if period.is_some() || dialect.is_maelstrom_workload() && dialect.has_shared_state() {
+            if period.is_some() || has_hidden_timers {
                 shape.time = Time::Virtual;
             } else {
                 program.timer_patience /= NO_TIMERS_DIVISOR;
@@ -108,6 +111,11 @@ pub fn settle_time(
             Ok(None)
         }
         Err(why) if needs_virtual => Err(unavailable(why)),
-        Err(why) => Ok(Some(why)),
+        Err(why) => {
+            if requested.is_none() && (has_hidden_timers || has_real_timers(program, shape.nodes)) {
+                shape.time = Time::Real;
+            }
+            Ok(Some(why))
+        }
     }
 }

@@ -336,7 +336,8 @@ pub(super) fn notes_on_time(program: &ProgramFigures) -> Vec<String> {
     let mut notes = Vec::new();
     if let Some(why) = &program.clock_refused {
         notes.push(format!(
-            "timers were not detected, because the clock cannot be virtualized: {}",
+            "chose --time {}, because the clock cannot be virtualized: {}",
+            program.time.name(),
             Outside(why)
         ));
     }

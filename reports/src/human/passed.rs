@@ -102,7 +102,7 @@ fn faults(checked: &Checked) -> String {
 
 /// What limited the check of a program, and what it did wrong without failing.
 fn program_warnings(program: &ProgramFigures) -> Vec<String> {
-    let mut warnings = Vec::new();
+    let mut warnings = notes_on_time(program);
     warnings.extend(
         program
             .unknown_request
@@ -122,6 +122,5 @@ fn program_warnings(program: &ProgramFigures) -> Vec<String> {
     if program.time == Time::Real && program.real_time_because.is_some() {
         warnings.push("ran in real time, not virtual".to_owned());
     }
-    warnings.extend(notes_on_time(program));
     warnings
 }

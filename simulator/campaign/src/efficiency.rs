@@ -155,6 +155,16 @@ impl fmt::Display for Limits {
 }
 
 impl Limits {
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn without_latencies(self) -> Self {
+        Self {
+            median: None,
+            longest: None,
+            ..self
+        }
+    }
+
     /// Whether no limit is set.
     pub fn are_none(&self) -> bool {
         *self == Self::default()

@@ -2,7 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use sibcheck_base::outside::{self, OutsideLines};
+use sibcheck_base::{
+    files,
+    outside::{self, OutsideLines},
+};
 
 /// The kind of a node's failure, without details that differ from run to run: two runs with the
 /// same kind count as the same failure.
@@ -37,6 +40,7 @@ pub struct NodeFailure {
     /// The file with its stderr.
     log: Option<PathBuf>,
     never_idle_reason: Option<String>,
+    is_of_machine: bool,
 }
 
 fn log_location_suffix(message: &str, log: Option<&Path>) -> String {
@@ -54,6 +58,7 @@ impl NodeFailure {
             message,
             log,
             never_idle_reason: None,
+            is_of_machine: false,
         }
     }
 
@@ -89,6 +94,39 @@ impl NodeFailure {
     #[must_use]
     pub fn without_place(self) -> Self {
         Self { log: None, ..self }
+    }
+
+    /// Marks it as caused by this machine or by sibcheck, and not by the node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_machine(self) -> Self {
+        Self {
+            is_of_machine: true,
+            ..self
+        }
+    }
+
+    /// Blames the machine if the disk of the node's folder is full.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unless_disk_is_full(self, folder: &Path) -> Self {
+        if self.kind == FailureKind::Interrupted || !files::is_disk_full(folder) {
+            return self;
+        }
+        let message = format!(
+            "the disk of {} is full; free some space, or name another folder with --results\n{}",
+            outside::path(folder),
+            self.message
+        );
+        Self {
+            message,
+            ..self.of_machine()
+        }
+    }
+
+    #[doc(hidden)]
+    pub const fn is_of_machine(&self) -> bool {
+        self.is_of_machine
     }
 
     /// The kind of failure.

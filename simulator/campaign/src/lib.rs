@@ -44,5 +44,5 @@ pub use search::{Batch, Search};
 pub use shard::{NoShard, Shard};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
 pub use subject::{Observed, Purpose, Subject};
-pub use tally::add_counts;
 pub use tally::{Answers, Counts, FaultCount, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS, Tally};
+pub use tally::{UNSEEN_TIMERS, add_counts};

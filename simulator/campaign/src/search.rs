@@ -158,6 +158,11 @@ impl<'a, S: Subject> Search<'a, S> {
         });
         match error {
             None | Some(RunError::Interrupted) => Ok(batch),
+            // The finding comes first. An error that lasts will recur in the next batch.
+            Some(_) if !batch.failures.is_empty() => {
+                self.discard_plans();
+                Ok(batch)
+            }
             Some(error) => Err(error),
         }
     }

@@ -153,6 +153,9 @@ pub fn add_counts<K: Clone + Ord>(all: &mut BTreeMap<K, u64>, more: &BTreeMap<K,
     }
 }
 
+/// The situation in which no stable latency is measured.
+pub const UNSEEN_TIMERS: &str = "runs in lockstep whose nodes may have timers";
+
 impl Tally {
     /// The number of runs with this outcome.
     pub fn runs(&self, outcome: Outcome) -> u64 {
@@ -214,7 +217,11 @@ impl Tally {
         if plan.program.is_some() {
             self.count_big_writes(plan, checked);
         }
-        for delay in history.delays() {
+        let is_timed = run
+            .situations
+            .iter()
+            .all(|(name, _)| *name != UNSEEN_TIMERS);
+        for delay in history.delays().iter().filter(|_| is_timed) {
             *self.delays.entry(delay / 1_000_000).or_default() += 1;
         }
         self.count_faults(plan, checked);

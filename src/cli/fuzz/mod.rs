@@ -154,11 +154,27 @@ impl Session<'_> {
     fn search<'s, S: Subject>(
         &self,
         slots: &[Slot],
-        mut open: impl FnMut(usize) -> Result<Target<'s, S>, Failure>,
+        open: impl FnMut(usize) -> Result<Target<'s, S>, Failure>,
     ) -> Result<Vec<Target<'s, S>>, Failure> {
+        let mut targets = Vec::new();
+        if let Err(failure) = self.take_turns(slots, &mut targets, open) {
+            // A finding outranks the error in the report and in the exit code.
+            if !targets.iter().any(Target::has_certain_finding) {
+                return Err(failure);
+            }
+            output::complain(&failure.message);
+        }
+        Ok(targets)
+    }
+
+    fn take_turns<'s, S: Subject>(
+        &self,
+        slots: &[Slot],
+        targets: &mut Vec<Target<'s, S>>,
+        mut open: impl FnMut(usize) -> Result<Target<'s, S>, Failure>,
+    ) -> Result<(), Failure> {
         let limit = self.budget.duration;
         let opening = limit.map_or(MAX_OPENING_TIME, |limit| MAX_OPENING_TIME.min(*limit / 20));
-        let mut targets: Vec<Target<'s, S>> = Vec::new();
         let mut status = Status::new(self.started);
         // Every program has a result, however short the time is.
         let required = if S::IS_DETERMINISTIC {
@@ -200,13 +216,13 @@ impl Session<'_> {
             let has_new_behaviour = target.run_batch(self)?;
             let has_found =
                 target.has_certain_finding() || !self.has_limit() && !target.refuted.is_empty();
-            status.update(has_new_behaviour, &targets);
+            status.update(has_new_behaviour, targets);
             if has_found && self.stops_at_first {
                 break;
             }
         }
-        status.print(&targets);
-        Ok(targets)
+        status.print(targets);
+        Ok(())
     }
 }
 

@@ -153,20 +153,20 @@ impl<'s, S: Subject> Target<'s, S> {
             None => run(),
         };
         let batch = batch.map_err(|error| Failure::machine(error.to_string()))?;
-        if let Some(corpus) = &self.corpus {
-            for plan in &batch.kept {
+        let saved = self.corpus.iter().try_for_each(|corpus| {
+            batch.kept.iter().try_for_each(|plan| {
                 let mut file = self.campaign().subject.plan_file(plan.clone());
                 file.setup.assumes = self.settings.assumptions().used_by(plan);
-                corpus.add(&file)?;
-            }
-        }
+                corpus.add(&file)
+            })
+        });
         self.elapsed += watch.elapsed();
         for failure in batch.failures {
             if !(session.stops_at_first && self.has_certain_finding()) {
                 self.add_failure(session, failure)?;
             }
         }
-        Ok(!batch.kept.is_empty())
+        saved.map(|()| !batch.kept.is_empty())
     }
 
     /// Whether it has a finding that needs no guess.

@@ -20,6 +20,13 @@ pub(crate) const fn blocks_indefinitely(_: u32, _: [u64; 6]) -> bool {
     false
 }
 
+pub(crate) use blocks_indefinitely as awaits_event;
+
+/// Only traced programs need it.
+pub(crate) const fn cpu_time(_: u32) -> Option<std::time::Duration> {
+    None
+}
+
 impl Tracer {
     pub(crate) fn seize(_: u32, _: Tracing, _: &Path, _: &Path) -> io::Result<Self> {
         Err(io::Error::new(

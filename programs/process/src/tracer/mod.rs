@@ -13,8 +13,8 @@
 //!
 //! # Constraints
 //!
-//! - Only the thread that seized a program may act on it and wait for it. It waits for known tids only: a wait for any
-//!   child would consume events that others wait for.
+//! - Only the thread that seized a program may act on it and wait for it. It waits for its process group and known tids
+//!   only: a wait for any child would consume events that others wait for.
 //! - A thread whose syscall needs a fixup is stopped again at syscall exit.
 //! - A thread stays stopped until its stop is handled. All stops are handled while someone waits for
 //!   the program; between two waits it is idle.
@@ -30,7 +30,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Deserializer, Serialize};
 use sibcheck_base::node_clock::NodeClock;
 
-pub(super) use engine::{Tracer, blocks_indefinitely, command};
+pub(super) use engine::{Tracer, awaits_event, blocks_indefinitely, command, cpu_time};
 
 /// The sources of a program's time and randomness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -132,7 +132,12 @@ impl Prober {
     }
 
     fn find_dialects(&mut self, all: bool) -> Result<Vec<Dialect>, Undetected> {
-        let found = self.probe_dialects(all);
+        let found = match self.probe_dialects(all) {
+            Err(Undetected::Failed(failure)) => Err(Undetected::Failed(
+                failure.unless_disk_is_full(&self.program.folder),
+            )),
+            found => found,
+        };
         self.end();
         if !matches!(found, Err(Undetected::Failed(_))) {
             // The files are useful only after a failure.
@@ -272,7 +277,9 @@ impl Prober {
             }
             Ok(Outcome::NoResponse) => NO_RESPONSE.to_owned(),
             Err(ProbeError::NotStarted(failure)) => return Err(failure),
-            Err(ProbeError::Failed(failure)) if failure.kind() == FailureKind::Interrupted => {
+            Err(ProbeError::Failed(failure))
+                if failure.kind() == FailureKind::Interrupted || failure.is_of_machine() =>
+            {
                 return Err(failure);
             }
             Err(ProbeError::Failed(failure)) => failure.to_string(),

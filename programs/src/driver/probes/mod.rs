@@ -192,7 +192,7 @@ impl Prober {
             let namespaces = namespaces.transpose().map_err(|error| {
                 let failure =
                     NodeFailure::with_message(FailureKind::Start, error.to_string(), None);
-                ProbeError::NotStarted(failure)
+                ProbeError::NotStarted(failure.of_machine())
             })?;
             Cluster::start(
                 &program,

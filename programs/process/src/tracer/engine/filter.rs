@@ -78,17 +78,17 @@ fn condition_block(condition: Condition) -> Vec<Instruction> {
     };
     match condition {
         Condition::Always => block.push(statement(RETURN, TRACE)),
-        Condition::PositiveMillis(argument) => {
-            block.extend([
-                load_low_half(argument),
-                jump(JUMP_EQUAL, 0, 1, 0),
-                jump(JUMP_SET, 1 << 31, 0, 1),
-            ]);
+        Condition::Millis(argument) => {
+            block.extend([load_low_half(argument), jump(JUMP_SET, 1 << 31, 0, 1)]);
             block.extend(allow_or_trace());
         }
         Condition::NonNull(argument) => check_non_null(&mut block, argument),
         Condition::NonStdioFd(argument) => {
             block.extend([load_low_half(argument), jump(JUMP_GREATER, 2, 1, 0)]);
+            block.extend(allow_or_trace());
+        }
+        Condition::First(value) => {
+            block.extend([load_low_half(0), jump(JUMP_EQUAL, value, 1, 0)]);
             block.extend(allow_or_trace());
         }
         Condition::FutexWait(argument) => {
@@ -211,7 +211,7 @@ mod tests {
             arguments
         };
         for (timeout, stops) in [
-            (0, false),
+            (0, true),
             (u64::MAX, false),
             (0xffff_ffff, false),
             (1, true),

@@ -132,8 +132,10 @@ fn prepare(root: Pid, file_operations: bool, syncs: bool) -> io::Result<()> {
         else {
             return Err(io::ErrorKind::UnexpectedEof.into());
         };
-        // `PR_SET_TSC` may fail where the counter is not accessible anyway, as on some virtual machines.
-        if result < 0 && (syscall, arguments[0]) != (syscalls::PRCTL, set_tsc) {
+        // Docker refuses this personality, and some virtual machines have no accessible counter. Time is virtual without them.
+        let is_optional = syscall == syscalls::PERSONALITY
+            || (syscall, arguments[0]) == (syscalls::PRCTL, set_tsc);
+        if result < 0 && !is_optional {
             let code = i32::try_from(-result).unwrap_or(Errno::EINVAL as i32);
             return Err(io::Error::from_raw_os_error(code));
         }

@@ -1,5 +1,8 @@
 //! The tracer itself: the traced threads, their ptrace-stops, and the pending waits and timers.
 
+mod cpu;
+mod device;
+mod exec;
 mod filter;
 mod launch;
 mod memory;
@@ -14,42 +17,37 @@ mod x86_64;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
-    io,
-    path::{Path, PathBuf},
+    io::{self, PipeReader},
+    path::Path,
+    sync::Arc,
 };
 
-use sibcheck_base::{
-    node_clock::{ClockKind, NodeClock, Run, SECOND},
-    sorting::Order,
-};
+use sibcheck_base::node_clock::{ClockKind, NodeClock, Run, SECOND};
 use sibcheck_ptrace::{Resume, resume};
 
 use nix::{errno::Errno, sys::ptrace, unistd::Pid};
 use rustix::process::{
-    Pid as ProcessId, Signal, WaitId, WaitIdOptions, WaitOptions, WaitStatus, kill_process, waitid,
-    waitpid,
+    Pid as ProcessId, Signal, WaitOptions, WaitStatus, kill_process, waitpgid, waitpid,
 };
 
 use super::{
     super::threads::{TaskStatus, has_signal_handler},
     Leaks, Tracing,
 };
+pub(crate) use cpu::cpu_time;
+use cpu::{FaultHandler, VISIBLE_CPU_MASK};
 pub(crate) use launch::command;
-use launch::{InjectionOutcome, inject_syscall, run_to_syscall_stop};
 use memory::Memory;
-use randomness::{RandomFiles, Randomness};
+use randomness::{RandomDevices, Randomness};
 use storage::Storage;
 use timers::{SigEvent, TimerId, Timers};
 use vdso::ClockPage;
 use waits::{InterruptedWait, Wait, WaitAction};
-pub(crate) use x86_64::blocks_indefinitely;
 use x86_64::{self as syscalls, Registers};
+pub(crate) use x86_64::{awaits_event, blocks_indefinitely};
 
 /// `__WALL`: children of every kind.
 const WAIT_ALL: WaitOptions = WaitOptions::from_bits_retain(0x4000_0000);
-
-/// `__WALL | __WNOTHREAD`: children of every kind, but only those of this thread.
-const WAIT_ALL_OF_THIS_THREAD: WaitIdOptions = WaitIdOptions::from_bits_retain(0x6000_0000);
 
 /// The maximum number of stops handled before the caller can check whether it still wants to wait.
 const MAX_STOPS_PER_BATCH: u32 = 10_000;
@@ -67,6 +65,17 @@ const VDSO_READ_REFILL: u32 = 20;
 /// and from then on each of its polls blocks briefly.
 const MAX_POLLS: u32 = 200;
 
+/// The same for `poll` and `epoll_wait`, which event loops call in this way whenever they have more work.
+const MAX_EVENT_POLLS: u32 = 5_000;
+
+/// The name in reports for what a program gets that cannot open our pipes.
+const NO_DEVICES: &str = "timerfd or /dev/urandom after a change of user or root folder";
+
+/// Flags of `open`.
+const ACCESS_MODE: u64 = nix::libc::O_ACCMODE as u64;
+const CLOSE_ON_EXEC: u64 = nix::libc::O_CLOEXEC as u64;
+const NON_BLOCKING: u64 = nix::libc::O_NONBLOCK as u64;
+
 /// The name for 32-bit syscalls in reports: none of them is simulated.
 const COMPAT_SYSCALLS: &str = "calls of 32 bits";
 
@@ -77,19 +86,10 @@ const CLOCK_READ_STEP: Run = 20_000;
 /// deadline by then, and some runtimes wait again until it has.
 const TIMER_SLACK: Run = 1_000;
 
-/// The CPU affinity mask reported to a program: four CPUs, on every machine. Runtimes start a worker for each, and a
-/// single worker starves as soon as one task blocks.
-const VISIBLE_CPU_MASK: u64 = 0b1111;
-
 const SIGTRAP: i32 = 5;
 const SIGSEGV: i32 = 11;
 /// The signal number that marks a syscall-stop.
 const SYSCALL_STOP_SIGNAL: i32 = SIGTRAP | 0x80;
-
-const AT_IGNORE: u64 = 1;
-const AT_RANDOM: u64 = 25;
-/// The auxiliary vector entry with the address of the vDSO, the kernel's code for reading clocks without a syscall.
-const AT_SYSINFO_EHDR: u64 = 33;
 
 /// Why a thread is stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -165,8 +165,12 @@ enum ExitFixup {
     Timer(u64, SigEvent),
     /// Record that this file was synced.
     Synced(File),
-    /// Restore the arguments of `open`, of which one was replaced, and remove the temporary file.
-    Opened { arguments: [u64; 6], file: PathBuf },
+    /// Restore the syscall that was replaced by the opening of this pipe.
+    Opened {
+        syscall: u32,
+        arguments: [u64; 6],
+        _pipe: PipeReader,
+    },
 }
 
 #[derive(Debug)]
@@ -186,6 +190,10 @@ struct Thread {
     clock_reads: BTreeMap<u64, u32>,
     /// How often it has polled with a zero timeout since the program was last idle.
     polls: u32,
+    /// The same for `poll` and `epoll_wait`.
+    event_polls: u32,
+    /// The CPUs on which it believes it may run.
+    affinity: u64,
     /// If it is busy-polling: the number of its latest consecutive polls that found no input.
     empty_polls: Option<u32>,
 }
@@ -217,10 +225,13 @@ pub(crate) struct Tracer {
     clock_used: bool,
     randomness: Randomness,
     /// The pages from which processes read the clock without a stop.
-    pages: BTreeMap<i32, ClockPage>,
+    pages: BTreeMap<i32, Arc<ClockPage>>,
+    fault_handlers: BTreeMap<i32, FaultHandler>,
+    /// The first stops of threads whose creation has not been reported yet.
+    early_stops: BTreeMap<i32, Stop>,
     /// A process has exhausted its budget of vDSO reads since the program was last idle.
     vdso_budget_exhausted: bool,
-    random_files: RandomFiles,
+    random_devices: RandomDevices,
     /// The pid and tid of each thread spawned since [`Tracer::take_spawned_threads`].
     spawned: Vec<(u32, u32)>,
     /// The wait status of the root process, once it has exited.
@@ -263,7 +274,9 @@ impl Tracer {
             randomness: Randomness::new(tracing.seed, tracing.stream),
             pages: BTreeMap::new(),
             vdso_budget_exhausted: false,
-            random_files: RandomFiles::new(path_prefix),
+            random_devices: RandomDevices::default(),
+            fault_handlers: BTreeMap::new(),
+            early_stops: BTreeMap::new(),
             spawned: Vec::new(),
             status: None,
             crash_point: CrashPoint::None,
@@ -287,11 +300,10 @@ impl Tracer {
     }
 
     /// Writes the current time and this budget of reads to all clock pages.
-    fn update_pages(&mut self, read_budget: u32) {
-        let (clock, now) = (&self.clock, self.now);
-        // Pages of processes that are gone are dropped.
-        self.pages
-            .retain(|_, page| page.update(clock, now, read_budget).is_ok());
+    fn update_pages(&self, read_budget: u32) {
+        for page in self.pages.values() {
+            page.update(&self.clock, self.now, read_budget);
+        }
     }
 
     /// Replaces the node's clock.
@@ -366,6 +378,7 @@ impl Tracer {
     pub(crate) fn on_idle(&mut self) {
         for thread in self.threads.values_mut() {
             thread.clock_reads.clear();
+            thread.event_polls = 0;
             // A loop that sleeps briefly between its polls is still busy-polling.
             if !matches!(&thread.state, ThreadState::Waiting(wait) if wait.is_short_sleep(&self.clock))
             {
@@ -411,12 +424,10 @@ impl Tracer {
         };
         match expiry {
             Expiry::Timer(id) => {
-                let processes = processes_in_creation_order(&self.threads);
                 if let Some(kind) = self.timers.clock_kind(id) {
                     self.record_clock_use(kind);
                 }
-                self.timers
-                    .fire(id, processes.into_iter(), &self.clock, self.now);
+                self.timers.fire(id, &self.clock, self.now);
             }
             Expiry::Thread(tid) => {
                 if let Some(thread) = self.threads.get_mut(&tid)
@@ -455,27 +466,64 @@ impl Tracer {
         Ok(())
     }
 
-    /// Handles all pending stops and resumes the threads. Returns whether there were any.
+    /// Handles pending stops and resumes the threads. Returns whether any thread may have been woken; more stops may be
+    /// pending then.
     pub(crate) fn handle_stops(&mut self) -> io::Result<bool> {
-        self.random_files.grow();
-        let mut stops = 0;
-        while has_pending_stop() {
-            let before = stops;
-            let threads: Vec<i32> = self.threads.keys().copied().collect();
-            for thread in threads {
-                while let Some(stop) = self.next_stop(thread)? {
-                    stops += 1;
-                    self.handle_stop(thread, stop)?;
-                    if stops == MAX_STOPS_PER_BATCH {
-                        return Ok(true);
-                    }
-                }
-            }
-            if stops == before {
+        for handled in 0..MAX_STOPS_PER_BATCH {
+            let Some((tid, stop)) = self.next_stop_of_any()? else {
+                return Ok(handled > 0 || self.random_devices.refill());
+            };
+            self.handle_stop(tid, stop)?;
+            // A timed wait is mostly the last thing before the program is idle.
+            if self
+                .threads
+                .get(&tid)
+                .is_some_and(|thread| matches!(thread.state, ThreadState::Waiting(_)))
+            {
                 break;
             }
         }
-        Ok(stops > 0)
+        Ok(true)
+    }
+
+    /// One wait covers the program's process group. Only the threads that may have left it are asked one by one.
+    fn next_stop_of_any(&mut self) -> io::Result<Option<(i32, Stop)>> {
+        let mut known = self
+            .early_stops
+            .extract_if(.., |tid, _| self.threads.contains_key(tid));
+        if let found @ Some(_) = known.next() {
+            return Ok(found);
+        }
+        drop(known);
+        // After the root's exit, its id may be reused.
+        let mut group = ProcessId::from_raw(self.root).filter(|_| self.status.is_none());
+        while let Some(id) = group {
+            match waitpgid(id, WAIT_ALL | WaitOptions::NOHANG) {
+                Ok(Some((tid, status))) => {
+                    let (tid, stop) = (tid.as_raw_pid(), Stop::from_status(status));
+                    if self.threads.contains_key(&tid) {
+                        return Ok(Some((tid, stop)));
+                    }
+                    if matches!(stop, Stop::Exited(_)) {
+                        self.early_stops.remove(&tid);
+                    } else {
+                        self.early_stops.insert(tid, stop);
+                    }
+                }
+                Ok(None) => break,
+                Err(_) => group = None,
+            }
+        }
+        let others = self
+            .threads
+            .iter()
+            .filter(|(_, thread)| group.is_none() || thread.process != self.root);
+        for tid in others.map(|(tid, _)| *tid).collect::<Vec<_>>() {
+            if let Some(stop) = self.next_stop(tid)? {
+                return Ok(Some((tid, stop)));
+            }
+        }
+        Ok(None)
     }
 
     fn next_stop(&mut self, thread: i32) -> io::Result<Option<Stop>> {
@@ -498,6 +546,7 @@ impl Tracer {
                 self.threads.remove(&tid);
                 self.timers.remove_process(tid);
                 self.pages.remove(&tid);
+                self.fault_handlers.remove(&tid);
                 if tid == self.root {
                     self.status = Some(status);
                 }
@@ -547,12 +596,17 @@ impl Tracer {
                 }
                 resume_thread(tid, Resume::Listen, 0)
             }
-            Stop::Signal(SIGSEGV) if self.emulate_tsc_read(pid).unwrap_or(false) => {
-                resume_thread(tid, Resume::Run, 0)
-            }
-            Stop::Signal(signal) => {
+            Stop::Signal(mut signal) => {
+                if signal == SIGSEGV {
+                    signal = self.emulate_tsc_read(tid).unwrap_or(SIGSEGV);
+                } else if let Ok(mut registers) = ptrace::getregs(pid).map(Registers)
+                    && waits::restart_unless_handled(&mut registers)
+                {
+                    ignore_esrch(ptrace::setregs(pid, registers.0))?;
+                }
                 if let Some(thread) = self.threads.get_mut(&tid)
                     && thread.interrupted_wait.is_some()
+                    && signal != 0
                     && has_signal_handler(tid, signal)
                 {
                     thread.interrupted_wait = None;
@@ -568,8 +622,28 @@ impl Tracer {
         let process = process.and_then(|task| i32::try_from(task.process).ok());
         let process = process.unwrap_or(child);
         self.add_thread(process, child);
+        let Some(&Thread {
+            process: parent,
+            affinity,
+            ..
+        }) = self.threads.get(&parent)
+        else {
+            return;
+        };
+        self.threads
+            .entry(child)
+            .and_modify(|thread| thread.affinity = affinity);
         if process == child {
-            self.inherit_page(parent, child);
+            self.pages.extend(
+                self.pages
+                    .get(&parent)
+                    .map(|page| (child, Arc::clone(page))),
+            );
+            self.fault_handlers.extend(
+                self.fault_handlers
+                    .get(&parent)
+                    .map(|handler| (child, *handler)),
+            );
         }
     }
 
@@ -584,6 +658,8 @@ impl Tracer {
             in_vfork: false,
             clock_reads: BTreeMap::new(),
             polls: 0,
+            event_polls: 0,
+            affinity: VISIBLE_CPU_MASK,
             empty_polls: None,
         };
         self.threads.insert(tid, thread);
@@ -592,19 +668,11 @@ impl Tracer {
         }
     }
 
-    /// Registers the copy of the parent's clock page that a new process has inherited.
-    fn inherit_page(&mut self, parent: i32, child: i32) {
-        let parent = self.threads.get(&parent).map(|thread| thread.process);
-        let page = parent.and_then(|parent| self.pages.get(&parent));
-        let page = page.and_then(|page| ClockPage::open(child, page.address()).ok());
-        if let Some(page) = page {
-            self.pages.insert(child, page);
-        }
-    }
-
     /// Handles `exec`: the process runs another program, with this thread only.
     fn on_exec(&mut self, tid: i32) {
         self.pages.remove(&tid);
+        self.fault_handlers.remove(&tid);
+        self.timers.on_exec(tid);
         self.threads
             .retain(|other, thread| *other == tid || thread.process != tid);
         if let Some(thread) = self.threads.get_mut(&tid) {
@@ -613,119 +681,13 @@ impl Tracer {
         }
     }
 
-    /// Gives a starting program simulated random bytes, and code to read the simulated clock without a stop; if the
-    /// latter fails, hides the vDSO. Returns a signal that arrived meanwhile, or 0.
-    fn set_up_after_exec(&mut self, tid: i32) -> Result<i32, Errno> {
-        let pid = Pid::from_raw(tid);
-        if Registers(ptrace::getregs(pid)?).is_32_bit() {
-            // Its memory is laid out differently.
-            self.leaks.calls.insert(COMPAT_SYSCALLS);
-            return Ok(0);
-        }
-        let memory = Memory(pid);
-        let word = |address: u64| memory.read::<8>(address).map(u64::from_le_bytes);
-        let mut address = Registers(ptrace::getregs(pid)?).stack_pointer();
-        // The stack holds the number of arguments, the arguments, a zero, the environment, a zero, and the
-        // auxiliary vector.
-        address += 8 * (word(address)? + 2);
-        while word(address)? != 0 {
-            address += 8;
-        }
-        address += 8;
-        let mut vdso = None;
-        loop {
-            match word(address)? {
-                0 => break,
-                AT_SYSINFO_EHDR => vdso = Some((address, word(address + 8)?)),
-                AT_RANDOM => memory.write(word(address + 8)?, &self.randomness.bytes(16))?,
-                _ => {}
-            }
-            address += 16;
-        }
-        let Some((entry, vdso)) = vdso else {
-            return Ok(0);
-        };
-        let mut signal = 0;
-        if !self.replace_vdso(tid, vdso, &mut signal)? {
-            memory.write_words(entry, &[AT_IGNORE])?;
-        }
-        Ok(signal)
-    }
-
-    /// Replaces the vDSO. Returns false if that is not possible.
-    fn replace_vdso(&mut self, tid: i32, vdso: u64, signal: &mut i32) -> Result<bool, Errno> {
-        const READ_WRITE_EXECUTE: u64 = 7;
-        const PRIVATE_ANONYMOUS: u64 = 0x22;
-        let pid = Pid::from_raw(tid);
-        let Some(offsets) = vdso::image(tid, vdso)
-            .ok()
-            .and_then(|image| vdso::offsets(&image))
-        else {
-            return Ok(false);
-        };
-        // First complete the `exec` syscall.
-        if let Some(status) = run_to_syscall_stop(pid, signal).map_err(errno)? {
-            return self.on_exit_during_injection(tid, status);
-        }
-        let saved_registers = Registers(ptrace::getregs(pid)?);
-        let arguments = [
-            0,
-            vdso::MAPPING_BYTES,
-            READ_WRITE_EXECUTE,
-            PRIVATE_ANONYMOUS,
-            u64::MAX,
-            0,
-        ];
-        let map = (syscalls::MMAP, arguments);
-        let (outcome, other) =
-            inject_syscall(pid, saved_registers, vdso + offsets.syscall, map).map_err(errno)?;
-        if other != 0 {
-            *signal = other;
-        }
-        let address = match outcome {
-            InjectionOutcome::Result(address) => address,
-            InjectionOutcome::Exited(status) => return self.on_exit_during_injection(tid, status),
-        };
-        ptrace::setregs(pid, saved_registers.0)?;
-        let Ok(address) = u64::try_from(address) else {
-            return Ok(false);
-        };
-        let page = ClockPage::install(tid, address, vdso, offsets);
-        let updated = page.and_then(|page| {
-            page.update(&self.clock, self.now, VDSO_READ_BUDGET)?;
-            Ok(page)
-        });
-        let installed = updated.is_ok();
-        self.pages.extend(updated.ok().map(|page| (tid, page)));
-        Ok(installed)
-    }
-
-    fn on_exit_during_injection<T>(&mut self, tid: i32, status: i32) -> Result<T, Errno> {
-        self.handle_stop(tid, Stop::Exited(status)).map_err(errno)?;
-        Err(Errno::ESRCH)
-    }
-
-    /// Emulates an instruction that reads the time stamp counter. Returns false if that is not why the thread was
-    /// stopped.
-    fn emulate_tsc_read(&mut self, pid: Pid) -> Result<bool, Errno> {
-        let mut registers = Registers(ptrace::getregs(pid)?);
-        let mut code = [0; 3];
-        // The last byte may lie on a page that is not mapped.
-        Memory(pid).read_some(registers.instruction_pointer(), &mut code)?;
-        let tsc = self.clock.shows(ClockKind::Steady, self.now);
-        let emulated = registers.emulate_rdtsc(code, tsc);
-        if emulated {
-            self.record_clock_use(ClockKind::Steady);
-            ptrace::setregs(pid, registers.0)?;
-        }
-        Ok(emulated)
-    }
-
     /// Handles a thread that is about to make a syscall that the filter selects.
     fn on_syscall_entry(&mut self, tid: i32) -> Result<(), Errno> {
         let pid = Pid::from_raw(tid);
         let (memory, mut registers) = (Memory(pid), Registers(ptrace::getregs(pid)?));
-        if ptrace::getevent(pid)? == i64::from(filter::COMPAT_SYSCALL_TAG) {
+        if !registers.is_native_syscall()
+            && ptrace::getevent(pid)? == i64::from(filter::COMPAT_SYSCALL_TAG)
+        {
             self.leaks.calls.insert(COMPAT_SYSCALLS);
             self.with_storage(|storage| storage.mark_unknown(COMPAT_SYSCALLS.to_owned()));
             return with_errno(resume(tid, Resume::Run, 0));
@@ -737,6 +699,11 @@ impl Tracer {
         let interrupted_wait = thread.interrupted_wait.take();
         let [first, second, ..] = registers.arguments();
         let result = match registers.syscall() {
+            syscalls::OPEN | syscalls::OPENAT | syscalls::TIMERFD_CREATE
+                if self.leaks.calls.contains(NO_DEVICES) =>
+            {
+                None
+            }
             syscalls::CLOCK_GETTIME | syscalls::GETTIMEOFDAY | syscalls::TIME | syscalls::TIMES => {
                 Some(self.emulate_time_syscall(tid, &registers, memory))
             }
@@ -745,10 +712,26 @@ impl Tracer {
                 let count = i64::try_from(bytes.len()).unwrap_or(0);
                 Some(memory.write(first, &bytes).map(|()| count))
             }
-            syscalls::SCHED_GETAFFINITY if second < 8 => Some(Err(Errno::EINVAL)),
-            syscalls::SCHED_GETAFFINITY => {
-                let [_, _, mask, ..] = registers.arguments();
-                Some(memory.write_words(mask, &[VISIBLE_CPU_MASK]).map(|()| 8))
+            syscalls::SCHED_GETAFFINITY | syscalls::SCHED_SETAFFINITY => {
+                Some(self.emulate_affinity(tid, &registers, memory))
+            }
+            syscalls::RT_SIGACTION => {
+                self.record_fault_handler(process, &registers, memory);
+                None
+            }
+            // The kernel rejects other clocks and flags, or needs privileges for them.
+            syscalls::TIMERFD_CREATE
+                if matches!(first, 0 | 1 | 7) && second & !(CLOSE_ON_EXEC | NON_BLOCKING) == 0 =>
+            {
+                match self.timers.create_timerfd(first) {
+                    Ok(pipe) => return self.open_instead(tid, registers, pipe, second),
+                    Err(error) => Some(Err(errno(error))),
+                }
+            }
+            // The ids of CPU-time clocks are 2, 3 and negative.
+            syscalls::TIMER_CREATE if matches!(first, 2 | 3 | 0x8000_0000..) => {
+                self.leaks.calls.insert("a timer of CPU time");
+                None
             }
             // Runtimes then fall back to other syscalls.
             syscalls::IO_URING_SETUP => Some(Err(Errno::ENOSYS)),
@@ -824,8 +807,12 @@ impl Tracer {
         interrupted_wait: Option<InterruptedWait>,
     ) -> Result<(), Errno> {
         let (pid, memory) = (Pid::from_raw(tid), Memory(Pid::from_raw(tid)));
+        let is_event_poll = matches!(
+            registers.syscall(),
+            syscalls::POLL | syscalls::EPOLL_WAIT | syscalls::EPOLL_PWAIT
+        );
         let empty_polls = self.threads.get_mut(&tid).and_then(|thread| {
-            if thread.polls >= MAX_POLLS {
+            if thread.polls >= MAX_POLLS || thread.event_polls >= MAX_EVENT_POLLS {
                 thread.empty_polls.get_or_insert(0);
             }
             thread.empty_polls
@@ -846,13 +833,18 @@ impl Tracer {
             WaitAction::Block(wait) => {
                 ptrace::setregs(pid, registers.0)?;
                 if let Some(thread) = self.threads.get_mut(&tid) {
+                    if is_event_poll && !wait.is_poll {
+                        // The event loop has finished its work.
+                        (thread.event_polls, thread.empty_polls) = (0, None);
+                    }
                     thread.state = ThreadState::Waiting(wait);
                 }
                 with_errno(resume(tid, Resume::ToSyscall, 0))
             }
             WaitAction::Poll => {
                 if let Some(thread) = self.threads.get_mut(&tid) {
-                    thread.polls += 1;
+                    thread.polls += u32::from(!is_event_poll);
+                    thread.event_polls += u32::from(is_event_poll);
                 }
                 with_errno(resume(tid, Resume::Run, 0))
             }
@@ -922,7 +914,7 @@ impl Tracer {
         with_errno(resume(tid, Resume::ToSyscall, 0))
     }
 
-    /// Redirects an `open` of a random device to a temporary file of simulated random bytes.
+    /// Redirects an `open` of a random device to a pipe of simulated random bytes.
     fn on_open(&mut self, tid: i32, registers: Registers, argument: u32) -> Result<(), Errno> {
         let pid = Pid::from_raw(tid);
         let memory = Memory(pid);
@@ -931,23 +923,37 @@ impl Tracer {
         if !path.is_ok_and(|path| RANDOM_PATHS.iter().any(|random| random.as_bytes() == path)) {
             return with_errno(resume(tid, Resume::Run, 0));
         }
-        let Ok(file) = self.random_files.write(&mut self.randomness) else {
-            self.leaks.calls.insert("open of /dev/urandom");
-            return with_errno(resume(tid, Resume::Run, 0));
-        };
-        let mut path = file.as_os_str().as_encoded_bytes().to_vec();
-        path.push(0);
-        // Below the stack's red zone, which functions use without moving the stack pointer.
-        let path_address = (registers.stack_pointer() - 256 - path.len() as u64) & !15;
-        memory.write(path_address, &path)?;
+        let flags = registers.arguments()[argument as usize + 1];
+        if flags & ACCESS_MODE == 0
+            && let Ok(pipe) = self.random_devices.create(&mut self.randomness)
+        {
+            return self.open_instead(tid, registers, pipe, flags & CLOSE_ON_EXEC);
+        }
+        self.leaks.calls.insert("open of /dev/urandom");
+        with_errno(resume(tid, Resume::Run, 0))
+    }
+
+    /// Replaces a syscall that returns a descriptor by one that opens a pipe of ours for reading.
+    fn open_instead(
+        &mut self,
+        tid: i32,
+        registers: Registers,
+        pipe: PipeReader,
+        flags: u64,
+    ) -> Result<(), Errno> {
+        let (pid, path) = (Pid::from_raw(tid), device::path_of(&pipe) + "\0");
+        let address = registers.scratch(path.len());
+        Memory(pid).write(address, path.as_bytes())?;
         let mut replaced = registers;
-        replaced.set_argument(argument, path_address);
+        replaced.set_syscall(syscalls::OPENAT);
+        replaced.set_arguments([0, address, flags, 0, 0, 0]);
         ptrace::setregs(pid, replaced.0)?;
         self.run_with_fixup(
             tid,
             ExitFixup::Opened {
+                syscall: registers.syscall(),
                 arguments: registers.arguments(),
-                file,
+                _pipe: pipe,
             },
         )
     }
@@ -957,7 +963,7 @@ impl Tracer {
         self.record_clock_use(kind);
         let process = self.threads.get(&tid).map(|thread| thread.process);
         let page = process.and_then(|process| self.pages.get(&process));
-        if page.is_some_and(ClockPage::is_budget_exhausted) {
+        if page.is_some_and(|page| page.is_budget_exhausted()) {
             return self.on_vdso_budget_exhausted(kind);
         }
         if let Some(thread) = self.threads.get_mut(&tid) {
@@ -967,18 +973,28 @@ impl Tracer {
                 .or_default();
             *count = count.saturating_add(1);
             if *count > MAX_CLOCK_READS {
-                // Errors only concern threads that are gone.
-                let _ = self.advance_and_fire(CLOCK_READ_STEP);
+                self.advance_for_busy_wait();
             }
         }
         self.clock.shows(kind, self.now)
     }
 
+    /// Advances the time for a thread that reads the clock in a loop.
+    fn advance_for_busy_wait(&mut self) {
+        // The kernel decides at which of these steps any other thread runs.
+        if self.threads.len() > 1 {
+            self.leaks
+                .calls
+                .insert("the order of threads while one reads the clock in a loop");
+        }
+        // Errors only concern threads that are gone.
+        let _ = self.advance_and_fire(CLOCK_READ_STEP);
+    }
+
     /// Handles a process that has exhausted its budget of vDSO reads, and returns the clock's value.
     fn on_vdso_budget_exhausted(&mut self, kind: ClockKind) -> u64 {
         if std::mem::replace(&mut self.vdso_budget_exhausted, true) {
-            // Errors only concern threads that are gone.
-            let _ = self.advance_and_fire(CLOCK_READ_STEP);
+            self.advance_for_busy_wait();
             self.update_pages(VDSO_READ_REFILL);
         } else {
             self.update_pages(VDSO_READ_BUDGET);
@@ -1027,28 +1043,24 @@ impl Tracer {
                     self.with_storage(|storage| storage.sync(file));
                 }
             }
-            ThreadState::InSyscall(ExitFixup::Opened { arguments, file }) => {
+            ThreadState::InSyscall(ExitFixup::Opened {
+                syscall, arguments, ..
+            }) => {
+                registers.set_syscall(syscall);
                 registers.set_arguments(arguments);
+                // A program that has changed its user may not open our pipes. It repeats the syscall, and gets the real thing.
+                if [Errno::EACCES, Errno::ENOENT]
+                    .map(|errno| -(errno as i64))
+                    .contains(&registers.result())
+                {
+                    self.leaks.calls.insert(NO_DEVICES);
+                    registers.inject(registers.syscall_address(), syscall, arguments);
+                }
                 ptrace::setregs(pid, registers.0)?;
-                let process = thread.process;
-                self.random_files
-                    .on_opened(&file, process, registers.result());
             }
         }
         with_errno(resume(tid, Resume::Run, 0))
     }
-}
-
-/// Returns the processes of a node, ordered by the creation of their oldest remaining threads.
-fn processes_in_creation_order(threads: &BTreeMap<i32, Thread>) -> Vec<i32> {
-    let mut oldest = BTreeMap::new();
-    for thread in threads.values() {
-        let order = oldest.entry(thread.process).or_insert(thread.order);
-        *order = thread.order.min(*order);
-    }
-    let mut processes: Vec<_> = oldest.into_iter().collect();
-    processes.order_by_key(|(_, order)| *order);
-    processes.into_iter().map(|(process, _)| process).collect()
 }
 
 /// The longer path comes first: its length bounds how much is read.
@@ -1068,15 +1080,6 @@ fn is_file_operation(syscall: u32) -> bool {
 /// Whether a descriptor refers to a regular file.
 fn is_file(thread: i32, descriptor: u64) -> bool {
     fs::metadata(format!("/proc/{thread}/fd/{descriptor}")).is_ok_and(|metadata| metadata.is_file())
-}
-
-/// Whether any program that this thread traces may have stopped. This single query covers all their
-/// threads, and usually no other is needed.
-fn has_pending_stop() -> bool {
-    // This consumes no event that others wait for.
-    let options = WaitIdOptions::EXITED | WaitIdOptions::STOPPED | WaitIdOptions::NOWAIT;
-    let options = options | WaitIdOptions::NOHANG | WAIT_ALL_OF_THIS_THREAD;
-    !matches!(waitid(WaitId::All, options), Ok(None))
 }
 
 /// The timed wait or timer that expires next.

@@ -1,32 +1,26 @@
 //! Simulates timers other than a thread's timed wait: `timerfd`s, and timers that send signals.
 //!
-//! They are kept here and never armed in the kernel before they are due. Then a `timerfd` is armed to
-//! expire at once, through our own descriptor for the same timer, and a signal is sent as the kernel
-//! would.
+//! They are kept here and never armed in the kernel. A `timerfd` is a [`Device`] that holds the number of expirations,
+//! and a signal is sent as the kernel would.
 
-use std::{collections::BTreeMap, fs, os::fd::OwnedFd};
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::{self, PipeReader},
+    os::unix::fs::{FileTypeExt, MetadataExt},
+};
 
 use nix::errno::Errno;
-use rustix::{
-    event::{PollFd, PollFlags, poll},
-    process::{Pid, PidfdFlags, PidfdGetfdFlags, Signal, kill_process, pidfd_getfd, pidfd_open},
-    time::{Itimerspec, TimerfdTimerFlags, Timespec, timerfd_settime},
-};
+use rustix::process::{Pid, Signal, kill_process};
 
 use sibcheck_base::node_clock::{ClockKind, NodeClock, Reading, Run, SECOND};
 use sibcheck_ptrace::signal_of_timer;
 
 use super::{
-    super::super::threads,
+    device::Device,
     memory::Memory,
     waits::{clock_kind, nanos},
     x86_64::{self as syscalls, Registers},
-};
-
-/// How long to wait, in real time, for a kernel timer that was armed to expire at once.
-const EXPIRY_TIMEOUT: Timespec = Timespec {
-    tv_sec: 1,
-    tv_nsec: 0,
 };
 
 /// The minimum interval of periodic timers, in nanoseconds.
@@ -41,17 +35,12 @@ const ABSOLUTE: u64 = 1;
 /// The owner under which `timerfd`s are stored, since several processes can share one.
 const SHARED_OWNER: i32 = 0;
 
-/// A `timerfd` is identified by a tag: its interval is set to this many seconds plus the tag, which no program would
-/// use. Descriptors are duplicated, inherited, closed and their numbers reused, but every descriptor of the timer shows
-/// this interval.
-const TAG_BASE: i64 = 1 << 32;
-
 /// Identifies a timer of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum TimerKey {
     Alarm,
-    /// A `timerfd`, by its tag. Only its descriptors show which processes have it.
-    Timerfd(u32),
+    /// A `timerfd`, by its inode. Only its descriptors show which processes have it.
+    Timerfd(u64),
     /// A timer of `timer_create`, by its id.
     Posix(i32),
 }
@@ -114,8 +103,8 @@ struct Timer {
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     by_id: BTreeMap<(i32, TimerKey), Timer>,
-    /// The process and descriptor where each `timerfd` was last found, indexed by its tag.
-    timerfd_locations: Vec<(i32, i32)>,
+    /// Each `timerfd` with the id of its clock, by inode.
+    timerfds: BTreeMap<u64, (Device, u64)>,
     /// The notification settings of timers, by process and timer id.
     sigevents: BTreeMap<(i32, i32), SigEvent>,
 }
@@ -140,20 +129,14 @@ impl Timers {
 
     /// Fires a timer. A periodic one is rearmed for its first expiry in the future: overruns are coalesced, as with
     /// signals.
-    pub(super) fn fire(
-        &mut self,
-        TimerId(process, key): TimerId,
-        processes: impl Iterator<Item = i32>,
-        clock: &NodeClock,
-        now: Run,
-    ) {
+    pub(super) fn fire(&mut self, TimerId(process, key): TimerId, clock: &NodeClock, now: Run) {
         let Some(timer) = self.by_id.get_mut(&(process, key)) else {
             return;
         };
-        let interval = timer.interval;
+        let (interval, mut steps) = (timer.interval, 1);
         timer.due = timer.due.filter(|_| interval > 0).map(|due| {
             let overdue = clock.shows(due.kind, now).saturating_sub(due.ns);
-            let steps = (overdue / interval).saturating_add(1);
+            steps = (overdue / interval).saturating_add(1);
             Reading {
                 ns: due.ns.saturating_add(interval.saturating_mul(steps)),
                 ..due
@@ -162,9 +145,10 @@ impl Timers {
         let fired = match key {
             TimerKey::Alarm => Pid::from_raw(process)
                 .is_some_and(|process| kill_process(process, Signal::ALARM).is_ok()),
-            TimerKey::Timerfd(tag) => self
-                .find_timerfd(tag, processes)
-                .is_some_and(|(process, fd)| expire_timerfd(process, fd, tag).is_some()),
+            TimerKey::Timerfd(inode) => self.timerfds.get(&inode).is_some_and(|(device, _)| {
+                let expirations = steps.saturating_add(device.take_word().unwrap_or(0));
+                device.has_room().is_some() && device.write(&expirations.to_ne_bytes()) > 0
+            }),
             TimerKey::Posix(id) => self.sigevents.get(&(process, id)).is_some_and(|sigevent| {
                 let value = sigevent.value.unwrap_or(u64::from(id.cast_unsigned()));
                 sigevent.signal == 0
@@ -182,42 +166,34 @@ impl Timers {
         self.sigevents.retain(|(owner, _), _| *owner != process);
     }
 
-    /// Finds a process and descriptor for a `timerfd`; `None` once all its descriptors are closed.
-    fn find_timerfd(
-        &mut self,
-        tag: u32,
-        processes: impl Iterator<Item = i32>,
-    ) -> Option<(i32, i32)> {
-        let last = self.timerfd_locations.get_mut(tag as usize)?;
-        let has_tag = |(process, fd): (i32, i32)| {
-            TimerfdInfo::of(process, fd).is_some_and(|found| found.tag == Some(tag))
-        };
-        if !has_tag(*last) {
-            // Processes are searched in the order of their creation.
-            let all = processes.flat_map(|process| {
-                let folder = format!("/proc/{process}/fdinfo");
-                let descriptors = threads::numeric_entries(&folder).unwrap_or_default();
-                let descriptors = descriptors
-                    .into_iter()
-                    .filter_map(|fd| i32::try_from(fd).ok());
-                descriptors.map(move |fd| (process, fd))
-            });
-            *last = all.into_iter().find(|location| has_tag(*location))?;
-        }
-        Some(*last)
+    /// Removes the timers that do not survive `exec`.
+    pub(super) fn on_exec(&mut self, process: i32) {
+        self.by_id
+            .retain(|(owner, key), _| *owner != process || *key == TimerKey::Alarm);
+        self.sigevents.retain(|(owner, _), _| *owner != process);
     }
 
-    /// Returns the tag of a `timerfd` that a process uses; assigns one if it has none.
-    fn assign_tag(&mut self, process: i32, fd: i32, timerfd: TimerfdInfo) -> Option<u32> {
-        let tag = match timerfd.tag {
-            Some(tag) if (tag as usize) < self.timerfd_locations.len() => tag,
-            _ => {
-                self.timerfd_locations.push((process, fd));
-                u32::try_from(self.timerfd_locations.len() - 1).ok()?
-            }
-        };
-        self.timerfd_locations[tag as usize] = (process, fd);
-        Some(tag)
+    /// Creates a `timerfd` on the clock with this id, and drops those that were closed.
+    pub(super) fn create_timerfd(&mut self, clock: u64) -> io::Result<PipeReader> {
+        for (inode, _) in self
+            .timerfds
+            .extract_if(.., |_, (device, _)| device.has_room().is_none())
+        {
+            self.by_id.remove(&(SHARED_OWNER, TimerKey::Timerfd(inode)));
+        }
+        let (device, reader) = Device::new(size_of::<u64>())?;
+        self.timerfds.insert(device.inode()?, (device, clock));
+        Ok(reader)
+    }
+
+    /// The `timerfd` that a descriptor refers to, with the id of its clock.
+    fn timerfd(&self, process: i32, descriptor: u64) -> Option<(TimerKey, &Device, u64)> {
+        let file = fs::metadata(format!("/proc/{process}/fd/{descriptor}")).ok()?;
+        let (device, clock) = self
+            .timerfds
+            .get(&file.ino())
+            .filter(|_| file.file_type().is_fifo())?;
+        Some((TimerKey::Timerfd(file.ino()), device, *clock))
     }
 
     /// Registers a new timer of `timer_create`, whose id is at this address.
@@ -297,27 +273,21 @@ impl Timers {
                 Some(write_timer_value(memory, second, old, 1_000))
             }
             syscalls::TIMERFD_SETTIME => {
-                let fd = i32::try_from(first).ok()?;
-                let timerfd = TimerfdInfo::of(process, fd)?;
+                let (key, device, clock_id) = self.timerfd(process, first)?;
                 let (interval, value) = (
                     nanos(memory, third, false)?,
                     nanos(memory, third + 16, false)?,
                 );
-                let tag = self.assign_tag(process, fd, timerfd)?;
-                let key = TimerKey::Timerfd(tag);
                 let old = self.remaining((SHARED_OWNER, key), clock, now);
-                let due = expiry_time(second & ABSOLUTE != 0, timerfd.clock, value, clock, now);
+                let due = expiry_time(second & ABSOLUTE != 0, clock_id, value, clock, now);
                 // This discards expirations that were not read.
-                set_timerfd(process, fd, tag, 0)?;
+                device.take_word();
                 set(self, key, due, interval);
                 Some(write_timer_value(memory, fourth, old, 1))
             }
             syscalls::TIMERFD_GETTIME => {
-                let fd = i32::try_from(first).ok()?;
-                let timerfd = TimerfdInfo::of(process, fd)?;
-                let old = timerfd.tag.map_or((0, 0), |tag| {
-                    self.remaining((SHARED_OWNER, TimerKey::Timerfd(tag)), clock, now)
-                });
+                let old =
+                    self.remaining((SHARED_OWNER, self.timerfd(process, first)?.0), clock, now);
                 Some(write_timer_value(memory, second, old, 1))
             }
             syscalls::TIMER_SETTIME | syscalls::TIMER_GETTIME => {
@@ -386,82 +356,4 @@ fn write_timer_value(
     memory
         .write_words_if_non_null(address, words.as_flattened())
         .map(|()| 0)
-}
-
-/// The kernel's information about a `timerfd`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct TimerfdInfo {
-    /// The id of the clock that it uses.
-    clock: u64,
-    tag: Option<u32>,
-}
-
-impl TimerfdInfo {
-    /// Reads the information about a descriptor; `None` if it is not a `timerfd`.
-    fn of(process: i32, fd: i32) -> Option<Self> {
-        Self::parse(&fs::read_to_string(format!("/proc/{process}/fdinfo/{fd}")).ok()?)
-    }
-
-    fn parse(info: &str) -> Option<Self> {
-        let field = |name| info.lines().find_map(|line| line.strip_prefix(name));
-        let interval = field("it_interval: (").and_then(|rest| rest.split(',').next());
-        let interval: Option<i64> = interval.and_then(|seconds| seconds.parse().ok());
-        let tag = interval.and_then(|seconds| u32::try_from(seconds.checked_sub(TAG_BASE)?).ok());
-        let clock = field("clockid:")?.trim().parse().ok()?;
-        Some(Self { clock, tag })
-    }
-}
-
-/// Duplicates another process's descriptor.
-pub(super) fn duplicate_fd(process: i32, fd: i32) -> Option<OwnedFd> {
-    let process = pidfd_open(Pid::from_raw(process)?, PidfdFlags::empty()).ok()?;
-    pidfd_getfd(process, fd, PidfdGetfdFlags::empty()).ok()
-}
-
-/// Arms a `timerfd` to expire in `ns` nanoseconds, or disarms it if that is 0, and sets its tag.
-fn set_timerfd(process: i32, fd: i32, tag: u32, ns: i64) -> Option<OwnedFd> {
-    let timer = duplicate_fd(process, fd)?;
-    let [it_interval, it_value] = [(TAG_BASE + i64::from(tag), 0), (0, ns)]
-        .map(|(tv_sec, tv_nsec)| Timespec { tv_sec, tv_nsec });
-    let value = Itimerspec {
-        it_interval,
-        it_value,
-    };
-    timerfd_settime(&timer, TimerfdTimerFlags::empty(), &value).ok()?;
-    Some(timer)
-}
-
-/// Makes a `timerfd` expire, and waits until it has.
-fn expire_timerfd(process: i32, fd: i32, tag: u32) -> Option<()> {
-    let timer = set_timerfd(process, fd, tag, 1)?;
-    poll(
-        &mut [PollFd::new(&timer, PollFlags::IN)],
-        Some(&EXPIRY_TIMEOUT),
-    )
-    .ok()?;
-    Some(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_timerfd_is_identified_by_its_tag() {
-        let info = |interval: i64| {
-            format!(
-                "pos:\t0\nflags:\t02\nmnt_id:\t15\nino:\t1\nclockid: 1\nticks: 0\nsettime flags: 00\n\
-                 it_value: (0, 0)\nit_interval: ({interval}, 0)\n"
-            )
-        };
-        let parsed = |interval, tag| {
-            let expected = TimerfdInfo { clock: 1, tag };
-            assert_eq!(TimerfdInfo::parse(&info(interval)), Some(expected));
-        };
-        parsed(0, None);
-        parsed(TAG_BASE - 1, None);
-        parsed(TAG_BASE, Some(0));
-        parsed(TAG_BASE + 17, Some(17));
-        assert_eq!(TimerfdInfo::parse("pos:\t0\nflags:\t02\n"), None);
-    }
 }

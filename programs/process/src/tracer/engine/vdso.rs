@@ -1,9 +1,9 @@
 //! Lets programs read the simulated clock without a stop. The kernel maps code for reading clocks into
-//! every program (the vDSO). It is replaced by our code, which reads a page that the tracer keeps up to
-//! date.
+//! every program (the vDSO). It is replaced by our code, which reads a page that is shared with the
+//! tracer, and with the processes that the program forks.
 //!
 //! Runtimes read the clock hundreds of times while they start, and several times per request; a stop for each would
-//! cost more than all other stops together. The page begins with [`ClockPage::TRACER_WORDS`] words written by the
+//! cost more than all other stops together. The page begins with six words written by the
 //! tracer, followed by two in which the code counts reads:
 //!
 //! | word | content |
@@ -23,16 +23,18 @@ use std::{
     fs::{File, OpenOptions},
     io,
     os::unix::fs::FileExt,
+    sync::atomic::Ordering::Relaxed,
 };
 
 use sibcheck_base::node_clock::{ClockKind, NodeClock, Run, SECOND};
+use sibcheck_ptrace::SharedWords;
 
 /// The maximum number of bytes read of a vDSO, which has a few pages.
 const MAX_IMAGE_BYTES: usize = 16 << 10;
 
 /// The data page and the code page.
 pub(super) const MAPPING_BYTES: u64 = 2 * PAGE_BYTES;
-const PAGE_BYTES: u64 = 4096;
+pub(super) const PAGE_BYTES: u64 = 4096;
 
 /// The ids of wall clocks, as a bit set: `REALTIME`, `REALTIME_COARSE`, `REALTIME_ALARM`, `TAI`.
 const WALL_CLOCKS: [u8; 4] = [0x21, 0x09, 0, 0];
@@ -60,73 +62,33 @@ pub(super) struct Offsets {
     pub(super) syscall: u64,
 }
 
-/// The page from which one process reads the simulated clock.
+/// The page from which a program reads the simulated clock.
 #[derive(Debug)]
-pub(super) struct ClockPage {
-    address: u64,
-    memory: File,
-}
+pub(super) struct ClockPage(SharedWords);
 
 impl ClockPage {
-    /// The number of words that the tracer writes.
-    const TRACER_WORDS: usize = 6;
-
-    /// Writes the code and the jumps to it. `address` is that of [`MAPPING_BYTES`] of executable memory, `vdso` that of
-    /// the vDSO, and `offsets` is the result of [`offsets`].
-    pub(super) fn install(
-        process: i32,
-        address: u64,
-        vdso: u64,
-        offsets: Offsets,
-    ) -> io::Result<Self> {
-        let page = Self::open(process, address)?;
-        let mut code_address = address + PAGE_BYTES;
-        for (function, code) in offsets.functions.into_iter().zip(code(address)) {
-            page.memory.write_all_at(&code, code_address)?;
-            page.memory
-                .write_all_at(&jump_to(code_address), vdso + function)?;
-            code_address += code.len() as u64;
-        }
-        if let Some(random) = offsets.random {
-            page.memory.write_all_at(&RETURN_ENOSYS, vdso + random)?;
-        }
-        Ok(page)
-    }
-
-    /// Opens the page that a process has mapped or inherited at `address`.
-    pub(super) fn open(process: i32, address: u64) -> io::Result<Self> {
-        let path = format!("/proc/{process}/mem");
-        let memory = OpenOptions::new().read(true).write(true).open(path)?;
-        Ok(Self { address, memory })
-    }
-
-    pub(super) fn address(&self) -> u64 {
-        self.address
+    /// Maps the file that a process has open under this descriptor.
+    pub(super) fn share(process: i32, descriptor: u64) -> io::Result<Self> {
+        let path = format!("/proc/{process}/fd/{descriptor}");
+        SharedWords::map(&OpenOptions::new().read(true).write(true).open(path)?).map(Self)
     }
 
     /// Whether the read budget is exhausted.
     pub(super) fn is_budget_exhausted(&self) -> bool {
-        let mut budget = [0; 8];
-        let read = self.memory.read_exact_at(&mut budget, self.address);
-        read.is_ok() && i64::from_le_bytes(budget) < 0
+        self.0[0].load(Relaxed).cast_signed() < 0
     }
 
     /// Whether the wall clock was read since the last call, or with `steady` either clock.
     pub(super) fn take_was_read(&self, steady: bool) -> bool {
-        let mut words = [0; 16];
-        let address = self.address + 8 * Self::TRACER_WORDS as u64;
-        // A process that is gone has read nothing.
-        let readable = self.memory.read_exact_at(&mut words, address).is_ok();
-        let reset = words == [0; 16] || self.memory.write_all_at(&[0; 16], address).is_ok();
-        let [wall_read, steady_read] = [&words[..8], &words[8..]].map(|word| word != [0; 8]);
-        readable && reset && (wall_read || (steady && steady_read))
+        let [wall_read, steady_read] = [6, 7].map(|word| self.0[word].swap(0, Relaxed) != 0);
+        wall_read || steady && steady_read
     }
 
     /// Writes the current time and the read budget to the page.
-    pub(super) fn update(&self, clock: &NodeClock, now: Run, read_budget: u32) -> io::Result<()> {
+    pub(super) fn update(&self, clock: &NodeClock, now: Run, read_budget: u32) {
         let [steady, wall] =
             [ClockKind::Steady, ClockKind::Wall].map(|kind| clock.shows(kind, now));
-        let words: [u64; Self::TRACER_WORDS] = [
+        let words = [
             read_budget.into(),
             steady / SECOND,
             steady % SECOND,
@@ -134,9 +96,26 @@ impl ClockPage {
             wall % SECOND,
             wall % SECOND / 1_000,
         ];
-        let bytes = words.map(u64::to_le_bytes);
-        self.memory.write_all_at(bytes.as_flattened(), self.address)
+        for (word, value) in self.0.iter().zip(words) {
+            word.store(value, Relaxed);
+        }
     }
+}
+
+/// Writes the code and the jumps to it. `address` is that of the [`MAPPING_BYTES`], and `vdso` that of the vDSO.
+pub(super) fn install(process: i32, address: u64, vdso: u64, offsets: Offsets) -> io::Result<()> {
+    let memory = OpenOptions::new()
+        .write(true)
+        .open(format!("/proc/{process}/mem"))?;
+    let mut code_address = address + PAGE_BYTES;
+    for (function, code) in offsets.functions.into_iter().zip(code(address)) {
+        memory.write_all_at(&code, code_address)?;
+        memory.write_all_at(&jump_to(code_address), vdso + function)?;
+        code_address += code.len() as u64;
+    }
+    offsets.random.map_or(Ok(()), |random| {
+        memory.write_all_at(&RETURN_ENOSYS, vdso + random)
+    })
 }
 
 /// `mov rax, address; jmp rax`.

@@ -384,3 +384,20 @@ impl Wait {
         }
     }
 }
+
+/// Turns the `EINTR` of a syscall that the kernel never restarts into a restart. A traced thread is interrupted even by
+/// signals that it ignores, which it would never notice otherwise. Returns whether the registers have changed.
+pub(super) fn restart_unless_handled(registers: &mut Registers) -> bool {
+    let is_interrupted = registers.result() == -i64::from(Errno::EINTR as i32)
+        && matches!(
+            registers.syscall(),
+            syscalls::EPOLL_WAIT
+                | syscalls::EPOLL_PWAIT
+                | syscalls::EPOLL_PWAIT2
+                | syscalls::RT_SIGTIMEDWAIT
+        );
+    if is_interrupted {
+        registers.set_result(ERESTARTNOHAND);
+    }
+    is_interrupted
+}

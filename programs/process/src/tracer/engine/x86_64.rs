@@ -7,14 +7,16 @@ use nix::libc::user_regs_struct;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Condition {
     Always,
-    /// This argument is a positive number of milliseconds, as a signed 32-bit integer.
-    PositiveMillis(u32),
+    /// This argument is a number of milliseconds, as a signed 32-bit integer that is not negative.
+    Millis(u32),
     /// This argument is not a null pointer.
     NonNull(u32),
     /// It is a futex operation that waits, and this argument is not a null pointer.
     FutexWait(u32),
     /// This argument is a file descriptor other than stdin, stdout and stderr.
     NonStdioFd(u32),
+    /// The first argument is this number.
+    First(u32),
 }
 
 /// `AUDIT_ARCH_X86_64`.
@@ -36,9 +38,9 @@ syscalls! {
     // Ordered by frequency, as the filter checks them one by one.
     CLOCK_GETTIME = 228, Condition::Always;
     FUTEX = 202, Condition::FutexWait(3);
-    EPOLL_WAIT = 232, Condition::PositiveMillis(3);
-    EPOLL_PWAIT = 281, Condition::PositiveMillis(3);
-    POLL = 7, Condition::PositiveMillis(2);
+    EPOLL_WAIT = 232, Condition::Millis(3);
+    EPOLL_PWAIT = 281, Condition::Millis(3);
+    POLL = 7, Condition::Millis(2);
     PPOLL = 271, Condition::NonNull(2);
     NANOSLEEP = 35, Condition::Always;
     CLOCK_NANOSLEEP = 230, Condition::Always;
@@ -53,6 +55,7 @@ syscalls! {
     EPOLL_PWAIT2 = 441, Condition::NonNull(3);
     FUTEX_WAITV = 449, Condition::NonNull(3);
     FUTEX_WAIT = 455, Condition::NonNull(4);
+    TIMERFD_CREATE = 283, Condition::Always;
     TIMERFD_SETTIME = 286, Condition::Always;
     TIMERFD_GETTIME = 287, Condition::Always;
     SETITIMER = 38, Condition::Always;
@@ -65,6 +68,8 @@ syscalls! {
     RT_SIGTIMEDWAIT = 128, Condition::NonNull(2);
     SYSINFO = 99, Condition::Always;
     SCHED_GETAFFINITY = 204, Condition::Always;
+    SCHED_SETAFFINITY = 203, Condition::Always;
+    RT_SIGACTION = 13, Condition::First(nix::libc::SIGSEGV.cast_unsigned());
     IO_URING_SETUP = 425, Condition::Always;
     MQ_TIMEDSEND = 242, Condition::NonNull(4);
     MQ_TIMEDRECEIVE = 243, Condition::NonNull(4);
@@ -145,21 +150,32 @@ const BLOCKING: [u32; 12] = [
 /// Whether a thread that is blocked in this syscall is woken only by input, children or other threads.
 pub(crate) fn blocks_indefinitely(syscall: u32, arguments: [u64; 6]) -> bool {
     let has_timeout = |condition: Condition| match condition {
-        Condition::Always | Condition::NonStdioFd(_) => true,
+        Condition::Always | Condition::NonStdioFd(_) | Condition::First(_) => true,
         // A 32-bit integer; a negative one means no timeout.
-        Condition::PositiveMillis(index) => arguments[index as usize] & (1 << 31) == 0,
+        Condition::Millis(index) => arguments[index as usize] & (1 << 31) == 0,
         Condition::NonNull(index) | Condition::FutexWait(index) => arguments[index as usize] != 0,
     };
     let mut traced = TRACED.iter().filter(|(traced, _)| *traced == syscall);
     BLOCKING.contains(&syscall) && !traced.any(|(_, condition)| has_timeout(*condition))
 }
 
+/// Whether a thread that is blocked in this syscall waits for an event, and not for a disk.
+pub(crate) fn awaits_event(syscall: u32, [descriptor, ..]: [u64; 6]) -> bool {
+    match syscall {
+        0 | 19 => descriptor == 0, // read, readv
+        _ => syscall == PAUSE || BLOCKING.contains(&syscall),
+    }
+}
+
 /// Syscalls that the tracer injects into a program.
+pub(super) const CLOSE: u32 = 3;
 pub(super) const MMAP: u32 = 9;
+pub(super) const RT_SIGPROCMASK: u32 = 14;
 pub(super) const PAUSE: u32 = 34;
 pub(super) const PERSONALITY: u32 = 135;
 pub(super) const PRCTL: u32 = 157;
 pub(super) const SECCOMP: u32 = 317;
+pub(super) const MEMFD_CREATE: u32 = 319;
 
 /// The registers of a stopped thread.
 #[derive(Clone, Copy, Debug)]
@@ -227,6 +243,16 @@ impl Registers {
         self.0.rip.wrapping_sub(SYSCALL_INSTRUCTION.len() as u64)
     }
 
+    /// Whether the thread entered the kernel by the 64-bit instruction `syscall`, which leaves its return address in `rcx`.
+    pub(super) fn is_native_syscall(&self) -> bool {
+        self.0.rcx == self.0.rip && !self.is_32_bit()
+    }
+
+    /// An address for this many bytes below the stack's red zone, which functions use without moving the stack pointer.
+    pub(super) fn scratch(&self, bytes: usize) -> u64 {
+        self.0.rsp.wrapping_sub(256 + bytes as u64) & !15
+    }
+
     /// Whether the thread runs 32-bit code (`__USER32_CS`).
     pub(super) fn is_32_bit(&self) -> bool {
         self.0.cs == 0x23
@@ -236,9 +262,9 @@ impl Registers {
         self.0.rsp
     }
 
-    /// If the current instruction reads the time stamp counter, emulates it with this value. Returns false if it does
+    /// If the current instruction reads the time stamp counter, emulates it with `tsc`. Returns false if it does
     /// not.
-    pub(super) fn emulate_rdtsc(&mut self, code: [u8; 3], tsc: u64) -> bool {
+    pub(super) fn emulate_rdtsc(&mut self, code: [u8; 3], tsc: impl FnOnce() -> u64) -> bool {
         let length = match code {
             // rdtsc
             [0x0f, 0x31, _] => 2,
@@ -249,6 +275,7 @@ impl Registers {
             }
             _ => return false,
         };
+        let tsc = tsc();
         self.0.rax = tsc & u64::from(u32::MAX);
         self.0.rdx = tsc >> 32;
         self.0.rip += length;

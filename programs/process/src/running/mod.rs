@@ -1,5 +1,7 @@
 //! One external program: spawning it, its pipes, waiting for it, and terminating it.
 
+mod hand_off;
+
 use std::{
     collections::VecDeque,
     fmt,
@@ -62,7 +64,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of rounds of killing descendants that were started meanwhile.
 const MAX_KILL_ROUNDS: usize = 8;
-const TRACE_REMEDY: &str = "it needs ptrace and seccomp (in a container: `--cap-add SYS_PTRACE`, and a profile that allows both); without them: `--time lockstep` or `--time real`";
+const TRACE_REMEDY: &str = "it needs ptrace and seccomp (Docker's default profile allows both); without them: `--time real`, or `--time lockstep` for a program without timers";
 const READ_REMEDY: &str = "this is the machine's fault; raise `ulimit -n` if files ran out, else run again with `--time real`";
 
 /// How a program terminated.
@@ -685,6 +687,10 @@ impl Process {
         out: &mut Vec<Line>,
     ) -> Result<Idle, ExternalError> {
         self.check_alive()?;
+        if self.hand_off(out)? {
+            self.tracer.iter_mut().for_each(Tracer::on_idle);
+            return Ok(Idle::Reached);
+        }
         if let Some(detector) = &mut self.detector {
             detector.begin_wait();
         }
@@ -1197,7 +1203,7 @@ pub fn await_startup<'p>(
         if stops {
             last_stop = now();
         } else {
-            std::thread::sleep(backoff(now() - last_stop));
+            hand_off::give_way(now() - last_stop);
         }
     }
     Ok(())

@@ -1,0 +1,63 @@
+//! Tests machines that refuse something: a container's seccomp profile, no ptrace at all, too few descriptors.
+
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::process::Command;
+
+use crate::support::{Said, empty_folder, have, path};
+
+const GOSSIP: &str =
+    r#"--bin "python3 '$ROOT/tests/nodes/gossip_store.py' --gossip 0.25" --dialect vc"#;
+const BROADCAST: &str = r#"--bin "python3 '$ROOT/examples/nodes/python/broadcast.py'" --dialect broadcast --limits median=1s"#;
+const CONTAINER: &str = r#"python3 "$ROOT/tests/programs/container.py""#;
+
+fn check(test: &str, prefix: &str, options: &str) -> Said {
+    let line = format!(
+        r#"{prefix} "$0" check {options} --nodes 3 --seed 1 --runs 1 --ops 20 --faults none --leave-out all --verbose"#
+    );
+    let mut shell = Command::new("sh");
+    shell
+        .args(["-c", &line, env!("CARGO_BIN_EXE_sibcheck")])
+        .env("PATH", path())
+        .env("ROOT", env!("CARGO_MANIFEST_DIR"));
+    Said::by(shell.current_dir(empty_folder(test)))
+}
+
+#[test]
+fn a_container_has_virtual_time() {
+    if have("python3") {
+        check("machine-container", CONTAINER, GOSSIP)
+            .expect(0, &["time virtual; timers fire about every 250ms"]);
+    }
+}
+
+#[test]
+fn without_ptrace_timers_run_in_real_time() {
+    if !have("python3") {
+        return;
+    }
+    let check = |options: &str| {
+        check(
+            "machine-no-ptrace",
+            &format!("{CONTAINER} --without-ptrace"),
+            options,
+        )
+    };
+    let why = "it needs ptrace and seccomp";
+    check(GOSSIP).expect(0, &["chose --time real", "Operation not permitted", why]);
+    check(r#"--bin "python3 '$ROOT/examples/nodes/python/echo.py'" --dialect echo"#)
+        .expect(0, &["chose --time lockstep"]);
+    check(&format!("{GOSSIP} --time virtual")).expect(5, &[why]);
+    check(&format!("{BROADCAST} --time lockstep")).expect(3, &["the limits of latency"]);
+}
+
+#[test]
+fn a_lack_of_descriptors_is_not_blamed_on_the_node() {
+    check(
+        "machine-descriptors",
+        "ulimit -n 16;",
+        r#"--bin "'$0' node --store dotted""#,
+    )
+    .expect(5, &["Too many open files"]);
+}
