@@ -1,0 +1,47 @@
+name: Release
+on:
+  push:
+    tags: ["v*"]
+permissions:
+  contents: read
+jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+  packages:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
+    runs-on: ${{ matrix.runner }}
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install 1.95.0 && rustup default 1.95.0
+      - run: pipx install maturin
+      - run: python3 packaging/build.py
+      - run: packaging/test dist
+      - name: Find the archive of the tag's version
+        id: archive
+        run: |
+          path=$(ls dist/sibcheck-"${GITHUB_REF_NAME#v}"-*.tar.gz)
+          echo "path=$path" >>"$GITHUB_OUTPUT"
+      - uses: ./
+        with:
+          archive: ${{ steps.archive.outputs.path }}
+      - run: sibcheck replay corpora
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.runner }}
+          path: dist
+  draft:
+    needs: [test, packages]
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          path: dist
+          merge-multiple: true
+      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --generate-notes dist/*
+        env:
+          GH_TOKEN: ${{ github.token }}

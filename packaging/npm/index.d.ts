@@ -1,0 +1,130 @@
+// The types of an adapter's default export, for `sibcheck check --library` and `sibcheck verify --model`:
+//
+//     /** @type {import("sibcheck").ClockAdapter<MyClock>} */
+//     export default { model: "clock", ... };
+
+type Async<T> = T | Promise<T>;
+
+interface Common {
+  /** Copies what passes between replicas, if a deep copy does not suit. */
+  copy?(value: any): unknown;
+  /** The most replicas, or actors of a clock. Default 64. */
+  max_replicas?: number;
+}
+
+/** A vector clock. `increment` and `merge` may change their first argument. */
+export interface ClockAdapter<Clock = any> extends Common {
+  model: "clock";
+  new: () => Async<Clock>;
+  increment(clock: Clock, actor: string): Async<Clock>;
+  merge(a: Clock, b: Clock): Async<Clock>;
+  compare(a: Clock, b: Clock): Async<"before" | "after" | "equal" | "concurrent">;
+  from_counters?(counters: Record<string, number>): Async<Clock>;
+  save?(clock: Clock): unknown;
+  load?(saved: any): Async<Clock>;
+  /** Whether `from_counters` may get zeros. Default true. */
+  zero_counters?: boolean;
+  /** The largest counter. Default 2^31 - 1. */
+  max_counter?: number;
+}
+
+interface Replicated<Replica> extends Common {
+  new: (node: string) => Async<Replica>;
+  save?(replica: Replica): unknown;
+  load?(node: string, saved: any): Async<Replica>;
+  /** The most keys, or elements of a set. Default 4. */
+  max_keys?: number;
+  /** Whether an absent key or element may be removed. Default true. */
+  removes_absent?: boolean;
+  /** Whether an update may be applied twice, or at its author. Default true. */
+  duplicates?: boolean;
+  /** The order in which updates arrive. Default "any". */
+  delivery?: "any" | "causal" | "independent";
+}
+
+/** A store that keeps concurrent writes of a key. A blind write has a null context. */
+export interface SiblingsAdapter<Replica = any, State = any, Context = any> extends Replicated<Replica> {
+  model: "siblings";
+  write(replica: Replica, key: string, value: string, context: Context | null, client: string): unknown;
+  delete?(replica: Replica, key: string, context: Context | null, client: string): unknown;
+  read(replica: Replica, key: string): Async<string[] | Set<string>>;
+  state(replica: Replica, key: string): Async<State>;
+  merge(replica: Replica, key: string, state: State): unknown;
+  context?(replica: Replica, key: string): Async<Context>;
+  /** The contexts that writes get. Default "any". */
+  contexts?: "any" | "local" | "fresh";
+  /** Whether a state holds all keys. */
+  whole_state?: boolean;
+  /** Whether `write` and `delete` get their `client`. */
+  client_names?: boolean;
+}
+
+/** It needs `apply`, or `merge` with `state` or `diff`. Operations change the replica and return their update. */
+interface Crdt<Replica, Update, Value> extends Replicated<Replica> {
+  read(replica: Replica): Async<Value>;
+  apply?(replica: Replica, update: Update): unknown;
+  state?(replica: Replica): unknown;
+  /** Returns what `other` lacks. */
+  diff?(replica: Replica, other: Replica): unknown;
+  merge?(replica: Replica, state: any): unknown;
+  /** Whether states and diffs include updates that arrived early. */
+  exports_pending?: boolean;
+  /** Whether saves include them. */
+  saves_pending?: boolean;
+}
+
+/** With a policy, reads are compared with their exact value. */
+type Policy = "add-wins" | "remove-wins" | null;
+
+/** A counter. */
+export interface CounterAdapter<Replica = any, Update = any> extends Crdt<Replica, Update, number | bigint> {
+  model: "counter";
+  increment(replica: Replica, amount: number): Async<Update>;
+  decrement?(replica: Replica, amount: number): Async<Update>;
+}
+
+/** A set of strings. */
+export interface SetAdapter<Replica = any, Update = any> extends Crdt<Replica, Update, string[] | Set<string>> {
+  model: "set";
+  add(replica: Replica, element: string): Async<Update>;
+  remove?(replica: Replica, element: string): Async<Update>;
+  policy?: Policy;
+}
+
+/** A map. It is read with one value for each key, or with all concurrent ones. */
+export interface MapAdapter<Replica = any, Update = any>
+  extends Crdt<Replica, Update, Record<string, string | string[]> | Map<string, string | string[]>> {
+  model: "map";
+  put(replica: Replica, key: string, value: string): Async<Update>;
+  remove?(replica: Replica, key: string): Async<Update>;
+  policy?: Policy;
+}
+
+/** Operations with names of the adapter's own. */
+type Operations<Replica, Update, Name extends string> = { operations?: Name[] } & Record<
+  Name,
+  (replica: Replica, n: number, value: string) => Async<Update>
+>;
+
+/** A list or a text. Take `n` modulo the length. */
+export type ListAdapter<Replica = any, Update = any, Name extends string = never> = {
+  model: "list" | "text";
+  insert(replica: Replica, n: number, value: string): Async<Update>;
+  remove?(replica: Replica, n: number): Async<Update>;
+} & Crdt<Replica, Update, unknown[] | string> & Operations<Replica, Update, Name>;
+
+/** Any other replicated type, which is read as JSON. */
+export type OpaqueAdapter<Replica, Update, Name extends string> = { model: "opaque" } & Crdt<Replica, Update, unknown> &
+  Required<Operations<Replica, Update, Name>>;
+
+/** A sequential model for `sibcheck verify --model`. */
+export interface SequentialModel<State = any> {
+  initial: State | (() => State);
+  /** Returns the possible next states, or the reason for a refusal. `response` is null after a timeout. */
+  step(state: State, request: Record<string, any>, response: Record<string, any> | null): State[] | string;
+  /** The independent object that a request is for. */
+  partition?(request: Record<string, any>): unknown;
+  describe?(state: State): string;
+  /** The only fields that `step` gets. */
+  fields?: string[];
+}
