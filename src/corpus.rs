@@ -138,8 +138,8 @@ pub fn find(path: &Path) -> Result<Vec<Saved>, CorpusError> {
         let kind = kind(path).or_else(|| is_history(path).then_some(Kind::History));
         let kind = kind.ok_or_else(|| CorpusError::Malformed {
             path: path.to_owned(),
-            what: "neither its name nor its beginning tells what it is: plans end in .json, histories in .jsonl, \
-                   conformance cases in .txt, and inputs of a fuzz target lie in fuzz/TARGET/ or \
+            what: "unknown file type: plans end in .json, histories in .jsonl, \
+                   conformance cases in .txt, and inputs of a fuzz target are in fuzz/TARGET/ or \
                    fuzz/artifacts/TARGET/"
                 .to_owned(),
         })?;
@@ -376,7 +376,7 @@ impl Saved {
             AnyHistory::Registers(history) => self.judge_recorded(history, remarks),
             AnyHistory::Calls(history) => self.judge_recorded(history, remarks),
             AnyHistory::Transactions(history) => self.judge_recorded(history, remarks),
-            _ => Err(self.malformed(&"no checker knows its object")),
+            _ => Err(self.malformed(&"no checker supports its data type")),
         }
     }
 

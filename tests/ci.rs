@@ -5,19 +5,88 @@
 
 use std::{fs, path::Path, process::Command};
 
-use crate::support::{self, Said, empty_folder, have, sibcheck};
+use serde_json::Value as Json;
 
-const NODE: &str = "python3 node.py";
+use crate::support::{self, Said, empty_folder, have, sibcheck};
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// The shell steps of the page.
-fn recipe() -> String {
-    let page = fs::read_to_string(root().join("docs/guide/ci.md")).unwrap();
-    let (_, from) = page.split_once("<!-- recipe -->\n```sh\n").unwrap();
-    from.split_once("```").unwrap().0.to_owned()
+const PAGE: &str = include_str!("../docs/guide/ci.md");
+
+fn recipes() -> [&'static str; 5] {
+    let blocks = PAGE.split("<!-- recipe -->\n```sh\n").skip(1);
+    let blocks: Vec<_> = blocks
+        .map(|from| from.split_once("```").unwrap().0)
+        .collect();
+    blocks.try_into().unwrap()
+}
+
+/// Runs steps of the page, with smaller budgets.
+fn shell(folder: &Path, steps: &str) -> Said {
+    let mut path = Path::new(env!("CARGO_BIN_EXE_sibcheck"))
+        .parent()
+        .unwrap()
+        .as_os_str()
+        .to_owned();
+    path.push(":");
+    path.push(support::path());
+    let steps = steps
+        .replace("--runs 20", "--runs 2")
+        .replace("--for 30m", "--runs 4 --seed 1 --shrink-for 0s")
+        .replace("/shards", "shards")
+        .replace("$k/20", "$k/2");
+    let mut shell = Command::new("bash");
+    shell
+        .args(["-euo", "pipefail", "-c", &steps])
+        .env("GITHUB_STEP_SUMMARY", "summary.md");
+    Said::by(shell.current_dir(folder).env("PATH", path))
+}
+
+fn json(path: &Path) -> Json {
+    serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
+}
+
+#[test]
+fn shards_of_a_library_are_merged() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("ci-library-shards");
+    fs::copy(
+        root().join("examples/libraries/clock.py"),
+        folder.join("clock.py"),
+    )
+    .unwrap();
+    for k in 1..=2 {
+        shell(&folder, &format!("sibcheck fuzz --library clock.py --first --seed 1 --shard {k}/3 --results {k} --format json --output {k}.json")).expect(1, &[]);
+    }
+    shell(&folder, "sibcheck merge 1.json 2.json")
+        .expect(1, &["1 of the shards gave no result", "(2 found)"]);
+    shell(
+        &folder,
+        "sibcheck replay --library clock.py sibcheck-results",
+    )
+    .expect(1, &[]);
+    shell(&folder, "sibcheck merge 1.json 1.json").expect(2, &["the same shard"]);
+}
+
+#[test]
+fn a_missing_shard_is_no_success() {
+    let folder = empty_folder("ci-missing-shard");
+    shell(&folder, "for k in 1 2; do sibcheck fuzz --store dotted --runs 200 --seed 1 --shard $k/2 --results $k --format json --output $k.json; done").expect(0, &[]);
+    shell(&folder, "sibcheck merge 1.json").expect(3, &["gave no result"]);
+    shell(&folder, "sibcheck merge 1.json 2.json").expect(0, &[]);
+    let plans = |results: &str| {
+        shell(
+            &folder,
+            &format!("find {results} -type f -printf '%P\\n' | sort -u"),
+        )
+        .stdout
+    };
+    assert_eq!(plans("sibcheck-results/corpus"), plans("1/corpus 2/corpus"));
+    assert_ne!(plans("sibcheck-results/corpus"), plans("1/corpus"));
 }
 
 #[test]
@@ -26,37 +95,38 @@ fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
         return;
     }
     let folder = empty_folder("ci-recipe");
-    let node = root().join("examples/nodes/python/vc_store.py");
-    fs::copy(node, folder.join("node.py")).unwrap();
-    let plans = folder.join("plans/python");
-    fs::create_dir_all(&plans).unwrap();
-    let words = [
-        "check",
-        "--bin",
-        NODE,
-        "--seed",
-        "1",
-        "--runs",
-        "1",
-        "--save-first",
-    ];
-    Said::by(&mut sibcheck(&folder, &words)).expect(0, &[]);
-    let saved = folder.join("sibcheck-results/program-seed-1/plan.json");
-    fs::rename(saved, plans.join("fixed.json")).unwrap();
-    let page = fs::read_to_string(root().join("docs/guide/ci.md")).unwrap();
-    assert!(page.contains("\npython = \"python3 node.py\"\n"));
-    let programs = folder.join("plans/programs.toml");
-    fs::write(&programs, "python = \"python3 node.py\"\n").unwrap();
+    let install = |node: &str, name: &str| {
+        fs::copy(
+            root().join("examples/nodes/python").join(node),
+            folder.join(name),
+        )
+        .unwrap()
+    };
+    let [init, keep, on_change, merge, sharded_check] = recipes();
+    install("vc_store.py", "vc_store.py");
+    install("vc_store_lossy.py", "node.py");
+    shell(&folder, &format!("{} --ops 60 --faults none", init.trim())).expect(0, &[]);
+    shell(&folder, "sibcheck check --seed 1 --shrink-for 0s").expect(1, &[]);
+    shell(&folder, keep).expect(0, &[]);
+    shell(&folder, on_change).expect(1, &[]);
 
-    let program = Path::new(env!("CARGO_BIN_EXE_sibcheck")).parent().unwrap();
-    let mut path = program.as_os_str().to_owned();
-    path.push(":");
-    path.push(support::path());
-    let steps = recipe();
-    assert_eq!(steps.lines().count(), 3, "{steps}");
-    let mut shell = Command::new("bash");
-    shell.args(["-euo", "pipefail", "-c", &steps]);
-    Said::by(shell.current_dir(&folder).env("PATH", path)).expect(0, &[]);
+    let pod = PAGE
+        .split_once("- |\n")
+        .unwrap()
+        .1
+        .split_once("volumeMounts")
+        .unwrap()
+        .0;
+    for index in 0..2 {
+        shell(&folder, &format!("JOB_COMPLETION_INDEX={index}\n{pod}")).expect(1, &[]);
+    }
+    shell(&folder, merge).expect(1, &["(2 found): merged/"]);
+    let report = json(&folder.join("report.json"));
+    let saved = report["findings"][0]["saved_in"].as_str().unwrap();
+    shell(&folder, &format!("sibcheck replay {saved}")).expect(1, &[]);
+
+    install("vc_store.py", "node.py");
+    shell(&folder, on_change).expect(0, &[]);
     for report in ["replay.xml", "check.xml"] {
         let xml = fs::read_to_string(folder.join(report)).unwrap();
         assert!(
@@ -64,7 +134,23 @@ fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
             "{xml}"
         );
     }
+    for (_, step) in PAGE.lines().filter_map(|line| line.split_once(" run: ")) {
+        shell(&folder, step).expect(0, &[]);
+    }
+    assert!(
+        fs::read_to_string(folder.join("summary.md"))
+            .unwrap()
+            .contains("valid")
+    );
+    shell(&folder, sharded_check).expect(0, &[]);
+    assert_eq!(json(&folder.join("report.json"))["exit_code"], 0);
 
+    shell(
+        &folder,
+        "rm sibcheck.toml; mkdir plans; mv sibcheck-plans plans/python",
+    )
+    .expect(0, &[]);
+    let programs = folder.join("plans/programs.toml");
     let replay = |list: &str, words: &[&str]| {
         fs::write(&programs, list).unwrap();
         Said::by(&mut sibcheck(&folder, words))
@@ -75,6 +161,14 @@ fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
         "plans/programs.toml",
         "plans/python",
     ];
+    let list = PAGE
+        .split_once("```toml\n")
+        .unwrap()
+        .1
+        .split_once("```")
+        .unwrap()
+        .0;
+    replay(list, &words).expect(0, &[]);
     replay("java = \"java Node\"\n", &words).expect(2, &["the folder java"]);
     replay("python: node\n", &words).expect(2, &["programs.toml", "as in \"python\""]);
     replay("", &words).expect(2, &["this plan was made for a program"]);

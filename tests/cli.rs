@@ -448,7 +448,7 @@ fn bad_files_are_told_with_their_place() {
             "line 2",
         ),
         ("case.txt", "IN {}\nOUT {\n".to_owned(), "line 2"),
-        ("notes.md", String::new(), "tells what it is"),
+        ("notes.md", String::new(), "unknown file type"),
     ];
     for (name, content, word) in files {
         fs::write(folder.join(name), content).unwrap();

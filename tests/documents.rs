@@ -286,7 +286,7 @@ fn the_shim_answers_whatever_goes_wrong_in_it() {
     let dialect = root().join("examples/dialects/shim.toml");
     let conform = ["conform", "--bin", &bin, "--dialect"];
     let said = Said::by(sibcheck(&folder, &conform).arg(dialect));
-    let told = "got no answer that tells what happened";
+    let told = "got no definite response";
     let said = said.expect(1, &[told, "JSONDecodeError"]);
     assert!(!said.stdout.contains("node failed"), "{}", said.stdout);
 }

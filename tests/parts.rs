@@ -125,11 +125,11 @@ fn parts_that_are_no_whole_are_refused() {
     part("2/2", "2", "c");
     fs::write(folder.join("d"), "{}").unwrap();
     let merge = |files: &[&str]| Said::by(&mut sibcheck(&folder, &[&["merge"], files].concat()));
-    merge(&["b"]).expect(2, &["part 1/2 is missing"]);
+    merge(&["b"]).expect(2, &["shard 1/2 is missing"]);
     merge(&["a", "c"]).expect(2, &["do not belong together", "--seed 2"]);
     merge(&["a", "b", "a"]).expect(2, &["do not belong together"]);
-    merge(&["a", "d"]).expect(2, &["d is no report on a part"]);
-    part("5/9", "1", "e").expect(2, &["there are fewer runs than parts (4)"]);
+    merge(&["a", "d"]).expect(2, &["d is not the report of a shard"]);
+    part("5/9", "1", "e").expect(2, &["there are fewer runs than shards (4)"]);
     let check = ["check", "--shard", "1/2"];
     Said::by(&mut sibcheck(&folder, &check)).expect(2, &["--seed"]);
 }

@@ -110,7 +110,7 @@ fn claims_about_siblings_are_refused() {
     for flags in [&["--claim", "causal"][..], &["--replica-monotonic"]] {
         let check = [&["check", "--store", "raft"], flags].concat();
         let said = support::Said::by(&mut support::sibcheck(&folder, &check));
-        said.expect(2, &["judged by linearizable, quorum"]);
+        said.expect(2, &["supports only linearizable, quorum"]);
     }
 }
 

@@ -103,7 +103,7 @@ fn a_write_skew_is_shrunk_saved_drawn_and_replayed() {
     );
     for (from, to, error) in [
         ("\"simulated\"", "\"namespaces\"", "setup.network"),
-        ("\"append\",", "\"w\",", "no words for it"),
+        ("\"append\",", "\"w\",", "does not support it"),
     ] {
         fs::write(
             saved.join("edited.json"),
@@ -124,7 +124,7 @@ fn options_of_transactions_are_refused_elsewhere() {
         ),
         (
             "check --store txn:serializable --claim quorum",
-            "makes no sense of transactions",
+            "does not apply to transactions",
         ),
         ("check --store txn:serializable --nodes 3", "has one node"),
         (

@@ -64,8 +64,8 @@ fn every_format_is_found_out_and_judged() {
             0,
             &[
                 "VALID (claim eventual)",
-                "key y was not judged",
-                "no answer carries a clock",
+                "key y was not checked",
+                "no response carries a clock",
             ],
         ),
     ] {
@@ -238,7 +238,7 @@ fn what_was_readable_is_judged_and_the_fault_is_told() {
     assert!(stdout(&output).starts_with("UNKNOWN") || stdout(&output).starts_with("VALID"));
     let told = stderr(&output);
     assert!(
-        told.contains("cut-off.edn: line 10") && told.contains("what came before was judged"),
+        told.contains("cut-off.edn: line 10") && told.contains("what came before was checked"),
         "{told}"
     );
     // It has no final reads.
@@ -375,6 +375,6 @@ fn a_result_folder_is_judged_and_compared_with_its_results() {
             .map(|(kind, f, value)| format!("0 :{kind} :{f} {value}\n"))
             .concat(),
     );
-    verify("history.edn").expect(0, &["history.txt beside it was judged"]);
+    verify("history.edn").expect(0, &["history.txt beside it was checked"]);
     verify(".").expect(0, &["file: history.txt"]);
 }

@@ -69,7 +69,7 @@ pub fn read_whole(input: impl Read, kind: Kind) -> io::Result<Vec<u8>> {
     input.take(most + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > most {
         let name = kind.name();
-        let what = format!("it is longer than the {most} bytes that {name} may have");
+        let what = format!("it exceeds the limit of {most} bytes for {name}");
         return Err(io::Error::new(ErrorKind::FileTooLarge, what));
     }
     Ok(bytes)

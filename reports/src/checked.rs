@@ -210,7 +210,7 @@ impl Checked {
 
     /// What was requested but not exercised, one sentence each.
     pub fn untested(&self) -> Vec<String> {
-        let latency = "the limits of latency: the nodes' timers do not follow the clock of lockstep; use --time virtual or --time real";
+        let latency = "latency limits: the nodes' timers do not follow the clock of lockstep; use --time virtual or --time real";
         let latency = (self.measurable_limits() != self.limits).then(|| latency.to_owned());
         self.gaps()
             .iter()
@@ -261,7 +261,7 @@ impl Checked {
             return Some("if the store reads no clock, leave clock out of --faults".to_owned());
         }
         let timers = format!(
-            "if the nodes speak to each other by timers, those do not run in lockstep, and faults are over before any \
+            "if the nodes send messages on timers, those do not run in lockstep, and faults are over before any \
              fires: --time virtual, or --time real --ops {more}"
         );
         let outside = "if the nodes replicate over sockets of their own, add --network namespaces; if over files, check \

@@ -87,7 +87,7 @@ impl Ran {
             (None, Some(violation)) => return violation.anomaly.to_string(),
             (None, None) => return String::new(),
             (Some(Denied::Refused(op)), _) => (op, "was refused"),
-            (Some(Denied::Unanswered(op)), _) => (op, "got no answer that tells what happened"),
+            (Some(Denied::Unanswered(op)), _) => (op, "got no definite response"),
         };
         let told = self.judged.told.told(&[op]);
         let told = told.first().map_or("", |step| step.text.as_str());
@@ -184,8 +184,8 @@ impl Report {
                             )
                         }));
                     }
-                    Compared::Missing(_) => pointers.push("a line that did not come".to_owned()),
-                    Compared::Unexpected(_) => pointers.push("a line more".to_owned()),
+                    Compared::Missing(_) => pointers.push("a missing line".to_owned()),
+                    Compared::Unexpected(_) => pointers.push("an extra line".to_owned()),
                     Compared::Same(_) => {}
                 }
             }
@@ -203,6 +203,6 @@ impl Report {
 pub(super) fn silence(nodes: u32) -> String {
     format!(
         "the cause may be that no node sent a message to its peers, though there were {nodes} nodes \
-         and init names them all: what one is told cannot reach the others"
+         and init names them all: a write to one cannot reach the others"
     )
 }

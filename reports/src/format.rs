@@ -40,12 +40,12 @@ impl Format {
 pub const FORMATS: &[Format] = &[
     Format {
         name: "human",
-        about: "Text for people",
+        about: "Human-readable text",
         writer: |page| Box::new(Human { page, canvas: None }),
     },
     Format {
         name: "json",
-        about: "One JSON object with a version of its schema",
+        about: "One JSON object with a schema version",
         writer: |_| Box::<JsonReport>::default(),
     },
     Format {
@@ -65,7 +65,7 @@ pub const FORMATS: &[Format] = &[
     },
     Format {
         name: "html",
-        about: "A page for browsers, with a picture of each violation; best with --output",
+        about: "An HTML page with a diagram of each violation; best with --output",
         writer: |_| Box::<HtmlReport>::default(),
     },
 ];

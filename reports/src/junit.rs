@@ -170,7 +170,7 @@ fn invariants(
             );
         }
         if times == 0 {
-            return skipped(name, "nothing that it speaks of arose");
+            return skipped(name, "no operation exercised it");
         }
         let mut case = passed(name);
         case.set_assertions(usize::try_from(times).unwrap_or(usize::MAX));

@@ -44,12 +44,12 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
         });
         match part {
             Ok(_) if report["interrupted"] == true => Err(format!(
-                "{}: this part was interrupted; run it again",
+                "{}: this shard was interrupted; run it again",
                 outside::path(&path)
             )),
             Ok(part) => Ok(Read { path, part, report }),
             Err(why) => Err(format!(
-                "{} is no report on a part: {why}; such reports are written by --shard K/N --format json, and read by the \
+                "{} is not the report of a shard: {why}; such reports are written by --shard K/N --format json, and read by the \
                  same version",
                 outside::path(&path)
             )),
@@ -82,7 +82,7 @@ fn are_complete(parts: &[Read]) -> Result<(), String> {
     let told = |read: &Read| {
         let command = read.part.command.as_deref().unwrap_or("a replay");
         format!(
-            "{}: part {} of {command}",
+            "{}: shard {} of {command}",
             outside::path(&read.path),
             read.part.shard
         )
@@ -101,15 +101,15 @@ fn are_complete(parts: &[Read]) -> Result<(), String> {
         {
             let [one, other] = [one, other].map(told);
             return Err(format!(
-                "these two do not belong together:\n  {one}\n  {other}\n  each part has to be made once, by the same \
-                 command but for --shard"
+                "these two do not belong together:\n  {one}\n  {other}\n  run each shard once, with the same \
+                 command except for --shard"
             ));
         }
     }
     let has = |number: u32| parts.iter().any(|read| read.part.shard.number() == number);
     let all = parts.first().map_or(0, |read| read.part.shard.of());
     match (1..=all).find(|number| !has(*number)) {
-        Some(missing) => Err(format!("part {missing}/{all} is missing")),
+        Some(missing) => Err(format!("shard {missing}/{all} is missing")),
         None => Ok(()),
     }
 }

@@ -153,7 +153,7 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
         (_, _, Some(why)) => (End::Failed, first_line(&why), OutsideLines(why).to_string()),
         _ if !checked.exceeded().is_empty() => (
             End::Judged(Outcome::Violated),
-            "it costs too much".to_owned(),
+            "a performance limit was exceeded".to_owned(),
             reasons.join("\n"),
         ),
         _ => {

@@ -105,12 +105,12 @@ pub(super) struct Arguments {
     mix_contexts: bool,
 
     /// Deliver all messages of two milliseconds at once, so that a program's handlers overlap: as a last fault level,
-    /// or always with --no-ladder
+    /// or always with --all-faults-at-once
     #[arg(long, group = "program")]
     bursts: bool,
 
     /// Inject all faults in every run of a program, instead of adding them level by level
-    #[arg(long, group = "program")]
+    #[arg(long = "all-faults-at-once", alias = "no-ladder", group = "program")]
     no_ladder: bool,
 
     /// Show all statistics, every violation, and proofs in full

@@ -186,7 +186,7 @@ fn set_effort(
     let Some(rounds) = budget.runs.iter().max() else {
         if budget.shard != Shard::WHOLE {
             return Err(Failure::usage(format!(
-                "--shard {} of a program needs --runs: how many runs fit in a time differs from machine to machine",
+                "--shard {} of a program needs --runs: how many runs fit in the time limit differs from machine to machine",
                 budget.shard
             )));
         }
@@ -268,7 +268,7 @@ pub(super) fn add_figures<'c>(
             "1, as --claim {claim} is tested on one node unless --nodes says otherwise"
         )),
         (_, claim) => claim.map(|claim| {
-            format!("{nodes}, as --claim {claim} speaks of replicas; for another number: --nodes")
+            format!("{nodes}, as --claim {claim} needs replicas; for another number: --nodes")
         }),
     };
     let tolerated = subject.tolerated().into_iter();

@@ -39,10 +39,10 @@ use super::{
 /// Run a few fixed cases against a program, as a smoke test
 #[derive(Debug, Args)]
 #[command(after_help = "\
-Without files a few operations are asked that every store of the dialect has to answer right, one
-process after the other, and judged as by check; and without a dialect it is found out by asking. Where
-a built-in dialect has published samples, what is different there is a note: habits such as msg_ids are
-not demanded, unless --strict is given.
+Without files it sends a few requests that every store of the dialect must handle correctly, one
+process at a time, and checks the responses as check does. The dialect is detected unless given. Where
+a built-in dialect has published samples, differences from them are notes: details such as msg_ids are
+not required, unless --strict is given.
 A case in a file is text; see corpora/conformance/. Lines are compared as JSON, in their order for each
 destination; output beyond them is allowed, and every field counts.
 
@@ -132,7 +132,7 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
     if let Some(signal) = listening.interrupt.signal() {
         return Err(Failure {
             exit: Exit::Interrupted(signal),
-            message: "interrupted before all was asked".to_owned(),
+            message: "interrupted before all requests were sent".to_owned(),
         });
     }
     arguments

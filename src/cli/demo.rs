@@ -36,8 +36,8 @@ fn after_help() -> String {
         "The nodes are the reference store's own, in the simulation in which it is checked: time is virtual, \
          and the same commands always give the same answers.\n\n\
          --interactive takes {} and help. With --store raft it takes {} and help, \
-         and after the command transactions {}. Where standard input is no \
-         terminal, commands are read from it, and one that is wrong makes the exit code 2.",
+         and after the command transactions {}. If \
+         standard input is not a terminal, commands are read from it, and an invalid one makes the exit code 2.",
         names(&COMMANDS),
         names(&raft::COMMANDS),
         console_commands().join(", ")
@@ -47,7 +47,7 @@ fn after_help() -> String {
 
 const EXAMPLES: &str = "\
 Examples:
-  sibcheck demo                                    a scripted play, with what there is to see
+  sibcheck demo                                    a scripted demo with explanations
   sibcheck demo --store dynamo:3-1-1 --nodes 4     the same with other quorums
   sibcheck demo --store raft                       how nodes elect a leader and agree on a log
   sibcheck demo --store raft --scene write-skew    one scene of transactions and regions
@@ -59,7 +59,7 @@ Examples:
 #[derive(Debug, clap::Args)]
 #[command(after_help = after_help())]
 pub(super) struct Arguments {
-    /// Take commands instead of playing the script
+    /// Read commands instead of running the script
     #[arg(long, short)]
     interactive: bool,
 
@@ -71,7 +71,7 @@ pub(super) struct Arguments {
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=i64::from(MOST_NODES)))]
     nodes: u32,
 
-    /// The store: dynamo, dynamo:N-R-W with -sloppy, -background, -blocking or -swim behind it, raft, raft:log,
+    /// The store: dynamo, dynamo:N-R-W with -sloppy, -background, -blocking or -swim appended, raft, raft:log,
     /// raft:lease, or a planted bug of one
     #[arg(long, value_name = "NAME", value_hint = clap::ValueHint::Other, default_value = "dynamo")]
     store: Store,
@@ -87,7 +87,7 @@ pub(super) fn demo(arguments: &Arguments) -> Result<Exit, Failure> {
     } = *arguments;
     let unplayable = || {
         Failure::usage(format!(
-            "the demo cannot play {store}; try `sibcheck check --store {store}`"
+            "the demo does not support {store}; try `sibcheck check --store {store}`"
         ))
     };
     if arguments.scene.is_some() || store.dialect().is_some() && store.isolation().is_none() {
@@ -177,7 +177,7 @@ fn converse<N: Playable>(mut session: Session<N>) -> Result<Exit, Failure> {
         nodes => format!("nodes n1 to n{nodes}"),
     };
     output::print(&format!(
-        "{names} of the store {store}; help tells the commands, quit ends it\n"
+        "{names} of the store {store}; help lists the commands, quit ends it\n"
     ))?;
     if has_transactions {
         output::print("transactions switches to the commands of transactions and regions\n")?;

@@ -10,7 +10,7 @@ use super::{Exit, Failure, output};
 /// Show the requests and responses of the built-in dialects
 #[derive(Debug, Args)]
 #[command(after_help = "\
-A node reads one JSON object a line on stdin and writes one a line on stdout. The first is init.
+A node reads one JSON object per line on stdin and writes one per line on stdout. The first is init.
 
 Examples:
   sibcheck dialects

@@ -31,7 +31,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "N", default_value = "100", value_parser = clap::value_parser!(u32).range(1..))]
     keys: u32,
 
-    /// How many clients: that many operations may be under way at once
+    /// How many clients: that many operations may be in flight at once
     #[arg(long, value_name = "N", default_value = "10", value_parser = clap::value_parser!(u32).range(1..))]
     clients: u32,
 
@@ -51,7 +51,7 @@ pub(super) struct Arguments {
     #[arg(long)]
     broken: bool,
 
-    /// How it is written
+    /// The output format
     #[arg(long, value_enum, default_value = "events")]
     form: Form,
 

@@ -30,11 +30,11 @@ pub(super) struct Arguments {
     #[arg(long, default_value_t = 10_000)]
     operations: u32,
 
-    /// How many keys they are about
+    /// How many keys
     #[arg(long, default_value_t = 10)]
     keys: u32,
 
-    /// How many clients are at work at any time
+    /// How many concurrent clients
     #[arg(long, default_value_t = 10)]
     clients: u32,
 
@@ -42,7 +42,7 @@ pub(super) struct Arguments {
     #[arg(long, default_value_t = 3)]
     nodes: u32,
 
-    /// Which of the histories that are alike in all else
+    /// The same seed gives the same bytes
     #[arg(long, default_value_t = 1)]
     seed: u64,
 

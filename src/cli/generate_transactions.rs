@@ -17,7 +17,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "N", default_value = "1000000")]
     transactions: u32,
 
-    /// How many clients: that many transactions may be under way at once
+    /// How many clients: that many transactions may be in flight at once
     #[arg(long, value_name = "N", default_value = "10", value_parser = clap::value_parser!(u32).range(1..=10_000))]
     clients: u32,
 

@@ -54,7 +54,7 @@ pub(super) fn faults() -> String {
     format!(
         "Faults to inject, separated by commas: {}; all (those; for a store also the following that it \
          tolerates, for a program not client-loss); {}; or none [default: all; for a program reorder, partition \
-         and the inferred ones]. A program starts without faults, and each fault level adds one",
+         and the inferred ones]. In check, a program starts without faults, and each fault level adds one",
         names(false),
         names(true)
     )

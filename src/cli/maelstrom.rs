@@ -97,7 +97,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "NAME", default_value_t)]
     latency_dist: Distribution,
 
-    /// The neighbours that broadcast nodes are told: grid, line, total, tree, tree2, tree3 or tree4
+    /// The topology sent to broadcast nodes: grid, line, total, tree, tree2, tree3 or tree4
     #[arg(long, value_name = "NAME", default_value_t)]
     topology: Topology,
 
@@ -160,7 +160,7 @@ pub(super) struct Arguments {
     #[arg(long)]
     verbose: bool,
 
-    /// How long a finding is shrunk at most, such as 30s; 0s keeps it as it was found
+    /// The time limit for shrinking a finding, such as 30s; 0s keeps it as it was found
     #[arg(long, value_name = "TIME")]
     shrink_for: Option<humantime::Duration>,
 
@@ -222,7 +222,7 @@ impl FromStr for Concurrency {
                 clients,
                 per_node: per_node.is_some(),
             }),
-            _ => Err("it is a number of clients such as 10, or 2n for two at each node"),
+            _ => Err("expected a number of clients such as 10, or 2n for two at each node"),
         }
     }
 }
@@ -234,7 +234,7 @@ fn between(least: f64, most: f64) -> impl Fn(&str) -> Result<f64, String> + Clon
             .parse()
             .ok()
             .filter(|number| (least..=most).contains(number));
-        number.ok_or_else(|| format!("it is a number from {least} to {most}"))
+        number.ok_or_else(|| format!("expected a number from {least} to {most}"))
     }
 }
 
@@ -330,7 +330,7 @@ impl Arguments {
         let given = options
             .into_iter()
             .filter_map(|(name, value)| Some([format!("--{name}"), value?]));
-        let switches = format!("--no-ladder{}", no_profile_flag());
+        let switches = format!("--all-faults-at-once{}", no_profile_flag());
         Ok(given
             .flatten()
             .chain(switches.split(' ').map(str::to_owned))

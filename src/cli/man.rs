@@ -13,7 +13,7 @@ use super::{Exit, Failure};
 Example:
   sibcheck man ~/.local/share/man/man1 && man sibcheck-check")]
 pub(super) struct Arguments {
-    /// Where they are written; the folder is made where it is missing
+    /// The output folder, created if it is missing
     #[arg(value_name = "DIR")]
     folder: PathBuf,
 }

@@ -1,4 +1,4 @@
-//! `sibcheck merge`: puts the reports on the parts of a check or a replay together.
+//! `sibcheck merge`: combines the reports of shards.
 
 use std::path::PathBuf;
 
@@ -8,12 +8,13 @@ use sibcheck_base::files::Kind;
 use sibcheck_checkers::outside;
 use sibcheck_reports as reports;
 
-use super::{Exit, Failure, output};
+use super::{Exit, Failure, merge_fuzz, output};
 
-/// Combine the JSON reports of a sharded check or replay
+/// Combine the JSON reports of a sharded check, replay or fuzz
 #[derive(Debug, Args)]
 #[command(after_help = "\
-The result is the report that one machine would have written, and so is the exit code.
+For check and replay, the report and the exit code are those of a single machine.
+For fuzz, duplicate findings are grouped, and the exit code is the worst of all.
 
 Example, on three machines, K being 1, 2 and 3:
   sibcheck check --seed 7 --runs 9000 --shard K/3 --format json --output part-K.json
@@ -23,6 +24,10 @@ pub(super) struct Arguments {
     /// The reports, in any order
     #[arg(required = true)]
     reports: Vec<PathBuf>,
+
+    /// The folder that collects the findings and corpora of fuzz
+    #[arg(long, value_name = "FOLDER", default_value = "sibcheck-results")]
+    results: PathBuf,
 }
 
 pub(super) fn merge(arguments: &Arguments) -> Result<Exit, Failure> {
@@ -31,11 +36,17 @@ pub(super) fn merge(arguments: &Arguments) -> Result<Exit, Failure> {
         let text = crate::text_file::read_text(path, Kind::Report)
             .map_err(|error| Failure::reading(&error, format!("failed to read {told}: {error}")))?;
         let json: Json = serde_json::from_str(&text)
-            .map_err(|error| Failure::usage(format!("{told} is no JSON report: {error}")))?;
+            .map_err(|error| Failure::usage(format!("{told} is not a JSON report: {error}")))?;
         Ok((path.clone(), json))
     };
     let reports = arguments.reports.iter().map(read);
-    let reports = reports.collect::<Result<_, Failure>>()?;
+    let reports = reports.collect::<Result<Vec<_>, Failure>>()?;
+    if reports
+        .iter()
+        .any(|(_, report)| merge_fuzz::is_of_fuzz(report))
+    {
+        return merge_fuzz::merge(&reports, &arguments.results);
+    }
     let merged = reports::merge(reports).map_err(Failure::usage)?;
     output::print(&merged.report)?;
     Ok(merged.exit)

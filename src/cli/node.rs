@@ -31,12 +31,12 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "MS", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=3_600_000))]
     anti_entropy_ms: u64,
 
-    /// Keep what the node accepts in this folder, which is made where it is missing; else it is in memory
+    /// Keep what the node accepts in this folder, which is created if it is missing [default: in memory]
     #[arg(long, value_name = "DIR", env = DATA_DIR_VARIABLE)]
     data_dir: Option<PathBuf>,
 
     /// For the store raft: a new folder belongs to a new cluster, so the node need not wait until all others are up. Never
-    /// say so to replace a lost folder
+    /// use it to replace a lost folder
     #[arg(long, requires = "data_dir")]
     first_start: bool,
 

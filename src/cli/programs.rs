@@ -100,7 +100,7 @@ impl Programs {
             })?;
             let program = make(&command).map_err(|failure| Failure {
                 message: format!(
-                    "{}: the program for {}: {}\npaths in commands begin where you are, those of folders where the file is",
+                    "{}: the program for {}: {}\ncommands are relative to the working folder, and folders to this file",
                     outside::path(path),
                     outside::path(&folder),
                     failure.message

@@ -119,7 +119,12 @@ impl Repeat {
             };
             options += &flag("faults", &fault_names(faults).join(","));
         }
-        options.extend(details.declared.no_ladder.then_some(" --no-ladder"));
+        options.extend(
+            details
+                .declared
+                .no_ladder
+                .then_some(" --all-faults-at-once"),
+        );
         Self {
             selection: subject.command(),
             options: options + &disclaimers(prepared),

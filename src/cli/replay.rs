@@ -52,7 +52,7 @@ pub(super) struct Arguments {
     library: LibraryFlags,
 
     /// A TOML file that names the program for the plans of each folder, as in "python" = "python3 node.py";
-    /// folders are given from where the file is
+    /// folders are relative to the file
     #[arg(long, value_name = "FILE", conflicts_with_all = ["bin", "profile", "program_name"])]
     programs: Option<PathBuf>,
 
@@ -64,7 +64,7 @@ pub(super) struct Arguments {
     #[arg(long)]
     shrink: bool,
 
-    /// How long each plan is shrunk at most, such as 30s or 5m [default: 10s, or up to 25s for a program
+    /// The time limit for shrinking each plan, such as 30s or 5m [default: 10s, or up to 25s for a program
     /// that is slow]
     #[arg(long, value_name = "TIME", requires = "shrink")]
     shrink_for: Option<humantime::Duration>,
@@ -81,7 +81,7 @@ pub(super) struct Arguments {
     #[command(flatten)]
     setup: NetworkFlags,
 
-    /// Check only a part of the cases, as in 2/3 for the second third; `sibcheck merge` combines the reports
+    /// Check only one shard of the cases, as in 2/3 for the second third; `sibcheck merge` combines the reports
     #[arg(
         long,
         value_name = "K/N",
@@ -298,7 +298,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
             message: if arguments.paths.is_empty() {
                 "no plan is kept yet; `sibcheck keep` adds one"
             } else {
-                "there is no case to be judged in what was given"
+                "the given paths contain no case to check"
             }
             .to_owned(),
         });

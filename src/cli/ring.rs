@@ -29,7 +29,7 @@ pub(super) struct Arguments {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=16))]
     owners: u32,
 
-    /// Also tell who owns this key; may be given several times
+    /// Also show the owners of this key; may be given several times
     #[arg(long, value_name = "KEY")]
     key: Vec<String>,
 }

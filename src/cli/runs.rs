@@ -31,7 +31,7 @@ pub(super) struct Budget {
     #[arg(long = "for", value_name = "DURATION", conflicts_with = "runs")]
     pub(super) duration: Option<humantime::Duration>,
 
-    /// Do only a part of the runs, as in 2/3 for the second third; `sibcheck merge` combines the reports
+    /// Run only one shard of the runs, as in 2/3 for the second third; `sibcheck merge` combines the reports
     #[arg(
         long,
         value_name = "K/N",
@@ -111,7 +111,7 @@ pub(super) fn requested(given: &[u64], position: usize) -> Option<u64> {
 pub(super) fn share(shard: Shard, all: u64) -> Result<Range<u64>, Failure> {
     if all < shard.of().into() {
         return Err(Failure::usage(format!(
-            "--shard {shard}: there are fewer runs than parts ({all}); add --runs, or make fewer parts"
+            "--shard {shard}: there are fewer runs than shards ({all}); add --runs, or use fewer shards"
         )));
     }
     Ok(shard.share(all))

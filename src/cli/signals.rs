@@ -66,7 +66,7 @@ pub(super) fn listen() -> Result<Listening, Failure> {
             here.interrupt.raise(signal);
             let name = signal.name();
             output::tell(&format!(
-                "\n{name}: ending, what was found so far follows; once more ends at once"
+                "\n{name}: stopping to report the results so far; repeat to exit immediately"
             ));
         }
     };
@@ -81,10 +81,10 @@ impl Listening {
     fn end_at_once(&self, signal: EndSignal) -> ! {
         let found = self.found.lock().unwrap_or_else(PoisonError::into_inner);
         let exit = if let Some(found) = &*found {
-            output::tell(&format!("\nended at once; {found}"));
+            output::tell(&format!("\nexited immediately; {found}"));
             Exit::Violation
         } else {
-            output::tell("\nended at once, without a report");
+            output::tell("\nexited immediately, without a report");
             Exit::Interrupted(signal)
         };
         std::process::exit(exit.code().into());

@@ -32,13 +32,13 @@ pub(super) const KEYS: &[Key] = keys! {
     "nodes" => nodes, count(100), u32::to_string;
     "node-names" => node_names, parsed, quoted;
     "network" => network, parsed, quoted;
-    "start-patience" => start_patience, duration, |time| quoted(&humantime::format_duration(*time));
-    "patience-ms" => patience_ms, count(600_000), u32::to_string;
+    "startup-timeout" => start_patience, duration, |time| quoted(&humantime::format_duration(*time));
+    "response-timeout-ms" => patience_ms, count(600_000), u32::to_string;
     "strict" => strict, boolean, bool::to_string;
     "time" => time, parsed, quoted;
     "period" => period, parsed, quoted;
     "recovery" => recovery, parsed, quoted;
-    "agrees-first" => agrees_first, boolean, bool::to_string;
+    "needs-quorum" => agrees_first, boolean, bool::to_string;
     "ops" => ops, count(MAX_OPERATIONS), u32::to_string;
     "clients" => clients, count(1_000), u32::to_string;
     "keys" => keys, count(10_000), u32::to_string;
@@ -67,14 +67,14 @@ pub(super) fn count<T: TryFrom<u32> + PartialOrd + Display>(
             .and_then(|number| T::try_from(number).ok());
         number
             .filter(|number| *number <= max)
-            .ok_or_else(|| format!("it is a whole number from 1 to {max}, without quotes"))
+            .ok_or_else(|| format!("expected an integer from 1 to {max}, without quotes"))
     }
 }
 
 fn boolean(value: &DeValue<'_>) -> Result<bool, String> {
     value
         .as_bool()
-        .ok_or_else(|| "it is true or false, without quotes".to_owned())
+        .ok_or_else(|| "expected true or false, without quotes".to_owned())
 }
 
 /// Reads a string that is not blank.

@@ -24,12 +24,15 @@ const PROGRAM_KEYS: [&str; 4] = ["command", "dialects", "dialect", "plans"];
 const FILE_KEYS: [&str; 2] = ["version", "program"];
 
 /// Names that users may try, with the keys that they mean.
-const SYNONYMS: [(&str, &str); 5] = [
+const SYNONYMS: [(&str, &str); 8] = [
     ("bin", "command"),
     ("workload", "dialects"),
     ("node-count", "nodes"),
     ("operations", "ops"),
     ("nemesis", "faults"),
+    ("patience-ms", "response-timeout-ms"),
+    ("start-patience", "startup-timeout"),
+    ("agrees-first", "needs-quorum"),
 ];
 
 /// What is wrong with a profile, and where.

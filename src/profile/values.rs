@@ -34,7 +34,7 @@ impl FromStr for TimeMode {
             return Ok(Self(None));
         }
         let known =
-            |_| format!("there is no {given:?} time; it is auto, lockstep, virtual or real");
+            |_| format!("there is no time mode {given:?}; use auto, lockstep, virtual or real");
         given.parse().map(|time| Self(Some(time))).map_err(known)
     }
 }
@@ -78,7 +78,7 @@ fn time_within(given: &str, [min, max]: [Nanos; 2], range: &str) -> Result<Nanos
     (min..=max)
         .contains(&time)
         .then_some(time)
-        .ok_or_else(|| format!("it is from {range}"))
+        .ok_or_else(|| format!("it must be from {range}"))
 }
 
 /// Parses a time with its unit, which Maelstrom's options leave out.

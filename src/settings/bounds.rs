@@ -169,7 +169,7 @@ fn with_transaction_options(options: &Options, dialect: Dialect) -> Result<Diale
     };
     refuse!(
         options.replica_monotonic == Some(true) && own.is_maelstrom(),
-        "--replica-monotonic makes no sense of transactions; leave it out"
+        "--replica-monotonic does not apply to transactions; leave it out"
     );
     let level = options.claim.map(Claimed::level).transpose();
     own.isolation = level.map_err(SettingsError::Usage)?.or(own.isolation);

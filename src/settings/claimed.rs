@@ -23,7 +23,7 @@ impl Claimed {
         match self {
             Self::Claim(claim) => Ok(claim),
             Self::Level(level) => Err(format!(
-                "{level} is an isolation level, and these are no transactions of reads, writes and appends; correct --claim"
+                "{level} is an isolation level, and these are not transactions of reads, writes and appends; correct --claim"
             )),
         }
     }
@@ -32,8 +32,12 @@ impl Claimed {
     pub(crate) fn level(self) -> Result<Level, String> {
         match self {
             Self::Level(level) => Ok(level),
-            Self::Claim(claim) => Level::of_claim(claim)
-                .ok_or_else(|| format!("{claim} makes no sense of transactions, which are judged by {}; correct --claim", Self::levels())),
+            Self::Claim(claim) => Level::of_claim(claim).ok_or_else(|| {
+                format!(
+                    "{claim} does not apply to transactions, whose claims are {}; correct --claim",
+                    Self::levels()
+                )
+            }),
         }
     }
 }

@@ -73,7 +73,7 @@ fn validate_fault(fault: FaultName, options: &Options, shape: &Shape) -> Result<
     };
     refuse!(
         fault == FaultName::ServiceLoss,
-        "--faults {name} is for programs (--bin): a reference store asks no services; drop it"
+        "--faults {name} is for programs (--bin): a reference store uses no services; drop it"
     );
     refuse!(
         fault.is_of_programs(),
@@ -91,7 +91,7 @@ fn validate_fault(fault: FaultName, options: &Options, shape: &Shape) -> Result<
     );
     refuse!(
         fault.loses_disks() && store.spare_disks(shape.nodes) == 0,
-        "--faults {name} needs a store that answers only what is on two disks, such as raft on three nodes or \
+        "--faults {name} needs a store that acknowledges only writes that are on two disks, such as raft on three nodes or \
          dynamo:3-2-2-blocking; use that one, or drop {name}"
     );
     Ok(())
@@ -134,7 +134,7 @@ fn validate_store(store: StoreName, options: &Options, shape: &Shape) -> Result<
     let monotonic = shape.replica_monotonic && shape.workload() != WorkloadName::Siblings;
     refuse!(
         monotonic || !claims.contains(&shape.claim),
-        "the store {store} is a {} and is judged by {}: correct --claim{}",
+        "the store {store} is a {} and supports only {}: correct --claim{}",
         shape.workload().object(),
         list(&claims),
         if monotonic {
@@ -165,16 +165,16 @@ fn validate_dialect(
     );
     refuse!(
         options.claim.is_some() && !shape.claims().contains(&claim),
-        "--claim {claim} makes no sense of a {object}, which the dialect {name} speaks of: it is judged by {}; leave --claim out",
+        "--claim {claim} does not apply to a {object}, the data type of the dialect {name}, whose claims are {}; leave --claim out",
         list(&shape.claims())
     );
     refuse!(
         shape.replica_monotonic && dialect.workload() == WorkloadName::Registers,
-        "--replica-monotonic speaks of siblings, and the dialect {name} of a {object}: leave it out"
+        "--replica-monotonic applies only to siblings, but the dialect {name} is for a {object}: leave it out"
     );
     refuse!(
         shape.conditions.big_values.is_some() && !has_free_values(dialect),
-        "--big-values: writes in the dialect {name} hold no texts; leave it out"
+        "--big-values: writes in the dialect {name} have no string values; leave it out"
     );
     if shape.conditions.mixes_contexts {
         refuse!(

@@ -65,7 +65,7 @@ fn write_message(out: &mut String, kind: &str, fields: &[Field]) -> fmt::Result 
         shown.clear();
     }
     if fields.is_empty() {
-        writeln!(out, "| {shown} | | | nothing that is looked at |")?;
+        writeln!(out, "| {shown} | | | no field is checked |")?;
     }
     Ok(())
 }

@@ -88,11 +88,11 @@ pub enum StoreError {
     #[error("{0}")]
     Coordinator(String),
     /// The request names a quorum, but this store answers from a single node.
-    #[error("one node alone answers here: leave out how many are to")]
+    #[error("this store has no quorums: omit r and w")]
     NoQuorums,
     /// The request names a quorum of no nodes, or of more than a key has owners.
     #[error(
-        "{asked} nodes cannot be asked for: use a number from 1 to {owners}, the number of a key's owners"
+        "a quorum of {asked} nodes is not possible: use a number from 1 to {owners}, the number of a key's owners"
     )]
     Quorum {
         /// How many were asked for.

@@ -50,7 +50,7 @@ fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
     of_each(
         &[("dotted", false), ("dynamo", true)],
         |(store, expected)| {
-            let said = fuzz(store, &served(store), "--runs 2 --ops 20");
+            let said = fuzz(store, &served(store), "--runs 12 --ops 30");
             assert!(said.stderr.contains("dialect dvv-full"), "{said:?}");
             for inferred in [
                 "fault leave",
@@ -87,7 +87,7 @@ fn two_phase_commit_is_searched_where_nodes_offer_it() {
     let said = fuzz(
         "two-phase",
         &served("raft"),
-        "--runs 1 --ops 10 --faults none",
+        "--runs 1 --ops 40 --faults none",
     );
     assert!(said.stderr.contains("dialect store-2pc-occ"), "{said:?}");
     assert_eq!(said.code, Some(0), "{said:?}");

@@ -39,7 +39,7 @@ fn a_refusal_fits_on_one_screen() {
     if !have("python3") {
         return;
     }
-    let said = check("Crashes", "").expect(4, &["no dialect", "ValueError"]);
+    let said = check("Crashes", "").expect(4, &["any known dialect", "ValueError"]);
     let rows: usize = said
         .stderr
         .lines()

@@ -171,7 +171,7 @@ fn habits_of_the_samples_are_notes_unless_strict() {
     let (code, report) = node("gossip_store.py", &[]);
     assert_eq!(code, Some(0), "{report}");
     for words in [
-        "not demanded, but different from the published samples",
+        "not required, but different from the published samples",
         "vc-read-missing: /body/msg_id: expected 0, got nothing; /body/siblings: expected 0",
         "/body/vc/c1@n1",
     ] {

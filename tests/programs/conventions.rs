@@ -234,7 +234,7 @@ fn every_dialect_is_checked() {
             ],
         ),
         ("echo agreeable", "", 0, &["(dialect echo)"]),
-        ("nothing agreeable", "", 4, &["no dialect"]),
+        ("nothing agreeable", "", 4, &["any known dialect"]),
     ]);
 }
 

@@ -163,7 +163,7 @@ fn a_put_refused_in_any_way_was_not_carried_out() {
     };
     Place::new("kv-perhaps")
         .check(&bin, &["--runs", "1", "--shrink-for", "0s"])
-        .expect(4, &["its \"status\" is \"perhaps\"", "its answer to kv_"]);
+        .expect(4, &["its \"status\" is \"perhaps\"", "its response to kv_"]);
 }
 
 #[test]

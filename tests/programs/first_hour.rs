@@ -123,7 +123,7 @@ fn what_answers_nothing_is_told_in_few_lines() {
     assert!(said.stderr.lines().count() <= 3, "{said:?}");
     assert!(
         said.stderr
-            .contains("no answer to its init came, although it writes other messages")
+            .contains("it did not respond to init, although it writes other messages")
     );
 }
 
@@ -233,8 +233,7 @@ fn how_many_runs_and_nodes_there_are_is_said() {
         ];
         let said = sibcheck("runs", &[&claimed[..], &brief].concat());
         assert_eq!(said.code, Some(0), "{said:?}");
-        let told =
-            "nodes       3, as --claim eventual speaks of replicas; for another number: --nodes";
+        let told = "nodes       3, as --claim eventual needs replicas; for another number: --nodes";
         assert!(said.stdout.contains(told), "{said:?}");
     }
 }

@@ -180,13 +180,13 @@ fn a_node_that_fails_is_told_with_what_and_where() {
         (
             "naked",
             insert("if count == 9: print(json.dumps(b))"),
-            &["no \"dest\"", "vc_"],
+            &["\"dest\" is missing", "vc_"],
         ),
         (
             "wrong-answer",
             SMALL_NODE.replace("vc_read_ok\", values=vs", "vc_read_ok\", values=7"),
             &[
-                "its answer to vc_read makes no sense",
+                "its response to vc_read is invalid",
                 "a number, not an array",
             ],
         ),

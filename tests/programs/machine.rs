@@ -49,7 +49,7 @@ fn without_ptrace_timers_run_in_real_time() {
     check(r#"--bin "python3 '$ROOT/examples/nodes/python/echo.py'" --dialect echo"#)
         .expect(0, &["chose --time lockstep"]);
     check(&format!("{GOSSIP} --time virtual")).expect(5, &[why]);
-    check(&format!("{BROADCAST} --time lockstep")).expect(3, &["the limits of latency"]);
+    check(&format!("{BROADCAST} --time lockstep")).expect(3, &["latency limits"]);
 }
 
 #[test]

@@ -146,7 +146,7 @@ fn errors_in_a_profile_have_a_place_and_a_remedy() {
         ("dialect = 'vc'", "did you mean dialects"),
         (
             "nodes = 0",
-            "line 1, column 9: nodes: it is a whole number from 1 to 100",
+            "line 1, column 9: nodes: expected an integer from 1 to 100",
         ),
         ("faults = ['fire']", "there is no fault \"fire\""),
         (

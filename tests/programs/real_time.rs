@@ -134,7 +134,7 @@ fn a_program_that_never_rests_is_judged_in_real_time_and_the_report_says_so() {
     };
     assert_eq!(output.status.code(), Some(0), "{report}");
     assert!(
-        report.contains("real instead of virtual: the program does something in every moment"),
+        report.contains("real instead of virtual: the program is never idle"),
         "{report}"
     );
     assert!(report.contains("--time real --faults none\n"), "{report}");

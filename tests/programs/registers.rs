@@ -282,10 +282,10 @@ fn claims_that_speak_of_siblings_are_refused() {
     let node = bin(PYTHON);
     let check = ["check", "--bin", &node, "--nodes", "3"];
     for (flags, words) in [
-        (&["--claim", "causal"][..], "it is judged by linearizable"),
+        (&["--claim", "causal"][..], "whose claims are linearizable"),
         (
             &["--replica-monotonic"],
-            "--replica-monotonic speaks of siblings",
+            "--replica-monotonic applies only to siblings",
         ),
     ] {
         let (code, told) = said(&folder, &[&check[..], flags].concat());

@@ -162,7 +162,7 @@ fn the_same_seed_gives_the_same_run_with_timers_and_randomness() {
                 let folder = empty_folder(&format!("time-same-{interpreter}-{run}"));
                 let flags = [
                     "--runs",
-                    "1",
+                    "4",
                     "--no-ladder",
                     "--faults",
                     "partition,loss,reorder",
@@ -234,7 +234,7 @@ fn a_program_that_goes_on_for_ever_ends_virtual_time_and_that_is_said() {
         let flags = [&brief[..], &time].concat();
         let said = Said::by(&mut check(&folder, "python3 node.py", "1", &flags));
         let told = said.unwrapped();
-        assert!(told.contains("it went on running for"), "{what}: {said:?}");
+        assert!(told.contains("it was still busy"), "{what}: {said:?}");
         assert!(told.contains("real instead of virtual"), "{what}: {said:?}");
     }
 }
@@ -280,7 +280,7 @@ fn runtimes(folder: &Path) -> Vec<String> {
 fn every_kind_of_runtime_is_tested_in_virtual_time_under_all_faults() {
     let folder = empty_folder("time-runtimes");
     support::of_each(&runtimes(&folder), |bin| {
-        check_runtime(&folder, bin, "1");
+        check_runtime(&folder, bin, "2");
     });
 }
 

@@ -162,8 +162,8 @@ fn what_a_program_does_not_take_is_told_and_not_drawn() {
     for (flag, kind, how) in [
         ("--refuse-empty", "empty-keys", "write: error 12"),
         ("--drop-nulls", "nulls", "was not returned"),
-        ("--die-on-long", "long-texts", "died of it"),
-        ("--hang-on-paths", "path-keys", "got no answer"),
+        ("--die-on-long", "long-texts", "crashed the node"),
+        ("--hang-on-paths", "path-keys", "got no response"),
     ] {
         let arguments = [
             "--seed", "1", "--runs", "6", "--format", "json", long, "200",

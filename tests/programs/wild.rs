@@ -154,10 +154,10 @@ fn what_cannot_be_understood_fails_with_its_line_and_a_remedy() {
     }
     let habits = [
         // The longest waits come first, so that they overlap with all others.
-        ("never-init", &["no answer to its init", "flush"][..]),
+        ("never-init", &["did not respond to init", "flush"][..]),
         (
             "block-buffered",
-            &["no answer to its init", "block-buffered", "python3 -u"],
+            &["did not respond to init", "block-buffered", "python3 -u"],
         ),
         (
             "noise",
@@ -170,11 +170,17 @@ fn what_cannot_be_understood_fails_with_its_line_and_a_remedy() {
         ),
         ("cut-off", &["is cut off", "\"body\"", MESSAGES]),
         ("not-utf8", &["is not a message", MESSAGES]),
-        ("no-body", &["no \"body\" that is an object", MESSAGES]),
-        ("number-dest", &["no \"dest\" that is a string", MESSAGES]),
+        (
+            "no-body",
+            &["\"body\" is missing or not an object", MESSAGES],
+        ),
+        (
+            "number-dest",
+            &["\"dest\" is missing or not a string", MESSAGES],
+        ),
         (
             "naked-nameless",
-            &["no \"dest\" that is a string", MESSAGES],
+            &["\"dest\" is missing or not a string", MESSAGES],
         ),
         ("deep", &["is not a message", "more characters)", MESSAGES]),
         ("list-line", &["an array", MESSAGES]),
@@ -182,7 +188,7 @@ fn what_cannot_be_understood_fails_with_its_line_and_a_remedy() {
             "wrong-client",
             &[
                 "answers the wrong client: msg_id",
-                "send an answer to the src",
+                "send the response to the src",
             ],
         ),
         (

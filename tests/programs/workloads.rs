@@ -64,7 +64,10 @@ fn example_nodes_hold_and_their_mistakes_are_caught() {
         Said::by(&mut sibcheck(&folder, &[&check[..], more].concat()))
     };
     of_each(&correct_examples(&folder), |(bin, dialect)| {
-        let right = check(bin, &["--runs", "2"]);
+        let right = check(
+            bin,
+            &["--runs", if *dialect == "transactions" { "6" } else { "2" }],
+        );
         assert_eq!(right.code, Some(0), "{bin}: {right:?}");
         assert!(
             right.stdout.contains(&format!("dialect {dialect}")),
@@ -232,7 +235,7 @@ fn stronger_promises_are_tested_on_request() {
     with(&[&["--claim", "quorum", "--nodes", "3"], &brief[..]].concat())
         .expect(1, &["violations  regular reads"]);
     with(&[&["--replica-monotonic"], &brief[..]].concat()).expect(0, &[]);
-    with(&["--claim", "causal"]).expect(2, &["makes no sense"]);
+    with(&["--claim", "causal"]).expect(2, &["does not apply"]);
 }
 
 #[test]
@@ -276,7 +279,7 @@ fn lost_requests_to_services_show_who_does_things_twice() {
     let told = ["violations  exact sum", "and a service was lost"];
     check("--twice", "service-loss").expect(1, &told);
     let store = ["check", "--store", "dotted", "--faults", "service-loss"];
-    Said::by(&mut sibcheck(&folder, &store)).expect(2, &["asks no services"]);
+    Said::by(&mut sibcheck(&folder, &store)).expect(2, &["uses no services"]);
 }
 
 /// A queue in words of its own.

@@ -50,11 +50,23 @@ pub(crate) fn stderr(output: &Output) -> String {
 
 /// Says that the current test, or a part of it, cannot run here. With `SIBCHECK_NO_SKIP` the test fails instead.
 pub(crate) fn skip(needs: &str) {
+    assert!(
+        env::var_os("SIBCHECK_NO_SKIP").is_none(),
+        "the test needs {needs}"
+    );
+    skip_optional(needs);
+}
+
+/// As `skip`, for what cannot be installed.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the thread has the name of the test"
+)]
+pub(crate) fn skip_optional(needs: &str) {
     let line = format!(
         "SKIPPED {}: it needs {needs}\n",
         thread::current().name().unwrap_or("a part of a test")
     );
-    assert!(env::var_os("SIBCHECK_NO_SKIP").is_none(), "{line}");
     // The test harness would capture `eprintln!`, and drop it for a test that passes.
     std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes()).unwrap();
 }

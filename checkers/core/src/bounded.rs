@@ -23,7 +23,7 @@ pub(crate) fn read_line(reader: &mut impl BufRead, text: &mut Vec<u8>) -> io::Re
     let read = reader.take(LONGEST_LINE + 1).read_until(b'\n', text)?;
     if read as u64 > LONGEST_LINE {
         return Err(too_long(&format!(
-            "a line is longer than {LONGEST_LINE} bytes, which is the most that is read: end lines with line feeds"
+            "a line is longer than {LONGEST_LINE} bytes, which is the limit: end lines with line feeds"
         )));
     }
     Ok(read)
@@ -47,7 +47,7 @@ pub fn read_whole(reader: &mut impl Read, text: &mut Vec<u8>) -> io::Result<()> 
 pub fn check_whole(bytes: usize) -> io::Result<()> {
     if bytes as u64 > LONGEST_WHOLE {
         return Err(too_long(&format!(
-            "a file that is held as a whole may have {LONGEST_WHOLE} bytes: split it by key, or write it as plain JSON lines, which are read one by one"
+            "a file that is loaded at once is limited to {LONGEST_WHOLE} bytes: split it by key, or write it as plain JSON lines, which are read one by one"
         )));
     }
     Ok(())

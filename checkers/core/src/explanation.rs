@@ -140,7 +140,7 @@ impl Unknown {
                         "no final read of {key} followed {write}, so a lost update would not show"
                     ),
                     Some(read) => format!(
-                        "{} followed {write}, but tells nothing since its answer is wrong in itself, so a lost update would not show",
+                        "{} followed {write}, but its response is itself invalid, so a lost update would not show",
                         A::told(history, read)
                     ),
                 }
@@ -149,12 +149,12 @@ impl Unknown {
                 "a read of {key} may or may not have seen a delete whose tombstone it leaves out, so linearizability of {key} cannot be decided"
             ),
             Reason::TooManyOperations => format!(
-                "linearizability of {key} was not decided: its clients do not wait for answers, and it has \
-                 too many operations to look for an order of them; judge a shorter history"
+                "linearizability of {key} was not decided: its clients do not wait for responses, and it has \
+                 too many operations to search for an order; check a shorter history"
             ),
             Reason::TooManyOrders => {
-                "strict serializability was not decided: too many transactions were under way at once, or never \
-                 answered; judge a shorter history"
+                "strict serializability was not decided: too many transactions were concurrent \
+                 or got no response; check a shorter history"
                     .to_owned()
             }
             Reason::NotExercised { invariant } => format!(
@@ -166,28 +166,28 @@ impl Unknown {
                 place + &self.reason.briefly("")
             }
             Reason::Steps { steps } if self.key.is_none() => {
-                format!("the search for an order of the writes was given up after {steps} steps")
+                format!("the search for an order of the writes gave up after {steps} steps")
             }
             Reason::Steps { steps } => format!(
-                "key {key}: the search was given up after {steps} steps; values that are written only once need no search"
+                "key {key}: the search gave up after {steps} steps; values that are written only once need no search"
             ),
             Reason::Memory { bytes } => format!(
-                "key {key}: the search was given up at {bytes} bytes; values that are written only once need no search"
+                "key {key}: the search gave up at {bytes} bytes; values that are written only once need no search"
             ),
             Reason::Appends => format!(
                 "{key} has appends, so its reads were tested for linearizability and convergence only"
             ),
             Reason::CutShort { events } => format!(
-                "the run was ended after {events} simulated events: it took more than its operations can need. Either the nodes send ever more or ever larger messages, or the plan's times are too long or its anti-entropy is too frequent"
+                "the run was ended after {events} simulated events: it exceeded the budget for its operations. Either the nodes send ever more or ever larger messages, or the plan's times are too long or its anti-entropy is too frequent"
             ),
             Reason::BusyMachine => {
                 "this machine was busy: other programs kept the nodes from running for most of the time, so it \
-                 is not known what they would have answered; run fewer programs beside the check"
+                 is not known what they would have answered; run fewer programs during the check"
                     .to_owned()
             }
             Reason::TooManyClients => {
                 "causality was not tested: there are too many clients for so many operations; \
-                 judge a shorter history"
+                 check a shorter history"
                     .to_owned()
             }
         }
@@ -218,7 +218,7 @@ impl Reason {
             Self::Steps { .. } => "the search for an order ran out of steps".to_owned(),
             Self::Memory { .. } => "the search for an order ran out of memory".to_owned(),
             Self::Appends => "a key has appends".to_owned(),
-            Self::CutShort { .. } => "it took more than a run may".to_owned(),
+            Self::CutShort { .. } => "the run exceeded its event budget".to_owned(),
             Self::BusyMachine => "this machine was busy".to_owned(),
             Self::TooManyClients => "there are too many clients to test causality".to_owned(),
         }

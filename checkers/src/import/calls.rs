@@ -274,7 +274,7 @@ impl Calls {
                 "expected {expected} that the {} returned, found {found}",
                 recorded.function.name()
             );
-            recorded.bad_response(problem, "record it as the value of the completion, or say --object if this is another object")
+            recorded.bad_response(problem, "record it as the value of the completion, or use --object if this is another object")
         };
         let answered = values.answered.ok_or_else(|| wrong("the value", None))?;
         operation.action.answered = match (call, rules.model) {
@@ -338,7 +338,7 @@ fn request(
         );
         recorded.bad_request(
             problem,
-            "record it in the invocation, or say --object if this is another object",
+            "record it in the invocation, or use --object if this is another object",
         )
     };
     let element = || {

@@ -133,10 +133,10 @@ fn cut_off(line: u64, kind: &str, function: &str, value: Option<Raw<'_>>) -> Opt
     Some(Fault {
         line,
         problem: format!(
-            "expected a line feed behind the last line: {} may be the beginning of something longer",
+            "expected a line feed after the last line: {} may be the beginning of something longer",
             Outside(what)
         ),
-        remedy: "copy the file again, or end it with a line feed if it is whole",
+        remedy: "copy the file again, or end it with a line feed if it is complete",
     })
 }
 

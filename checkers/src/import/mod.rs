@@ -304,7 +304,7 @@ pub enum ImportError {
     Fault(#[from] Fault),
     /// An operation that no known object has, or not the one that the others are about. A verdict on the rest would be wrong.
     #[error(
-        "line {line}: {function:?} is no operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was judged. docs/reference/foreign-formats.md lists the functions of each, and --model takes any others"
+        "line {line}: {function:?} is not an operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was checked. docs/reference/foreign-formats.md lists the functions of each, and --model takes any others"
     )]
     OtherObject {
         /// The line, from 1.
@@ -314,14 +314,14 @@ pub enum ImportError {
     },
     /// It is unclear whether values are pairs of a key and a value.
     #[error(
-        "line {line}: other values look like pairs of a key and a value, and this operation has none, so it is not clear what is judged; say --keyed yes or --keyed no"
+        "line {line}: other values look like pairs of a key and a value, and this operation has none, so it is not clear what to check; use --keyed yes or --keyed no"
     )]
     Unclear {
         /// The first line with evidence against keys.
         line: u64,
     },
     /// A file of a known kind that is not a history.
-    #[error("this is {found}, and no history; {remedy}")]
+    #[error("this is {found}, not a history; {remedy}")]
     NoHistory {
         /// The kind of file.
         found: String,

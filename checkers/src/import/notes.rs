@@ -211,7 +211,7 @@ impl fmt::Display for Note {
             ),
             Self::Nulls { reads } => write!(
                 f,
-                "{reads} reads returned null after a write, and are taken to have found no value; if null means that nothing is known, say --null unknown"
+                "{reads} reads returned null after a write, and are taken to have found no value; if null means that nothing is known, use --null unknown"
             ),
             Self::Initial { value } => write!(f, "registers are taken to hold {value} at first; --initial sets another value"),
             Self::Keyed => f.write_str("values are pairs of a key and a value"),
@@ -230,7 +230,7 @@ impl fmt::Display for Note {
             ),
             Self::EqualNumbers => f.write_str("numbers that are equal are one value: 1.0 is 1"),
             Self::Tombstones => f.write_str(
-                "nothing says whether reads show tombstones, so they are taken to hide them, and what only a shown tombstone proves was not checked; where reads always show them, say --tombstones shown",
+                "nothing says whether reads show tombstones, so they are taken to hide them, and what only a shown tombstone proves was not checked; where reads always show them, use --tombstones shown",
             ),
             Self::Unplaced { operations } => write!(
                 f,
@@ -241,23 +241,23 @@ impl fmt::Display for Note {
             }
             Self::AskedAgain { operations } => write!(
                 f,
-                "{operations} operations were never answered before their client asked again, and are of unknown outcome"
+                "{operations} operations got no response before their client's next request, so their outcome is unknown"
             ),
             Self::Matched { carried, joined } => write!(
                 f,
-                "provenance is not recorded: {carried} contexts were matched to an earlier answer that carried them, and {joined} to several whose join they are; a client that used another answer with the same context cannot be told apart"
+                "provenance is not recorded: {carried} contexts were matched to an earlier response that carried them, and {joined} to several whose join they are; a client that used another response with the same context cannot be told apart"
             ),
             Self::LeftOut { key, line } => write!(
                 f,
-                "key {} was not judged: the context in line {line} is no earlier answer's, nor a join of several",
+                "key {} was not checked: the context in line {line} matches neither an earlier response nor a join of several",
                 shown::key(key.as_str())
             ),
             Self::NoNodes => f.write_str(
-                "no operation names a node, so what one node answers was not followed",
+                "no operation names a node, so reads were not tracked per node",
             ),
-            Self::NoClocks => f.write_str("no answer carries a clock or a dot, so nothing about clocks was checked"),
+            Self::NoClocks => f.write_str("no response carries a clock or a dot, so nothing about clocks was checked"),
             Self::NoFinalReads => f.write_str(
-                "no read is marked as final, so what is promised once all has settled was not checked",
+                "no read is marked as final, so the final state was not checked",
             ),
         }
     }

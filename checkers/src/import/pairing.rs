@@ -297,7 +297,7 @@ impl Operations {
         let (function, line) = (operation.function.name(), self.line(operation.invoked));
         let name = self.clients.name(operation.client);
         let problem = format!(
-            "expected the answer to the {function} that {name} asked for in line {line}, found one {found}"
+            "expected the response to the {function} that {name} invoked in line {line}, found one {found}"
         );
         mismatched(position, problem)
     }
@@ -315,7 +315,7 @@ impl Operations {
         if bad_event.is_mismatched {
             let name = self.clients.name(client);
             problem = format!(
-                "{problem}: it came late, or twice, and others may have too, so no answer to {name} is judged"
+                "{problem}: it came late, or twice, and others may have too, so no response to {name} is checked"
             );
         }
         self.fault = Some(Fault {

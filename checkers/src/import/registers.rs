@@ -151,8 +151,8 @@ impl Registers {
                 let [found, value] = pair.tuple().ok_or_else(|| {
                     let name = Key::of(key, true).name;
                     recorded.bad_response(
-                        format!("expected an answer about the key {name} that was asked for"),
-                        "record each answer as the pair of its key and what was found",
+                        format!("expected a response for the requested key {name}"),
+                        "record each response as a pair of its key and the value read",
                     )
                 })?;
                 all.same_key(recorded, recorded.completed, [found, key])?;
@@ -194,7 +194,7 @@ impl Registers {
         }
         recorded.bad_request(
             "expected the pair of a key and a value, as other operations have",
-            "give every operation its key, or say --keyed no",
+            "give every operation its key, or use --keyed no",
         )
     }
 
@@ -254,7 +254,7 @@ impl Registers {
             (Function::Append, _) => {
                 return Err(recorded.bad_request(
                     "expected an append of a string",
-                    "appends to lists are not judged",
+                    "appends to lists are not supported",
                 ));
             }
             (Function::CompareAndSet, None) => {
@@ -335,10 +335,10 @@ impl Registers {
         Some(Fault {
             line,
             problem: format!(
-                "this read returned {}, and only single values were written, so this is no register but perhaps a set or a list",
+                "this read returned {}, and only single values were written, so this is not a register but perhaps a set or a list",
                 shown::value(self.names.named(found))
             ),
-            remedy: "name what adds an element \"add\", and see docs/reference/foreign-formats.md for other objects",
+            remedy: "name the function that adds an element \"add\", and see docs/reference/foreign-formats.md for other objects",
         })
     }
 

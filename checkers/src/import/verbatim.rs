@@ -243,7 +243,7 @@ pub(super) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
         if are_pairs && key.is_none() && recorded.status != Status::Fail {
             return Err(recorded.bad_request(
                 "expected the pair of a key and a value",
-                "give every operation its key, or say --keyed no",
+                "give every operation its key, or use --keyed no",
             ));
         }
         operation.key = key.map_or(0, |key| keys.number(key.as_str()));

@@ -42,7 +42,7 @@ fn plain(events: &[(&str, &str, &str)]) -> String {
 fn sets_lists_and_transactions_are_no_registers() {
     for found in ["[1,2]", "[]", "{\"1\":2}"] {
         let reads = plain(&[("write", "1", "1"), ("read", "null", found)]);
-        refused(&reads, "this is no register");
+        refused(&reads, "this is not a register");
     }
     let begins = plain(&[
         ("read", "null", "[]"),
@@ -55,7 +55,7 @@ fn sets_lists_and_transactions_are_no_registers() {
     let transaction = plain(&[("write", "[[\"w\",\"x\",1]]", "null")]);
     refused(&transaction, "no register");
     let table = "client,op,key,value,start,end\na,put,x,1,1,2\nb,get,x,\"[1, 2]\",5,6\n";
-    refused(table, "this is no register");
+    refused(table, "this is not a register");
 }
 
 #[test]

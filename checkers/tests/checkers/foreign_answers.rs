@@ -76,7 +76,7 @@ fn an_answer_to_something_else_is_no_answer() {
 "#;
     let (line, import) = astray(
         late,
-        "expected the answer to the write that c1 asked for in line 2, found one to a read",
+        "expected the response to the write that c1 invoked in line 2, found one to a read",
     );
     assert_eq!(line, 3);
     assert_eq!(statuses(&import, "c1"), [Status::Info; 2]);
@@ -97,7 +97,7 @@ fn an_answer_to_something_else_is_no_answer() {
         "{:process 0 :type :invoke :f :write :value [:x 5]}\n{:process 0 :type :fail :f :cas :value [:x [1 3]]}\n",
         "{:process 0 :type :invoke :f :read :value [:x nil]}\n{:process 0 :type :ok :f :read :value [:y 3]}\n",
     ] {
-        let (line, _) = astray(log, "0 asked for in line 1");
+        let (line, _) = astray(log, "0 invoked in line 1");
         assert_eq!(line, 2);
     }
 }

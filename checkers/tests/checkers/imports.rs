@@ -280,7 +280,9 @@ fn faults_name_their_line_and_what_came_before_is_kept() {
     )
     .unwrap_err();
     assert!(
-        transaction.to_string().contains("\"txn\" is no operation"),
+        transaction
+            .to_string()
+            .contains("\"txn\" is not an operation"),
         "{transaction}"
     );
 }

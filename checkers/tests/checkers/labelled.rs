@@ -21,7 +21,9 @@ fn folder() -> Option<PathBuf> {
     if folder.is_dir() {
         return Some(folder);
     }
-    eprintln!("skipped: {} is not there", folder.display());
+    // The test harness would capture `eprintln!`.
+    let line = format!("SKIPPED: {} is missing\n", folder.display());
+    std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes()).unwrap();
     None
 }
 

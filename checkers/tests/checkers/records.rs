@@ -120,7 +120,7 @@ fn records_that_cannot_be_judged_are_refused_with_the_reason() {
         ),
         (
             "client,op,value,start,end\na,enqueue,1,1,2\n",
-            "\"enqueue\" is no operation of a register",
+            "\"enqueue\" is not an operation of a register",
         ),
         (
             "client,op,value,start,end\na,write,1,noon,2\n",

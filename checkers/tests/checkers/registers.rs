@@ -142,7 +142,7 @@ fn a_search_that_grows_too_wide_is_given_up() {
         let verdict = judge(&history, budget).unwrap();
         assert_eq!(verdict.outcome, Outcome::Unknown);
         assert_eq!(verdict.unknown[0].reason, reason);
-        assert!(verdict.unknown[0].sentence(&history).contains("given up"));
+        assert!(verdict.unknown[0].sentence(&history).contains("gave up"));
     }
 }
 
@@ -159,7 +159,7 @@ fn histories_that_contradict_themselves_are_refused() {
     assert!(broken(|h| h.operations[0].client = 99).contains("client number 99"));
     assert!(broken(|h| h.operations[0].key = 99).contains("key number 99"));
     assert!(broken(|h| h.operations[0].action = Action::Write(99)).contains("value number 99"));
-    assert!(broken(|h| h.tables.initial = 99).contains("at the start is number 99"));
+    assert!(broken(|h| h.tables.initial = 99).contains("initial value is number 99"));
     let early = broken(|h| {
         h.operations[0].invoked = 9;
         h.operations[0].completed = Some(8);

@@ -216,7 +216,7 @@ pub enum ExternalError {
     },
     /// The program is running but has closed its stdin or stdout.
     #[error(
-        "node {name} closed its {stream} but goes on running; a node reads requests on stdin and writes answers on stdout until stdin ends"
+        "node {name} closed its {stream} but is still running; a node reads requests on stdin and writes responses on stdout until stdin ends"
     )]
     Closed {
         /// The node.
@@ -233,7 +233,7 @@ pub enum ExternalError {
         storm: Storm,
     },
     /// This process was interrupted while it waited for the program.
-    #[error("node {name}: not waited for any longer: this process was asked to end")]
+    #[error("node {name}: stopped waiting, because sibcheck was interrupted")]
     Interrupted {
         /// The node.
         name: String,
@@ -300,7 +300,10 @@ pub fn exec_guarded(expected_parent: u32, argv: &[OsString]) -> io::Error {
     }
     // The parent may have died before the call above; then no signal will come.
     if std::os::unix::process::parent_id() != expected_parent {
-        return io::Error::new(io::ErrorKind::NotConnected, "the starter is gone");
+        return io::Error::new(
+            io::ErrorKind::NotConnected,
+            "the thread that spawns nodes has exited",
+        );
     }
     Command::new(program).args(arguments).exec()
 }

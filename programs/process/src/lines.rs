@@ -76,7 +76,7 @@ pub enum Storm {
     },
     /// Too many lines.
     #[error(
-        "wrote more than {limit} lines to stdout; look for messages that are answered with messages without end, or run fewer operations"
+        "wrote more than {limit} lines to stdout; look for an endless loop of messages and replies, or run fewer operations"
     )]
     Lines {
         /// The limit.

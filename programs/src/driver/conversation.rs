@@ -102,7 +102,12 @@ fn run_script(
         let stalled = process.was_held_up();
         let cause = SilenceCause::diagnose(&mut process, (false, stalled), is_response);
         let expectation = "it should answer init with init_ok";
-        return Err(cause.failure(FailureKind::Silence, name, "no answer came", expectation));
+        return Err(cause.failure(
+            FailureKind::Silence,
+            name,
+            "no response arrived",
+            expectation,
+        ));
     }
     Ok(())
 }

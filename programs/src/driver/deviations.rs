@@ -105,10 +105,10 @@ deviations! {
         "answer init before anything else is sent";
     /// A node kept running after its input had been closed, and had to be killed.
     StaysAlive: "nodes that did not end with their input",
-        "end when stdin does: each is waited for and then killed";
+        "exit when stdin closes; otherwise the node is killed after a timeout";
     /// A node answered a request to join or to leave with an error.
     RefusedMembership: "nodes that refused to join or to leave",
-        "take what [members] in the dialect file says, and keep it in mind until it can be done";
+        "accept the requests under [members] in the dialect file, and keep them pending until they can be applied";
     /// A request got no response in time.
     Silence: "requests that got no answer in time",
         "answer every request, if only with an error; a program that waits with \

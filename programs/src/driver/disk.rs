@@ -61,7 +61,7 @@ impl<W: Workload> External<'_, W> {
 
     fn fail_disk(&mut self, node: u32, what: &str, error: &io::Error) {
         let what = format!("its folder could not be {what}: {error}");
-        let remedy = "let it make files and folders that others of its group may read and remove";
+        let remedy = "it should create files and folders that its group may read and remove";
         self.fail(FailureKind::Start, node, &what, remedy);
     }
 }

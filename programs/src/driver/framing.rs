@@ -96,7 +96,7 @@ impl Framer {
         Some(Malformed {
             number: self.first_line,
             text: String::from_utf8_lossy(&partial).into_owned(),
-            why: "it is cut off: the program rests, and the rest of it did not come".to_owned(),
+            why: "it is cut off: the program became idle before completing it".to_owned(),
         })
     }
 }

@@ -160,8 +160,8 @@ impl<W: Workload> External<'_, W> {
             return;
         }
         let what = match why {
-            Unsettled::Running => format!("it went on running for {timeout:?} after a message"),
-            Unsettled::Unobservable => "this system does not show whether it is at rest".to_owned(),
+            Unsettled::Running => format!("it was still busy {timeout:?} after a message"),
+            Unsettled::Unobservable => "this system does not show whether it is idle".to_owned(),
             Unsettled::InputUnread => {
                 return self.fail(
                     FailureKind::Silence,
@@ -219,7 +219,7 @@ impl<W: Workload> External<'_, W> {
         self.fail_unresponsive(
             FailureKind::Silence,
             node,
-            "no answer to its init came",
+            "it did not respond to init",
             "it should answer init with init_ok",
         );
     }

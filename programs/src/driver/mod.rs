@@ -166,7 +166,7 @@ const OPERATOR: &str = "operator";
 
 /// The remedy for a line that is not a message.
 const STDOUT_IS_FOR_MESSAGES: &str =
-    "write nothing but messages to stdout, one JSON object a line; logs belong on stderr";
+    "write nothing but messages to stdout, one JSON object per line; logs belong on stderr";
 
 impl<'p, W: Workload> External<'p, W> {
     /// Creates the nodes of a plan's run for the dialect's schema, without starting them. Their folders are below

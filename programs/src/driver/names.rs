@@ -23,7 +23,7 @@ impl Default for NodeNames {
 /// The given text is not a valid choice of names.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{given:?} names no nodes: {why}; give the first name, as in n0 or n1, a prefix such as node, \
+    "{given:?} is not valid for node names: {why}; give the first name, as in n0 or n1, a prefix such as node, \
      or a name for each node, as in x,y,z"
 )]
 pub struct BadNames {

@@ -40,11 +40,11 @@ impl<W: Workload> External<'_, W> {
         );
         let (what, remedy) = match other.filter(|other| *other != kind.0) {
             Some(other) => (
-                format!("its answer to {kind} belongs to another request, a {}\n  {excerpt}", Outside(other)),
+                format!("its response to {kind} belongs to another request, a {}\n  {excerpt}", Outside(other)),
                 "pair each result with the request that caused it, also after a retry or a change of leader".to_owned(),
             ),
             None => (
-                format!("its answer to {kind} makes no sense: {why}\n  {excerpt}"),
+                format!("its response to {kind} is invalid: {why}\n  {excerpt}"),
                 format!("it should answer as the dialect {} does; is --dialect right?", self.program.dialect),
             ),
         };

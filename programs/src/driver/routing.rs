@@ -181,7 +181,7 @@ impl<W: Workload> External<'_, W> {
             return;
         }
         let Some(Json::Object(body)) = object.remove("body") else {
-            let why = "it has no \"body\" that is an object";
+            let why = "its \"body\" is missing or not an object";
             return self.fail_not_a_message(node, frame, why);
         };
         if to == INITIATOR {
@@ -265,7 +265,7 @@ impl<W: Workload> External<'_, W> {
                 (frame.number, &frame.text),
                 "refuses its init",
                 "an init_ok",
-                "take whatever node_id and node_ids come; if names are built in, see --node-names",
+                "accept any node_id and node_ids; if names are hard-coded, see --node-names",
             );
         }
         if std::mem::replace(&mut self.members[node as usize].initialised, true) {
@@ -462,13 +462,13 @@ impl<W: Workload> External<'_, W> {
         let sent = &self.requests[&request];
         let (by, id) = (self.client_name(sent.client), sent.msg_id);
         let to = Outside(to);
-        let what = format!("answers the wrong client: msg_id {id} was asked by {by}, not by {to}");
+        let what = format!("answers the wrong client: msg_id {id} was sent by {by}, not by {to}");
         self.fail_at(
             node,
             (frame.number, &frame.text),
             &what,
             &format!("\"dest\":\"{by}\" with \"in_reply_to\":{id}"),
-            "send an answer to the src of its request, with its msg_id in in_reply_to",
+            "send the response to the src of its request, with its msg_id in in_reply_to",
         );
     }
 
@@ -478,7 +478,7 @@ impl<W: Workload> External<'_, W> {
     }
 
     fn fail_misaddressed(&mut self, node: u32, frame: &Frame) {
-        self.fail_not_a_message(node, frame, "it has no \"dest\" that is a string");
+        self.fail_not_a_message(node, frame, "its \"dest\" is missing or not a string");
     }
 
     fn fail_not_a_message(&mut self, node: u32, frame: &Frame, why: &str) {

@@ -68,18 +68,18 @@ impl SilenceCause {
             Self::InputUnread => (
                 format!("{what}, and it has not read its input"),
                 "it should read every line of its stdin as it comes; a program that needs longer to start \
-                 gets more time with --start-patience"
+                 gets more time with --startup-timeout"
                     .to_owned(),
             ),
             Self::Buffered(count) => (
                 format!("{what}, but {count} lines came when its input ended: stdout is block-buffered"),
                 "flush stdout after each line: flush=True or `python3 -u`, fflush, setvbuf, `stdbuf -oL`; if it does, \
-                 what writes the answer waits until more input comes"
+                 the code that writes the response is blocked waiting for input"
                     .to_owned(),
             ),
             Self::OtherOutput => (
                 format!("{what}, although it writes other messages"),
-                format!("{expectation}, if only with an error; its output is not held back, so look at what it waits for"),
+                format!("{expectation}, if only with an error; its output is not buffered, so look at what it waits for"),
             ),
             Self::NoOutput => (
                 what.to_owned(),

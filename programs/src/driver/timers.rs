@@ -43,8 +43,7 @@ const MAX_SAMPLES: usize = 300;
 pub const PERIODS: [Nanos; 2] = [Nanos::from_millis(1), Nanos::from_millis(30_000)];
 
 /// Why some programs cannot run on a simulated clock.
-const NEVER_IDLE: &str = "a node on a clock of ours did not come to rest; it may compute all the time, or \
-                        forbid others to look at it (PR_SET_DUMPABLE)";
+const NEVER_IDLE: &str = "a node in virtual time never became idle; it may be in a busy loop";
 
 /// The behaviour of a node that receives nothing from its peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -118,7 +118,7 @@ impl ProgramUnderTest {
     /// that repeat a run.
     pub fn named(program: Program, command_line: String, dialect: String) -> Self {
         let real_time_because = (!process::supported())
-            .then(|| "this system does not show whether a program is at rest".to_owned());
+            .then(|| "this system does not show whether a program is idle".to_owned());
         Self {
             program,
             command_line,
@@ -187,7 +187,7 @@ impl ProgramUnderTest {
     /// Makes all runs use real time, since the program was observed never to become idle.
     pub fn expect_real_time(&self) {
         let mut stats = self.stats.lock().unwrap_or_else(PoisonError::into_inner);
-        let why = || "the program does something in every moment".to_owned();
+        let why = || "the program is never idle".to_owned();
         stats.real_time_because.get_or_insert_with(why);
     }
 
@@ -424,7 +424,7 @@ impl Subject for ProgramUnderTest {
 
     fn command_of_run(&self, seed: u64, shape: &Shape) -> String {
         let (command, flags, nodes) = (self.command(), shape.flags(), self.flags());
-        format!("{command} --seed {seed} --runs 1 --no-ladder{flags}{nodes}")
+        format!("{command} --seed {seed} --runs 1 --all-faults-at-once{flags}{nodes}")
     }
 
     fn plan(&self, seed: u64, shape: &Shape) -> Plan {

@@ -67,7 +67,7 @@ pub fn settle_time(
     let unavailable = |why| NeedsVirtualTime { faults, what, why };
     if let Some(time @ (Time::Lockstep | Time::Real)) = requested {
         if needs_virtual {
-            let why = format!("--time {} asks for another", time.name());
+            let why = format!("--time {} was given", time.name());
             return Err(unavailable(why));
         }
         return Ok(None);

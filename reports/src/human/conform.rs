@@ -66,7 +66,7 @@ pub(super) fn write_conform(out: &mut String, report: &Report, width: usize) -> 
         }
     }
     if !report.notes.is_empty() {
-        let what = "not demanded, but different from the published samples (--strict demands it):";
+        let what = "not required, but different from the published samples (--strict requires it):";
         writeln!(out, "{}", filled(what, "note  ", "      ", width))?;
         for note in &report.notes {
             let note = Outside(note).to_string();

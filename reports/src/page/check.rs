@@ -33,7 +33,7 @@ pub(super) fn checked(checked: &Checked, outcome: Outcome, at: usize) -> Part {
             checked.claim_name()
         ),
         Outcome::Violated => format!("{subject} is violated"),
-        Outcome::Unknown => format!("{subject}: inconclusive, since not all was exercised"),
+        Outcome::Unknown => format!("{subject}: inconclusive, since not everything was exercised"),
     });
     Part {
         subject: checked.program.as_ref().map_or(subject, |program| {

@@ -79,7 +79,7 @@ fn check_with<A: Object>(
 
 fn senseless(error: impl fmt::Display) -> RunError {
     RunError::Machine(format!(
-        "the recorded history makes no sense, which is a bug of sibcheck: {error}"
+        "the recorded history is malformed, which is a bug in sibcheck: {error}"
     ))
 }
 

@@ -104,7 +104,7 @@ pub struct Limits {
 /// The error for text that cannot be parsed as limits.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{0:?} is no limit; it is messages=20, median=400ms, longest=600ms or availability=0.99, or several with commas between"
+    "{0:?} is not a limit; use messages=20, median=400ms, longest=600ms or availability=0.99, or several separated by commas"
 )]
 pub struct NoLimit(String);
 
@@ -198,7 +198,7 @@ impl Limits {
         let mut exceeded = Vec::new();
         if let Some(max) = self.messages.filter(|max| measured.messages > *max) {
             exceeded.push(format!(
-                "{:.1} messages a request, and at most {max} are allowed",
+                "{:.1} messages per request, and at most {max} are allowed",
                 measured.messages
             ));
         }

@@ -73,7 +73,7 @@ impl NodeFailure {
             FailureKind::BusyMachine,
             node,
             &format!("this machine was busy: {what}, but nodes could not run for most of the time"),
-            "run it again with fewer programs beside it, or with --jobs 1",
+            "run it again under less load, or with --jobs 1",
         )
     }
 
@@ -85,7 +85,7 @@ impl NodeFailure {
                 FailureKind::Restless,
                 node,
                 what,
-                "judge it in real time: --time real",
+                "check it in real time: --time real",
             )
         }
     }

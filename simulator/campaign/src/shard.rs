@@ -60,7 +60,7 @@ impl fmt::Display for Shard {
 
 /// The error for text that cannot be parsed as a shard.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no part of a whole; write 1/3 for the first of three")]
+#[error("{0:?} is not a valid shard; write 1/3 for the first of three")]
 pub struct NoShard(String);
 
 impl FromStr for Shard {

@@ -34,7 +34,7 @@ impl<'j> Fields<'j> {
     fn number(self, name: &str) -> Result<u64, String> {
         self.get(name)?
             .as_u64()
-            .ok_or_else(|| format!("{name:?} has to be a whole number that is not negative"))
+            .ok_or_else(|| format!("{name:?} has to be a non-negative integer"))
     }
 
     /// Refuses a field that looks like a misspelling of an optional one, whose default would do harm.
@@ -103,10 +103,12 @@ pub fn numbered(body: &Map<String, Json>) -> Result<Option<NumberedWrite>, Strin
     match (body.get("client_id"), body.get("seq").map(Json::as_u64)) {
         (None, None) => Ok(None),
         (Some(client), Some(Some(number))) => {
-            let client = client.as_str().map_or_else(|| client.to_string(), str::to_owned);
+            let client = client
+                .as_str()
+                .map_or_else(|| client.to_string(), str::to_owned);
             Ok(Some(NumberedWrite { client, number }))
         }
-        _ => Err("a write that may be sent again needs a \"client_id\" and a \"seq\" that is a whole number".to_owned()),
+        _ => Err("a retryable write needs a \"client_id\" and an integer \"seq\"".to_owned()),
     }
 }
 

@@ -24,7 +24,7 @@ pub enum PlanError {
     },
     /// The plan has an unsupported version.
     #[error(
-        "it has plan version {found}, and this build reads versions 1 to {FILE_VERSION}: use a build of sibcheck that wrote version {found}, or save the plan anew"
+        "it has plan version {found}, and this build reads versions 1 to {FILE_VERSION}: use a build of sibcheck that wrote version {found}, or save the plan again"
     )]
     Version {
         /// The version in the file.
@@ -49,10 +49,10 @@ pub enum PlanError {
         what: String,
     },
     /// It names neither a store nor a program.
-    #[error("it is for no store and for no program: give \"store\" or \"program\"")]
+    #[error("it names neither a store nor a program: give \"store\" or \"program\"")]
     Subject,
     /// The claim does not apply to the workload.
-    #[error("claim is {claim}, but a {object} is judged by {known}")]
+    #[error("claim is {claim}, but a {object} supports only {known}")]
     Claim {
         /// The claim.
         claim: Claim,
@@ -62,7 +62,7 @@ pub enum PlanError {
         known: String,
     },
     /// The dialect of the program cannot express a step.
-    #[error("{place} is {what}, and the dialect {dialect} has no words for it: drop the step")]
+    #[error("{place} is {what}, but the dialect {dialect} does not support it: drop the step")]
     Inexpressible {
         /// Where in the plan.
         place: String,

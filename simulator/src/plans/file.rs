@@ -292,7 +292,7 @@ mod tests {
         let wordless = good.replacen("\"store\": \"dotted\"", program, 1);
         assert!(
             message(&wordless)
-                .ends_with("is a delete, and the dialect dvv has no words for it: drop the step"),
+                .ends_with("is a delete, but the dialect dvv does not support it: drop the step"),
             "{}",
             message(&wordless)
         );
@@ -316,7 +316,7 @@ mod tests {
         );
         assert_eq!(
             message(&|plan| plan.keys[2] = plan.keys[0].clone()),
-            "keys[2] is keys[0] again: drop one of them, and let steps name the other"
+            "keys[2] duplicates keys[0]: drop one of them, and let steps name the other"
         );
         assert_eq!(
             message(&|plan| plan.keys[1] = "x".repeat(10_001).into()),
@@ -324,7 +324,7 @@ mod tests {
         );
         assert_eq!(
             message(&|plan| plan.values[3] = plan.values[1].clone()),
-            "values[3] is values[1] again: drop one of them, and let steps name the other"
+            "values[3] duplicates values[1]: drop one of them, and let steps name the other"
         );
         let last = message(&|plan| plan.values.truncate(1));
         assert!(last.starts_with("clients["), "{last}");

@@ -290,7 +290,7 @@ impl fmt::Display for Time {
 
 /// An unknown name of a kind of time.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("there is no {0:?} time; it is lockstep, virtual or real")]
+#[error("there is no time mode {0:?}; use lockstep, virtual or real")]
 pub struct UnknownTime(String);
 
 impl FromStr for Time {

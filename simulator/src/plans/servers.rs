@@ -62,7 +62,7 @@ impl fmt::Display for NetworkKind {
 
 /// An unknown name of a network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("it is simulated or namespaces")]
+#[error("expected simulated or namespaces")]
 pub struct UnknownNetwork;
 
 impl FromStr for NetworkKind {

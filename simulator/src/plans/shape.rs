@@ -301,7 +301,7 @@ impl Shape {
             );
         }
         for (word, given) in [
-            (" --agrees-first", self.agrees_first),
+            (" --needs-quorum", self.agrees_first),
             (" --bursts", self.bursts),
             (" --mix-contexts", mixes_contexts),
             (" --replica-monotonic", self.replica_monotonic),

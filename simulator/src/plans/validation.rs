@@ -63,7 +63,7 @@ fn check_table(
         }
         if let Some(same) = first.insert(text, index) {
             return Err(wrong(format!(
-                "is {name}[{same}] again: drop one of them, and let steps name the other"
+                "duplicates {name}[{same}]: drop one of them, and let steps name the other"
             )));
         }
     }

@@ -12,7 +12,8 @@
 //!
 //! The expected lines must come in this order for each destination, compared as JSON. Lines to other
 //! destinations are ignored, and so are lines after the last expected one. An expected error without a `text`
-//! matches any text. `STORE none` marks a case in a dialect that no store of this project supports.
+//! matches any text, and likewise for the `reason` of an abort and the `key_range` of `region_get_ok`.
+//! `STORE none` marks a case in a dialect that no store of this project supports.
 
 use serde_json::Value as Json;
 use sibcheck_base::outside::Outside;

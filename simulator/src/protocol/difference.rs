@@ -109,11 +109,11 @@ impl fmt::Display for Difference {
             None | Some((_, Compared::Same(_))) => write!(f, "no difference"),
             Some((to, Compared::Other { expected, got, .. })) => {
                 let (expected, got) = (Outside(expected), Outside(got));
-                write!(f, "to {to}: expected {expected}, and {got} came")
+                write!(f, "to {to}: expected {expected}, got {got}")
             }
             Some((to, Compared::Missing(expected))) => {
                 let expected = Outside(expected);
-                write!(f, "to {to}: expected {expected}, and nothing came for it")
+                write!(f, "to {to}: expected {expected}, got nothing")
             }
             Some((to, Compared::Unexpected(got))) => {
                 write!(f, "to {to}: {} came before what was expected", Outside(got))
@@ -132,16 +132,19 @@ fn destination(line: &Json) -> String {
 
 /// Whether a line matches the expected one.
 fn line_matches(expected: &Json, got: &Json) -> bool {
-    let is_error = expected["body"]["type"] == "error";
-    let explanation = if is_error { "text" } else { "reason" };
-    if !is_error && expected["body"]["committed"] != false
-        || expected["body"].get(explanation).is_some()
-    {
+    let body = &expected["body"];
+    let optional = match body["type"].as_str() {
+        Some("error") => "text",
+        Some("region_get_ok") => "key_range",
+        _ if body["committed"] == false => "reason",
+        _ => return expected == got,
+    };
+    if body.get(optional).is_some() {
         return expected == got;
     }
     let mut got = got.clone();
     if let Some(body) = got.get_mut("body").and_then(Json::as_object_mut) {
-        body.remove(explanation);
+        body.remove(optional);
     }
     *expected == got
 }

@@ -101,13 +101,13 @@ pub fn parse_line(line: &[u8]) -> Result<Envelope, Malformed> {
         reply_to: reply_to.clone(),
     };
     let Some(Json::String(src)) = src else {
-        return Err(malformed("it has no \"src\" that is a string"));
+        return Err(malformed("its \"src\" is missing or not a string"));
     };
     let Some(Json::String(dest)) = object.remove("dest") else {
-        return Err(malformed("it has no \"dest\" that is a string"));
+        return Err(malformed("its \"dest\" is missing or not a string"));
     };
     let Some(Json::Object(body)) = body else {
-        return Err(malformed("it has no \"body\" that is an object"));
+        return Err(malformed("its \"body\" is missing or not an object"));
     };
     Ok(Envelope { src, dest, body })
 }

@@ -240,7 +240,7 @@ impl TryFrom<Map<String, Json>> for Template {
             }
             let known = Placeholder::ALL.map(|(token, _)| token).join(", ");
             Err(format!(
-                "{text:?} is no placeholder; a whole string may be one of {known}"
+                "{text:?} is not a placeholder; a whole string may be one of {known}"
             ))
         })?;
         Ok(template)
@@ -371,7 +371,7 @@ impl StatusSchema {
         }
         let (at, found) = (&self.at, Outside(found));
         Err(format!(
-            "its {at} is {found}, and whether that means a write that was carried out is not known"
+            "its {at} is {found}, which is not a known status of an applied or refused write"
         ))
     }
 }

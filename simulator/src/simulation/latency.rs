@@ -109,7 +109,7 @@ pub enum Distribution {
 
 /// The error for an unknown distribution name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("there is no distribution {0:?}; it is constant, uniform or exponential")]
+#[error("there is no distribution {0:?}; use constant, uniform or exponential")]
 pub struct UnknownDistribution(String);
 
 impl Distribution {

@@ -470,14 +470,14 @@ impl DialectError {
         };
         let place = &format!("{table}.status");
         if status.applied.is_empty() && status.refused.is_empty() {
-            let what = "name the statuses of writes that were carried out as applied, and of those that were not as refused";
+            let what = "list the statuses of successful writes under applied, and those of failed writes under refused";
             return Err(Self::meaning(place, what));
         }
         match status.applied.iter().find(|it| status.refused.contains(it)) {
             Some(both) => Err(Self::meaning(
                 place,
                 format!(
-                    "{} is among applied and refused: it can mean one only",
+                    "{} is in both applied and refused: remove it from one",
                     Outside(both)
                 ),
             )),
@@ -495,7 +495,7 @@ impl DialectError {
             return Ok(());
         };
         let token = missing.as_str();
-        let what = format!("nothing in it is {token}: put it where it belongs");
+        let what = format!("the placeholder {token} is missing: add it");
         Err(Self::meaning(place, what))
     }
 }

@@ -40,20 +40,17 @@ fn request_fields(template: &Template) -> Vec<Field> {
             Placeholder::Context => (CLOCK, "what the client has seen, or empty"),
             Placeholder::Clock => (CLOCK, "the clock that the client made for the value"),
             Placeholder::Client => ("string", "the client's name"),
-            Placeholder::Expected => ("any JSON", "what the key has to hold"),
+            Placeholder::Expected => ("any JSON", "the expected value"),
             Placeholder::Sequence => (
                 "integer",
                 "the number of the client's write; the same if it is sent again",
             ),
-            Placeholder::MaxStaleness => (
-                "integer",
-                "for how many milliseconds the value may have been replaced",
-            ),
+            Placeholder::MaxStaleness => ("integer", "the maximum staleness in milliseconds"),
             Placeholder::LastIndex => (
                 "integer",
                 "the largest number of a write of the client, or 0",
             ),
-            Placeholder::Offset => ("integer", "the place in the log"),
+            Placeholder::Offset => ("integer", "the log index"),
             Placeholder::Topology => ("object", "for each node its neighbours"),
         };
         (name.clone(), form, meaning.to_owned())

@@ -44,7 +44,7 @@ impl MembershipSchema {
         for (place, template) in [("members.join", &self.join), ("members.leave", &self.leave)] {
             if let Some(token) = template.first_of(Placeholder::all()) {
                 let what = format!(
-                    "a node is told about itself, and there is no {token} in that: drop it"
+                    "this request is about the node that receives it, and has no {token}: drop it"
                 );
                 return Err(DialectError::meaning(place, what));
             }

@@ -512,7 +512,7 @@ pub(crate) use {with_words, with_workload};
 
 /// An act does not belong to the expected workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the act is of another workload")]
+#[error("the operation belongs to another workload")]
 pub struct OfAnotherWorkload;
 
 impl Act {

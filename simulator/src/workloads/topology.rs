@@ -30,7 +30,7 @@ pub enum Topology {
 
 /// An unknown topology.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("there is no topology {0:?}; it is grid, line, total, tree2, tree3 or tree4")]
+#[error("there is no topology {0:?}; use grid, line, total, tree2, tree3 or tree4")]
 pub struct UnknownTopology(String);
 
 impl Topology {

@@ -59,7 +59,7 @@ pub(super) struct Arguments {
     #[arg(long, conflicts_with = "no_feedback", hide_short_help = true)]
     mutate: bool,
 
-    /// Draw every plan anew, and neither read nor write the corpus
+    /// Neither read nor write the corpus
     #[arg(long, conflicts_with = "corpus", hide_short_help = true)]
     no_feedback: bool,
 }
@@ -79,6 +79,7 @@ The faults and the claim that a program is built for are inferred, unless given.
         .mut_arg("runs", |arg| {
             arg.help("Stop after this many runs of each store or dialect")
         })
+        .mut_arg("no_ladder", |arg| arg.hide(true))
         .mut_arg("save_first", |arg| arg.hide(true))
         .mut_arg("shard", |arg| {
             arg.help("Search with other seeds than the other machines, as in 2/3")

@@ -116,7 +116,7 @@ fn start(adapter: &Adapter) -> Result<Host, Failure> {
         || Language::of(&adapter.path).is_none() && metadata.permissions().mode() & 0o111 == 0
     {
         return Err(Failure::usage(format!(
-            "{file} is no adapter: give a .py, .mjs, .js or .cjs file, or an executable host"
+            "{file} is not an adapter: give a .py, .mjs, .js or .cjs file, or an executable host"
         )));
     }
     let host = Host::start(adapter.clone()).map_err(|error| to_failure(adapter, &error))?;
@@ -132,7 +132,7 @@ fn start(adapter: &Adapter) -> Result<Host, Failure> {
         };
         for name in host.variables.iter().filter(is_similar) {
             output::tell(&format!(
-                "warning: {file}: {} is no option; did you mean {option}?",
+                "warning: {file}: {} is not an option; did you mean {option}?",
                 Outside(name)
             ));
         }

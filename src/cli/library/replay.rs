@@ -23,7 +23,7 @@ pub(in crate::cli) fn read_script(path: &Path) -> Result<Script, Failure> {
         .map_err(|error| Failure::reading(&error, format!("failed to read {file}: {error}")))?;
     if !Script::is_in(&text) {
         return Err(Failure::usage(format!(
-            "{file} is no script for a library; for other cases, leave --library out"
+            "{file} is not a script for a library; for other cases, leave --library out"
         )));
     }
     Script::read(&text).map_err(|error| Failure::usage(format!("{file}: {error}")))

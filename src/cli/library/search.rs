@@ -33,6 +33,20 @@ pub(in crate::cli) enum Mode {
     FuzzUntilFirst,
 }
 
+impl Mode {
+    /// A shard's seed, its share of the scripts, and the flag that repeats it if that share does not imply one.
+    fn sharding(self, seed: u64, shard: Shard) -> (u64, Shard, String) {
+        if self == Self::Check || shard == Shard::WHOLE {
+            return (seed, shard, String::new());
+        }
+        (
+            mixed(seed, shard.number().into()),
+            Shard::WHOLE,
+            shard.flag(),
+        )
+    }
+}
+
 /// Runs scripts within the budget, saves what they find, and prints the report.
 pub(in crate::cli) fn search(
     mut adapter: Adapter,
@@ -53,10 +67,8 @@ pub(in crate::cli) fn search(
     );
     adapter.interrupt = listening.interrupt.clone();
     let mut hosts = start(&adapter)?.into_pool(budget.jobs());
-    let (seed, shard) = match (budget.seed.unwrap_or_else(runs::fresh_seed), budget.shard) {
-        (seed, shard) if mode == Mode::Check || shard == Shard::WHOLE => (seed, shard),
-        (seed, shard) => (mixed(seed, shard.number().into()), Shard::WHOLE),
-    };
+    let given_seed = budget.seed.unwrap_or_else(runs::fresh_seed);
+    let (seed, shard, shard_flag) = mode.sharding(given_seed, budget.shard);
     let has_limit = budget.duration.is_some() || !budget.runs.is_empty();
     let is_default = mode == Mode::Check && !has_limit;
     let planned = budget
@@ -115,7 +127,11 @@ pub(in crate::cli) fn search(
             break;
         }
     }
-    let command = if mode == Mode::Fuzz { "fuzz" } else { "check" };
+    let command = match mode {
+        Mode::Check => "check",
+        Mode::Fuzz => "fuzz",
+        Mode::FuzzUntilFirst => "fuzz --first",
+    };
     let scripts = planned
         .filter(|_| shard != Shard::WHOLE)
         .unwrap_or(search.statistics.scripts.max(1));
@@ -124,7 +140,7 @@ pub(in crate::cli) fn search(
         contract: hosts[0].contract().clone(),
         seed,
         command: format!(
-            "sibcheck {command}{} --seed {seed} --runs {scripts}",
+            "sibcheck {command}{} --seed {given_seed} --runs {scripts}{shard_flag}",
             flags(&adapter)
         ),
         shard,

@@ -56,7 +56,7 @@ Examples:
   sibcheck verify store/latest/                           a result folder of Jepsen or Maelstrom
   sibcheck verify jepsen/store/*/history.edn
   sibcheck verify measurements.csv                        a row for each operation, with its start and end
-  sibcheck verify --object g-set history.edn              where nothing tells what it is about
+  sibcheck verify --object g-set history.edn              if the data type cannot be detected
   sibcheck verify --keyed yes history.txt                 values are pairs of a key and a value")]
 pub(super) struct Arguments {
     /// History files or Jepsen result folders; - is standard input. The format is detected: see
@@ -220,7 +220,7 @@ pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
                 exit = exit.and(judgement.found.outcome().into());
                 if let Some(fault) = judgement.source.and_then(|source| source.fault) {
                     let name = outside::path(file);
-                    output::complain(&format!("{name}: {fault}; what came before was judged"));
+                    output::complain(&format!("{name}: {fault}; what came before was checked"));
                     exit = exit.and(Exit::Usage);
                 }
                 // Freeing millions of operations takes a tenth of the time, and nobody has to wait for it.
@@ -279,7 +279,7 @@ fn verify_complete(
     else {
         return Ok((file.to_owned(), judgement));
     };
-    let why = format!("{}, so the history.txt beside it was judged", gap.text);
+    let why = format!("{}, so the history.txt beside it was checked", gap.text);
     *remarks = vec![Remark::new("other_file", "instead", why)];
     let judgement = verify_file(arguments, &text, remarks)?;
     Ok((text, judgement))
@@ -393,18 +393,18 @@ fn verify_own(
     for (given, what, flag) in [
         (
             arguments.initial.is_some() || arguments.preloaded,
-            "what its registers hold at first",
+            "the initial value of its registers",
             if arguments.preloaded {
                 "--preloaded"
             } else {
                 "--initial"
             },
         ),
-        (arguments.object.is_some(), "what it is about", "--object"),
+        (arguments.object.is_some(), "its data type", "--object"),
     ] {
         if given {
             return Err(Failure::usage(format!(
-                "{name} says itself {what}; leave {flag} out"
+                "{name} already declares {what}; leave {flag} out"
             )));
         }
     }
@@ -428,7 +428,7 @@ fn found(arguments: &Arguments, history: AnyHistory, name: &str) -> Result<Found
         AnyHistory::Registers(history) => registers(arguments, history),
         AnyHistory::Calls(history) => calls(arguments, history),
         AnyHistory::Transactions(history) => isolation(arguments, history),
-        _ => Err("no checker knows its object".to_owned()),
+        _ => Err("no checker supports its data type".to_owned()),
     };
     found.map_err(|problem| Failure::usage(format!("{name}: {problem}")))
 }
@@ -437,7 +437,7 @@ fn found(arguments: &Arguments, history: AnyHistory, name: &str) -> Result<Found
 fn isolation(arguments: &Arguments, history: transactions::History) -> Result<Found, String> {
     if arguments.replica_monotonic {
         return Err(
-            "these are transactions, and --replica-monotonic speaks of siblings; leave it out"
+            "these are transactions, and --replica-monotonic applies only to siblings; leave it out"
                 .to_owned(),
         );
     }
@@ -459,7 +459,7 @@ fn siblings(arguments: &Arguments, history: History) -> Result<Found, String> {
         .unwrap_or_else(|| claim_of(&history.header));
     if !Claim::OF_SIBLINGS.contains(&claim) {
         return Err(format!(
-            "{claim} speaks of registers, and these are siblings; correct --claim"
+            "{claim} applies only to registers, and these are siblings; correct --claim"
         ));
     }
     if arguments.strongest {
@@ -483,7 +483,7 @@ fn registers(arguments: &Arguments, mut history: registers::History) -> Result<F
     }
     if arguments.replica_monotonic {
         return Err(
-            "these are registers, and --replica-monotonic speaks of siblings; leave it out"
+            "these are registers, and --replica-monotonic applies only to siblings; leave it out"
                 .to_owned(),
         );
     }
@@ -528,7 +528,7 @@ fn calls(arguments: &Arguments, history: calls::History) -> Result<Found, String
     if !known.contains(&promise.claim) {
         let (claim, object) = (promise.claim, history.tables.model);
         return Err(format!(
-            "{claim} makes no sense of {object}, which is judged by {}; correct --claim",
+            "{claim} does not apply to {object}, whose claims are {}; correct --claim",
             known
                 .iter()
                 .map(ToString::to_string)
@@ -542,7 +542,7 @@ fn calls(arguments: &Arguments, history: calls::History) -> Result<Found, String
     {
         let object = history.tables.model;
         return Err(format!(
-            "--replica-monotonic makes no sense of {object}: leave it out"
+            "--replica-monotonic does not apply to {object}: leave it out"
         ));
     }
     if promise.replica_monotonic && history.nodes.is_empty() {

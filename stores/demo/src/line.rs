@@ -29,18 +29,18 @@ pub(super) const RESTART: Usage = usage("restart", "restart NODE", "it starts ag
 pub(super) const PARTITION: Usage = usage(
     "partition",
     "partition A B | C D E",
-    "nodes hear those of their own group only; one group alone is cut off from all others",
+    "nodes reach only their own group; one group alone is cut off from all others",
 );
-pub(super) const HEAL: Usage = usage("heal", "heal", "all nodes hear each other again");
+pub(super) const HEAL: Usage = usage("heal", "heal", "all nodes reach each other again");
 pub(super) const STEP: Usage = usage(
     "step",
     "step [MS]",
-    "let so many milliseconds pass, 50 unless told otherwise",
+    "advance time by this many milliseconds (default: 50)",
 );
 pub(super) const JUDGE: Usage = usage(
     "judge",
     "judge",
-    "heal everything in a copy of the run, read all keys everywhere, and judge all answers",
+    "heal everything in a copy of the run, read all keys everywhere, and check the history",
 );
 pub(super) const SAVE: Usage = usage(
     "save",
@@ -158,7 +158,7 @@ impl<'w> Line<'w> {
         match self.rest.first() {
             None => Ok(command),
             Some(word) => wrong(format!(
-                "{} takes nothing, and there is {}: leave it out",
+                "{} takes no arguments, but got {}: leave it out",
                 self.name,
                 Outside(word)
             )),
@@ -168,9 +168,13 @@ impl<'w> Line<'w> {
     pub(super) fn one(&self) -> Result<String, NoCommand> {
         match self.rest {
             [word] if !word.is_empty() => Ok(word.clone()),
-            [] | [_] => wrong(format!("{} needs a word more: {}", self.name, self.form())),
+            [] | [_] => wrong(format!(
+                "{} needs another argument: {}",
+                self.name,
+                self.form()
+            )),
             [_, more, ..] => wrong(format!(
-                "{} takes one word, and there is {}: {}, with quotes around what has spaces",
+                "{} takes one argument, but got {}: {}, with quotes around what has spaces",
                 self.name,
                 Outside(more),
                 self.form()
@@ -222,7 +226,7 @@ impl<'w> Line<'w> {
             let mut named = |of: &str| {
                 let (name, rest) = options
                     .split_first()
-                    .ok_or_else(|| NoCommand(format!("{word} needs {of} behind it")))?;
+                    .ok_or_else(|| NoCommand(format!("{word} needs {of} after it")))?;
                 options = rest;
                 Ok(name)
             };
@@ -310,7 +314,12 @@ pub(super) fn bounded(word: &str, most: u64, what: &str) -> Result<u64, NoComman
         .ok()
         .filter(|number| (1..=most).contains(number));
     given.map_or_else(
-        || wrong(format!("{} is no {what} from 1 to {most}", Outside(word))),
+        || {
+            wrong(format!(
+                "{} is not a {what} from 1 to {most}",
+                Outside(word)
+            ))
+        },
         Ok,
     )
 }

@@ -85,7 +85,7 @@ impl<N: Playable> Narrator<N> {
     ) -> Result<(String, Outcome), Wrong> {
         self.scene("The verdict");
         self.say(&format!(
-            "All that clients asked and were answered was recorded. {explanation}"
+            "All requests and responses were recorded. {explanation}"
         ));
         self.commands(&["judge"])?;
         self.text += "\nGo on with\n";

@@ -14,7 +14,7 @@ pub(super) const LONGEST: Nanos = Nanos::from_millis(600_000);
 pub enum Refusal {
     /// The store is of another kind.
     #[error(
-        "the store {0} has neither a ring nor a leader to be played with: give dynamo, dynamo:3-1-1, raft, or a planted bug of one"
+        "the store {0} has neither a ring nor a leader to demonstrate: give dynamo, dynamo:3-1-1, raft, or a planted bug of one"
     )]
     Store(StoreName),
     /// The node is down already.
@@ -24,10 +24,10 @@ pub enum Refusal {
     #[error("{0} is up: kill {0} takes it down")]
     Up(Actor),
     /// The node stands still.
-    #[error("{0} stands still: resume {0} lets it go on")]
+    #[error("{0} is paused: resume {0} continues it")]
     Paused(Actor),
     /// The node does not stand still.
-    #[error("{0} does not stand still: pause {0} stops it for a while")]
+    #[error("{0} is not paused: pause {0} stops it for a while")]
     Awake(Actor),
     /// The client still waits for an answer.
     #[error(
@@ -50,23 +50,23 @@ pub enum Refusal {
     #[error("nothing is partitioned: a node that was killed comes back by restart")]
     Whole,
     /// The demo has reached its longest virtual time.
-    #[error("no more than {} s of virtual time can be played, since each step runs them all anew: save it, and begin again", LONGEST.0 / 1_000_000_000)]
+    #[error("a demo is limited to {} s of virtual time, since each step replays it from the start: save it, and begin again", LONGEST.0 / 1_000_000_000)]
     TooLong,
     /// The plan could not be run.
     #[error("{0}")]
     Plan(#[from] PlanError),
     /// The scripted play needs at least two owners of a key.
     #[error(
-        "the scripted play needs two owners of a key, and here each key has one: use --nodes 2 or more and a store such as dynamo:2-1-1, or --interactive"
+        "the scripted demo needs two owners of a key, and here each key has one: use --nodes 2 or more and a store such as dynamo:2-1-1, or --interactive"
     )]
     Alone,
     /// The scripted play needs nodes that can go on without one.
     #[error(
-        "the scripted play needs nodes that elect a leader without one of them: use --nodes 3 or more, or --interactive"
+        "the scripted demo needs a majority that survives the loss of one node: use --nodes 3 or more, or --interactive"
     )]
     NoMajority,
     /// There was no request yet.
-    #[error("nobody has asked for anything yet: read or write something first")]
+    #[error("no requests have been sent yet: read or write something first")]
     Nothing,
     /// The history could not be judged.
     #[error("{0}")]

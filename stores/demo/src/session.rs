@@ -163,7 +163,7 @@ pub(super) fn partition<N: Steppable>(
 /// Ends the partition, and says so.
 pub(super) fn heal<N: Steppable>(play: &mut SteppedCluster<N>) -> Result<&'static str, Refusal> {
     play.heal()?;
-    Ok("all nodes hear each other")
+    Ok("all nodes reach each other")
 }
 
 /// Lets time pass, and says what time it is.

@@ -40,7 +40,7 @@ pub(super) fn listed(nodes: impl IntoIterator<Item = u32>) -> String {
 pub(super) fn apart(groups: &[Vec<u32>]) -> String {
     let groups = groups.iter().map(|group| listed(group.iter().copied()));
     let groups: Vec<String> = groups.collect();
-    format!("{} no longer hear each other", groups.join(" | "))
+    format!("{} no longer reach each other", groups.join(" | "))
 }
 
 /// The latency of a successful operation, as a prefix for its result. Empty for other operations.

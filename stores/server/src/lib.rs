@@ -51,7 +51,7 @@ pub enum ServeError {
     #[error("failed to read requests: {0}")]
     Input(io::Error),
     /// Standard output could not be written.
-    #[error("failed to write answers: {0}")]
+    #[error("failed to write responses: {0}")]
     Output(io::Error),
     /// The data folder was refused or failed. Nothing has been acknowledged since.
     #[error(transparent)]

@@ -221,7 +221,7 @@ fn answer(envelope: &Envelope, body: Map<String, Json>) -> impl Iterator<Item = 
 }
 
 fn fixed_members() -> Map<String, Json> {
-    let text = "the members of this store are always the same";
+    let text = "this store does not support membership changes";
     error_body(ErrorCode::NotSupported, text)
 }
 
@@ -335,7 +335,7 @@ impl<K: 'static, N: Served<K>> WireNode<K, N> {
     /// Begins a measurement, unless one is under way.
     fn measure(&mut self, envelope: &Envelope, benchmark: Benchmark<N>) -> Vec<Said> {
         if self.measurement.is_some() {
-            let text = "this node is measuring already: ask again when that is done";
+            let text = "this node is already running a benchmark: retry when it is done";
             let body = error_body(ErrorCode::TemporarilyUnavailable, text);
             return answer(envelope, body).collect();
         }

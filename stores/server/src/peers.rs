@@ -55,10 +55,10 @@ impl Configuration {
         if theirs.store != self.store {
             let (theirs, ours) = (Outside(theirs.store), &self.store);
             Some(format!(
-                "it is of the store {theirs}, and this node of {ours}"
+                "its sender runs the store {theirs}, but this node runs {ours}"
             ))
         } else if theirs.cluster != self.cluster {
-            Some("its node_ids are others than this node's, or in another order".to_owned())
+            Some("its node_ids differ from this node's, or are in another order".to_owned())
         } else {
             None
         }

@@ -82,7 +82,7 @@ pub(super) fn compare_strategies(envelope: &Envelope) -> Result<Benchmark<Region
     let (Some(strategies), 100) = (strategies, reads + writes) else {
         return Err(envelope.malformed(
             "\"strategies\" has to be a list of linearizable, lease and follower, and \"read_pct\" and \"write_pct\" \
-             have to make 100"
+             have to add up to 100"
                 .to_owned(),
         ));
     };

@@ -137,7 +137,7 @@ fn transaction(
             "\"operations\" {why}, as in [{{\"op\":\"put\",\"key\":\"a\",\"value\":1}},{{\"op\":\"get\",\"key\":\"b\"}}]"
         ))
     };
-    let operations = operations.as_array().ok_or_else(|| odd("is no list"))?;
+    let operations = operations.as_array().ok_or_else(|| odd("is not a list"))?;
     let part = |operation: &Json| {
         let named = operation.get("key").filter(|key| !key.is_null());
         let named = named.ok_or_else(|| odd("has an element without a key"))?;

@@ -140,7 +140,7 @@ pub(super) fn dead_node(envelope: &Envelope, names: &[Actor]) -> Result<u32, Mal
     let mut all = (0..).zip(names);
     let what = match all.find(|(_, name)| Some(name.as_str()) == dead) {
         Some((_, name)) if name.as_str() == envelope.dest => {
-            "another \"node\" than the one that is asked: tell this one to leave"
+            "a \"node\" other than the receiver: tell this one to leave"
         }
         Some((node, _)) => return Ok(node),
         None => "the name of a \"node\" of this cluster",
@@ -182,7 +182,7 @@ impl Word {
             Some(number) => match number.as_u64().map(u8::try_from) {
                 Some(Ok(number)) => Ok(Some(number)),
                 _ => Err(envelope.malformed(format!(
-                    "the {field:?} of {name} is the number of nodes that are to answer, as in 2"
+                    "the {field:?} of {name} is the number of nodes that must respond, as in 2"
                 ))),
             },
         };

@@ -303,7 +303,7 @@ fn a_request_may_say_how_many_nodes_are_to_answer() {
     let mut alone = Cluster::new("dotted", &names);
     let refused = alone.ask(&body("get", "r", 2));
     assert!(
-        refused["text"].as_str().unwrap().contains("one node alone"),
+        refused["text"].as_str().unwrap().contains("has no quorums"),
         "{refused}"
     );
 }
@@ -418,9 +418,9 @@ fn a_peer_of_another_configuration_is_not_heard() {
     for (message, why) in [
         (
             message("dynamo:3-1-1", &names),
-            "of the store dynamo:3-1-1, and this node of dynamo",
+            "runs the store dynamo:3-1-1, but this node runs dynamo",
         ),
-        (message("dynamo", &fewer), "its node_ids are others"),
+        (message("dynamo", &fewer), "its node_ids differ"),
         {
             same["body"]["of"] = json!({"store": 7});
             (same, "invalid type")

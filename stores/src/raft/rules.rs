@@ -41,7 +41,7 @@ impl Reads {
             Self::Index => "a leader that a majority follows answers reads",
             Self::Log => "reads are entries of the log, too",
             Self::Lease => {
-                "nobody else is elected while a leader answers reads alone, if its clock is right"
+                "no other leader is elected during a leader's lease, if its clock is accurate"
             }
         }
     }
@@ -55,7 +55,7 @@ impl fmt::Display for Reads {
 
 /// The error for a string that names no read mode.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no way to read: use raft, raft:log or raft:lease")]
+#[error("{0:?} is not a read strategy: use raft, raft:log or raft:lease")]
 pub struct UnknownReads(String);
 
 impl FromStr for Reads {

@@ -116,7 +116,7 @@ fn leave_in_real_time(mut traced: Traced, line: &str) {
     let lines: Vec<_> = out.iter().map(|line| &line.bytes[..]).collect();
     assert_eq!(lines, [line.as_bytes()]);
     let leaks = traced.process.leaks().unwrap();
-    assert!(leaks.calls.contains("calls of 32 bits"), "{leaks:?}");
+    assert!(leaks.calls.contains("32-bit system calls"), "{leaks:?}");
 }
 
 #[test]
@@ -155,8 +155,7 @@ fn programs_of_32_bits_run_and_are_named() {
     ];
     let done = Command::new("cc").args(words).output();
     if !done.is_ok_and(|done| done.status.success()) || Command::new(&program).output().is_err() {
-        println!("skipped: no programs of 32 bits here");
-        return;
+        return crate::support::skip_optional("a compiler and a kernel for 32-bit programs");
     }
     leave_in_real_time(Traced::start("32-bits", &[&program], 1), "done");
 }

@@ -148,7 +148,7 @@ impl Object for Action {
     }
 
     fn why_nothing_was_tested(_history: &History) -> &'static str {
-        "no request was answered that could show anything, so nothing was tested"
+        "no request got a response that could show an anomaly, so nothing was tested"
     }
 
     fn situations(history: &History, _verdict: &Verdict) -> Vec<(&'static str, u64)> {

@@ -209,13 +209,11 @@ fn wrong(history: &History, operation: &Operation) -> Option<&'static str> {
     let is_whole = |data: &Data| whole(data).is_some();
     let of_offsets = |data: &Data| logs::is_map(data, |offset| offset.as_u64().is_some());
     match call {
-        Call::Add if counts && !is_whole(asked) => {
-            Some("it adds something that is no whole number")
-        }
-        Call::Read if ok && counts && !is_whole(answered) => Some("it returned no whole number"),
+        Call::Add if counts && !is_whole(asked) => Some("it adds something that is not an integer"),
+        Call::Read if ok && counts && !is_whole(answered) => Some("it did not return an integer"),
         Call::Read if ok && !counts && !is_list(answered) => Some("it returned no list"),
         Call::Enqueue if asked.is_null() => {
-            Some("it puts in null, which stands for an empty queue")
+            Some("it enqueues null, which stands for an empty queue")
         }
         Call::Send if Raw(&asked.text()).fields().count() != 2 => {
             Some("it has no \"key\" and \"msg\"")

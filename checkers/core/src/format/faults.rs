@@ -159,7 +159,7 @@ impl FaultLine {
         if on_a_node != self.node.is_some() || on_links == self.links.is_empty() {
             return Some((
                 "a crash, power-loss, disk-loss, old-disk, stop, pause, leave or clock names its \"node\", a partition its \"links\", and no other fault has these fields",
-                "name what the fault was done to",
+                "name the target of the fault",
             ));
         }
         let on_a_clock = matches!(self.kind, Kind::Clock);

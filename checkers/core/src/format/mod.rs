@@ -154,7 +154,7 @@ pub enum FormatError {
     },
     /// There are fewer faults than the header says.
     #[error(
-        "after line {line}: the header announces {announced} fault{} and the file holds {found}; it was cut off, or edited without the header: mend \"faults\"",
+        "after line {line}: the header announces {announced} fault{} and the file holds {found}; it was cut off, or edited without the header: correct \"faults\"",
         if *announced == 1 { "" } else { "s" }
     )]
     MissingFaults {
@@ -167,7 +167,7 @@ pub enum FormatError {
     },
     /// There are more or fewer operations than the header says.
     #[error(
-        "after line {line}: the header announces {announced} operation{} and the file holds {found}; it was cut off, or edited without the header: mend \"operations\"",
+        "after line {line}: the header announces {announced} operation{} and the file holds {found}; it was cut off, or edited without the header: correct \"operations\"",
         if *announced == 1 { "" } else { "s" }
     )]
     WrongCount {

@@ -19,7 +19,7 @@ use crate::{
 
 /// What to do with a file that has no header.
 const OTHER_FORMATS: &str =
-    "docs/reference/foreign-formats.md shows which other files can be judged";
+    "docs/reference/foreign-formats.md shows which other files can be checked";
 
 /// Reads a history of any version that this build knows.
 ///
@@ -216,7 +216,7 @@ pub(super) fn read_header(line: &Line<'_>) -> Result<HeaderLine, FormatError> {
             return Err(line.malformed(
                 "expected a history of siblings, found one of version 3, which is of registers"
                     .to_owned(),
-                "judge it with sibcheck verify, which takes both",
+                "check it with sibcheck verify, which takes both",
             ));
         }
         Some(version) => {

@@ -70,7 +70,7 @@ fn of_registers<'de, D: Deserializer<'de>>(source: D) -> Result<Option<ByName<Cl
     let claim = Option::<ByName<Claim>>::deserialize(source)?;
     match claim {
         Some(ByName(other)) if !CLAIMS.contains(&other) => Err(D::Error::custom(format!(
-            "the claim {other} makes no sense of registers, which are judged by {}",
+            "the claim {other} does not apply to registers, whose claims are {}",
             CLAIMS.map(Claim::name).join(", ")
         ))),
         _ => Ok(claim),
@@ -167,7 +167,7 @@ pub fn write_registers(history: &History, writer: &mut dyn Write) -> io::Result<
     let invalid = |problem: String| io::Error::new(io::ErrorKind::InvalidInput, problem);
     if history.tables.clock != Clock::Nanoseconds {
         return Err(invalid(
-            "the times of the history are no nanoseconds".to_owned(),
+            "the times of the history are not in nanoseconds".to_owned(),
         ));
     }
     history
@@ -521,7 +521,7 @@ mod tests {
             "{told}"
         );
         let told = fault("\"linearizable\"", "\"causal\"");
-        assert!(told.contains("judged by convergent, eventual"), "{told}");
+        assert!(told.contains("claims are convergent, eventual"), "{told}");
         let told = fault("\"node\":\"n1\",\"key\"", "\"key\"");
         assert!(told.contains("the node of every operation"), "{told}");
         let told = fault("\"operations\":5", "\"operations\":6");

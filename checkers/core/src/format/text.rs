@@ -176,9 +176,9 @@ impl Line<'_> {
         }
         let remedy = match error.classify() {
             serde_json::error::Category::Data => {
-                "correct the field as docs/reference/history-formats.md has it"
+                "correct the field as described in docs/reference/history-formats.md"
             }
-            _ => "write one JSON object a line",
+            _ => "write one JSON object per line",
         };
         FormatError::Malformed {
             line: self.number,

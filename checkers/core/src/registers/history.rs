@@ -126,7 +126,7 @@ pub enum HistoryFault {
         names: usize,
     },
     /// The initial value does not exist.
-    #[error("the value at the start is number {index}, and the history has only {names} values")]
+    #[error("the initial value is number {index}, and the history has only {names} values")]
     NoInitial {
         /// The index.
         index: u32,
@@ -153,20 +153,20 @@ pub enum HistoryFault {
     },
     /// A compare-and-set was refused, but has no `ok` answer.
     #[error(
-        "operation {op} is a compare-and-set that was refused and not ok; what certainly took no effect is fail"
+        "operation {op} is a compare-and-set that was refused and not ok; use fail for an operation that definitely had no effect"
     )]
     RefusedUnanswered {
         /// The operation.
         op: OpId,
     },
     /// A read was answered without a value, not even null for an absent key.
-    #[error("operation {op} is a read that was answered without a value; null says absent")]
+    #[error("operation {op} is a read that was answered without a value; null means absent")]
     NoAnswer {
         /// The operation.
         op: OpId,
     },
     /// An operation is marked as a read, and is none.
-    #[error("operation {op} is marked as a read, and is none")]
+    #[error("operation {op} is marked as a read, but is not one")]
     NoRead {
         /// The operation.
         op: OpId,

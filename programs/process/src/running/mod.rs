@@ -65,7 +65,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of rounds of killing descendants that were started meanwhile.
 const MAX_KILL_ROUNDS: usize = 8;
 const TRACE_REMEDY: &str = "it needs ptrace and seccomp (Docker's default profile allows both); without them: `--time real`, or `--time lockstep` for a program without timers";
-const READ_REMEDY: &str = "this is the machine's fault; raise `ulimit -n` if files ran out, else run again with `--time real`";
+const READ_REMEDY: &str = "this is a system error; raise `ulimit -n` if file descriptors ran out, else run again with `--time real`";
 
 /// How a program terminated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -154,7 +154,7 @@ enum Transfer {
 
 impl Process {
     /// The action named in errors when a program cannot be put on a simulated clock.
-    pub const TRACE: &str = "take over the program's clock";
+    pub const TRACE: &str = "virtualize the program's clock";
 
     /// Starts a program in its own process group.
     ///
@@ -337,7 +337,7 @@ impl Process {
             return Ok(None);
         };
         let lost = tracer.lose_power(keeps_names);
-        lost.map_err(|source| self.system_error("set back the node's files", source))
+        lost.map_err(|source| self.system_error("roll back the node's files", source))
     }
 
     /// Returns what the program did that could not be bound to virtual time.
@@ -719,7 +719,7 @@ impl Process {
             }
             let unread = self
                 .has_unread_input()
-                .map_err(|source| self.system_error("ask for unread input", source))?;
+                .map_err(|source| self.system_error("check for unread input", source))?;
             // Checks made while there was unread input prove nothing about the time after it was read.
             if std::mem::replace(&mut was_unread, unread)
                 && let Some(detector) = &mut self.detector

@@ -31,7 +31,7 @@ impl Tracer {
     pub(crate) fn seize(_: u32, _: Tracing, _: &Path, _: &Path) -> io::Result<Self> {
         Err(io::Error::new(
             io::ErrorKind::Unsupported,
-            "the clocks of programs can be taken over on Linux on x86-64 only, and with the feature virtual-time",
+            "virtual time needs Linux on x86-64 and the feature virtual-time",
         ))
     }
 

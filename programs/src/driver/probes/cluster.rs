@@ -513,7 +513,7 @@ impl Cluster {
                     FailureKind::Output,
                     self.names[node].as_str(),
                     &format!("it refuses its init: {}", deviations::excerpt(&refusal)),
-                    "take whatever node_id and node_ids come; if names are built in, see --node-names",
+                    "accept any node_id and node_ids; if names are hard-coded, see --node-names",
                 )));
             }
             self.members[node].initialised =

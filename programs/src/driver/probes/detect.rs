@@ -71,7 +71,7 @@ struct ProbeResults {
 }
 
 /// The description of requests without a response.
-const NO_RESPONSE: &str = "no answer came";
+const NO_RESPONSE: &str = "no response arrived";
 
 /// The number of attempts per node in a dialect whose nodes need consensus to respond. They may still have to elect a
 /// leader.
@@ -248,7 +248,7 @@ impl Prober {
             }
             Ok(Outcome::Supported) => {
                 results.plausible.push(dialect);
-                "an answer without the fields that belong to it".to_owned()
+                "a response without the required fields".to_owned()
             }
             Ok(Outcome::Unavailable) => {
                 results.unavailable.get_or_insert(dialect);

@@ -65,10 +65,10 @@ impl Refusals {
         NodeFailure::new(
             FailureKind::Output,
             node,
-            "it answers the read of no dialect that is known here",
+            "it does not respond to the read request of any known dialect",
             &format!(
-                "give --dialect NAME if it speaks one of them all the same, or describe its own in a \
-                 file (docs/reference/dialect-files.md) and give --dialect FILE. What came of each:\n{}",
+                "give --dialect NAME if it speaks one of them anyway, or describe its own in a \
+                 file (docs/reference/dialect-files.md) and give --dialect FILE. Probe results:\n{}",
                 lines.join("\n")
             ),
         )

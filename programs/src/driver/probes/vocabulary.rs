@@ -68,7 +68,7 @@ const MAX_CLUSTERS: u32 = 5;
 const TIME_LIMIT: Duration = Duration::from_secs(20);
 
 /// The description of kinds that are left when the time limit expires.
-const OUT_OF_TIME: &str = "not tried for want of time";
+const OUT_OF_TIME: &str = "not tried, as time ran out";
 
 /// The number of attempts per node to write a plain value, for nodes that need consensus to respond.
 pub(super) const ROUNDS: usize = 4;
@@ -192,7 +192,7 @@ fn shapes(kind: Kind) -> impl Iterator<Item = (Table, Json)> {
 fn describe_error(error: &ProbeError) -> String {
     match error {
         ProbeError::Failed(failure) if failure.kind() == FailureKind::Death => {
-            "died of it".to_owned()
+            "crashed the node".to_owned()
         }
         ProbeError::Failed(failure) | ProbeError::NotStarted(failure) => {
             failure.clone().without_place().to_string()
@@ -410,11 +410,11 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
         self.step = step;
         self.codec.kind(&context).clone_into(&mut self.request_type);
         let Some(response) = cluster.request(self.target, &body, self.timeout)? else {
-            return Ok(Err("got no answer".to_owned()));
+            return Ok(Err("got no response".to_owned()));
         };
         Ok(match self.codec.understand(&context, &response) {
             Ok(reply) => W::Speaker::came(reply).ok_or_else(|| describe_refusal(step, &response)),
-            Err(why) => Err(format!("got an answer without sense: {why}")),
+            Err(why) => Err(format!("got an invalid response: {why}")),
         })
     }
 }

@@ -162,7 +162,7 @@ impl Description {
             let place = call.name();
             match (spec.request(call), self.call_schema(call)) {
                 (None, Some(_)) => {
-                    let what = format!("nobody makes this request to a {object}: drop it");
+                    let what = format!("a {object} has no such request: drop it");
                     return Err(invalid(place, what));
                 }
                 (Some(standard), Some(schema)) => schema.validate(object, standard)?,
@@ -176,13 +176,14 @@ impl Description {
             }
         }
         if self.commit_offsets.is_some() != self.list_committed_offsets.is_some() {
-            let what = "what was committed is tested by listing it: describe both requests or none";
+            let what =
+                "committed offsets are checked by listing them: describe both requests or none";
             return Err(invalid("commit_offsets", what));
         }
         if let Some(topology) = &self.topology {
             let place = "topology.request";
             if spec.topology_request.is_none() {
-                let what = format!("nodes of a {object} are not told who is beside whom: drop it");
+                let what = format!("nodes of a {object} get no topology message: drop it");
                 return Err(invalid("topology", what));
             }
             let required = [Placeholder::Topology];
@@ -334,20 +335,19 @@ impl CallSchema {
             match (pointer, is_needed) {
                 (None, true) => {
                     let what = match key {
-                        "values" => "say where the answer has the list of messages".to_owned(),
+                        "values" => "say where the response has the list of messages".to_owned(),
                         "offset" => "say where a message of the list has its offset".to_owned(),
                         _ => {
                             let meaning =
                                 standard.response_field.map_or("", |(.., meaning)| meaning);
-                            format!("say where the answer has this: {meaning}")
+                            format!("say where the response has this: {meaning}")
                         }
                     };
                     return Err(invalid(&place(key), what));
                 }
                 (Some(_), false) => {
-                    let what = format!(
-                        "nothing like it is looked for in this answer of a {object}: drop it"
-                    );
+                    let what =
+                        format!("this field is not used in this response of a {object}: drop it");
                     return Err(invalid(&place(key), what));
                 }
                 _ => {}
@@ -401,14 +401,18 @@ request = { type = "neighbours", of = "${topology}" }
             (
                 "\"${value}\"",
                 "7",
-                ["broadcast.request: nothing in it", "${value}"],
+                ["broadcast.request: the placeholder", "${value}"],
             ),
             (
                 "\"${value}\"",
                 "\"${value}\", k = \"${key}\"",
                 ["broadcast.request: there is no", "${key}"],
             ),
-            ("[read]", queue, ["enqueue: nobody makes", "broadcast"]),
+            (
+                "[read]",
+                queue,
+                ["enqueue: a broadcast has no such request", "broadcast"],
+            ),
             (
                 "\"${topology}\"",
                 "1",
@@ -417,7 +421,7 @@ request = { type = "neighbours", of = "${topology}" }
             (
                 "\"broadcast\"\n",
                 "\"g-set\"\n",
-                ["broadcast: nobody makes this request to a g-set", "drop it"],
+                ["broadcast: a g-set has no such request", "drop it"],
             ),
             (
                 "\"broadcast\"\n",
@@ -428,7 +432,7 @@ request = { type = "neighbours", of = "${topology}" }
             (
                 "[topology]",
                 "status = { at = \"/s\", applied = [1], refused = [1] }\n[topology]",
-                ["read.status: ", "among"],
+                ["read.status: ", "is in both"],
             ),
         ] {
             let bad = VALID.replacen(old, new, 1);

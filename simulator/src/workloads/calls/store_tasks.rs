@@ -331,7 +331,14 @@ const REGIONS: &[Message] = &[
         ],
     ),
     ("region_get", &[KEY]),
-    ("region_get_ok", &[VALUE, REGION_ID]),
+    (
+        "region_get_ok",
+        &[
+            VALUE,
+            REGION_ID,
+            ("key_range", "list", "as in `region_put_ok`; may be missing"),
+        ],
+    ),
     ("region_info", &[]),
     (
         "region_info_ok",

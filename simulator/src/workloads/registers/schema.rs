@@ -216,7 +216,7 @@ impl workloads::Schema<Act> for Schema {
                 changes.find(|(_, write)| write.is_some_and(|write| write.index.is_none()))
         {
             let what = format!(
-                "reads carry a ${{last_index}}, so say where the answer to a {table} has it"
+                "reads carry a ${{last_index}}, so say where the response to a {table} has it"
             );
             return Err(DialectError::meaning(&format!("{table}.index"), what));
         }
@@ -309,7 +309,7 @@ impl workloads::Schema<Act> for Schema {
             ("compare-and-sets", self.cas.is_none()),
         ] {
             if missing {
-                untested.push(format!("{what}: the dialect has no words for them"));
+                untested.push(format!("{what}: the dialect does not support them"));
             }
         }
         untested.push("compare-and-sets of keys that are absent: none expects that".to_owned());
@@ -509,12 +509,12 @@ request = { type = "del", k = "${key}" }
             (
                 ", v = \"${value}\"",
                 "",
-                "write.request: nothing in it is ${value}",
+                "write.request: the placeholder ${value} is missing",
             ),
             (
                 "if = \"${expected}\", ",
                 "",
-                "cas.request: nothing in it is ${expected}",
+                "cas.request: the placeholder ${expected} is missing",
             ),
             (
                 "{ type = \"get\", k = \"${key}\" }",
@@ -524,7 +524,7 @@ request = { type = "del", k = "${key}" }
             (
                 "applied = [true]",
                 "applied = [false]",
-                "cas.status: false is among",
+                "cas.status: false is in both",
             ),
             (
                 "object = \"register\"",

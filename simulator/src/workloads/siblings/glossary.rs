@@ -26,7 +26,7 @@ fn write_response_fields(write: &WriteSchema) -> Vec<Field> {
     };
     let status = write.status.as_ref().map(|status| {
         let (applied, refused) = (list(&status.applied), list(&status.refused));
-        let meaning = format!("may be missing; carried out: {applied}; refused: {refused}");
+        let meaning = format!("may be missing; applied: {applied}; refused: {refused}");
         (status.at.path(), "string", meaning)
     });
     let parts = [

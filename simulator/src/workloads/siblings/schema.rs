@@ -280,21 +280,20 @@ impl workloads::Schema<Act> for Schema {
     fn not_exercised(&self, nodes: u32, opaque_seen: bool) -> Vec<String> {
         let mut untested = Vec::new();
         match &self.delete {
-            None => untested.push("deletes: the dialect has no words for them".to_owned()),
+            None => untested.push("deletes: the dialect does not support them".to_owned()),
             Some(delete) if !self.tombstone_identifies(delete) => untested.push(
                 "linearizability of keys with deletes: reads do not tell which delete was seen"
                     .to_owned(),
             ),
             Some(_) if self.read.reaped => untested.push(
-                "linearizability of keys with deletes whose tombstones are gone: nothing tells whether a read saw a delete that was under way"
+                "linearizability of keys with deletes whose tombstones are gone: nothing tells whether a read saw a concurrent delete"
                     .to_owned(),
             ),
             Some(_) => {}
         }
         if !self.reports_versions() || opaque_seen {
             untested.push(
-                "equal values of different writers: only the value tells whose write it is"
-                    .to_owned(),
+                "equal values of different writers: only the value identifies a write".to_owned(),
             );
         }
         match self.contexts() {
@@ -316,7 +315,7 @@ impl workloads::Schema<Act> for Schema {
             ),
             Contexts::Carried if self.is_opaque() || opaque_seen => untested.extend([
                 "clock checks of contexts: they are opaque, and only their provenance is known".to_owned(),
-                "contexts of two reads joined: opaque contexts cannot be".to_owned(),
+                "joined contexts of two reads: opaque contexts cannot be joined".to_owned(),
             ]),
             Contexts::Carried => {}
         }

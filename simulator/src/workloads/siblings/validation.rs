@@ -42,11 +42,11 @@ fn check_contexts(schema: &Schema) -> Result<(), DialectError> {
     match schema.contexts() {
         Contexts::Carried if read.context.is_none() && read.clock.is_none() => Err(invalid(
             "read",
-            "writes carry a ${context}, so say where an answer has it: as context (of the key), or as clock (of each value; dots alone make no context)",
+            "writes carry a ${context}, so say where a response has it: as context (of the key), or as clock (of each value; dots alone make no context)",
         )),
         Contexts::Made if schema.is_opaque() => Err(invalid(
             "clocks",
-            "writes carry a ${clock} that clients make, and nobody can make an opaque one",
+            "writes carry a ${clock} that clients make, so it cannot be opaque",
         )),
         Contexts::Made if read.clock.is_none() => Err(invalid(
             "read.clock",
@@ -94,7 +94,7 @@ fn check_write(table: &str, write: &WriteSchema, schema: &Schema) -> Result<(), 
         return Err(invalid(&place("request"), what));
     }
     if request.has(Placeholder::Context) && request.has(Placeholder::Clock) {
-        let what = "a write carries the ${context} that was read, or a ${clock} that its client makes: take one of them";
+        let what = "a write carries the ${context} that was read, or a ${clock} that its client makes: choose one of them";
         return Err(invalid(&place("request"), what));
     }
     let causal = [Placeholder::Context, Placeholder::Clock];
@@ -104,7 +104,7 @@ fn check_write(table: &str, write: &WriteSchema, schema: &Schema) -> Result<(), 
     {
         let (token, has) = (missing.as_str(), request.has(missing));
         let what = format!(
-            "write.request has {} {token} and this has {}: what a write supersedes must be told in the same way by both",
+            "write.request has {} {token} and this has {}: both must specify what they supersede in the same way",
             if has { "no" } else { "a" },
             if has { "one" } else { "none" },
         );
@@ -194,7 +194,7 @@ clock = "/vc"
             (
                 "\"${key}\"",
                 "\"k-${key}\"",
-                ["line 5", "is no placeholder"],
+                ["line 5", "is not a placeholder"],
             ),
             ("\"${key}\"", "\"${kay}\"", ["line 5", "${kay}"]),
             ("type = \"get\"", "kind = \"get\"", ["line 5", "\"type\""]),
@@ -230,12 +230,12 @@ clock = "/vc"
             (
                 ", key = \"${key}\"",
                 "",
-                "read.request: nothing in it is ${key}",
+                "read.request: the placeholder ${key} is missing",
             ),
             (
                 ", value = \"${value}\"",
                 "",
-                "write.request: nothing in it is ${value}",
+                "write.request: the placeholder ${value} is missing",
             ),
             (
                 "key = \"${key}\" }",
@@ -278,7 +278,7 @@ clock = "/vc"
             (
                 clock,
                 "[write]\nstatus = { at = \"/s\", applied = [1], refused = [1] }",
-                "write.status: 1 is among",
+                "write.status: 1 is in both",
             ),
         ] {
             let message = message_after_replacing(old, new);

@@ -59,7 +59,7 @@ pub const COMMANDS: [Usage; 18] = [
     usage(
         "put",
         "put KEY VALUE",
-        "write a value in place of what the client has seen of the key; with blind in place of nothing",
+        "write a value that supersedes what the client has seen of the key; with blind it supersedes nothing",
     ),
     usage("get", "get KEY", "read all siblings of the key"),
     usage(
@@ -75,19 +75,19 @@ pub const COMMANDS: [Usage; 18] = [
     usage(
         "as",
         "as NAME",
-        "go on as this client; each knows only what it was answered",
+        "switch to this client; each has its own contexts",
     ),
     KILL,
     RESTART,
     usage(
         "leave",
         "leave NODE",
-        "the node hands over what it owns, and is no member then",
+        "the node hands off its keys and leaves the cluster",
     ),
     usage(
         "remove",
         "remove NODE",
-        "the others go on without a node that is down; what only it had is lost, also if it comes back",
+        "remove a node that is down; data that only it had is lost, even if it comes back",
     ),
     usage("join", "join NODE", "it becomes a member again"),
     PARTITION,
@@ -252,17 +252,20 @@ mod tests {
                 "get k via n6",
                 "there is no node n6; the nodes are n1 to n5",
             ),
-            ("kill", "kill needs a word more: kill NODE"),
+            ("kill", "kill needs another argument: kill NODE"),
             ("kill \u{1b}[2J", "there is no node \\u001b[2J"),
-            ("kill n1 n2", "kill takes one word, and there is n2"),
+            ("kill n1 n2", "kill takes one argument, but got n2"),
             ("partition n1 n2 | n3", "n4 is in no group: add it"),
             ("partition n1 n1", "n1 is named twice"),
             ("partition n1 |", "a group is empty: partition A B | C D E"),
             ("partition n1 n2 n3 n4 n5", "no partition"),
-            ("step 0", "0 is no number of milliseconds from 1 to 60000"),
-            ("step x", "x is no number"),
-            ("heal now", "heal takes nothing, and there is now"),
-            ("siblings", "siblings needs a word more: siblings KEY"),
+            (
+                "step 0",
+                "0 is not a number of milliseconds from 1 to 60000",
+            ),
+            ("step x", "x is not a number"),
+            ("heal now", "heal takes no arguments, but got now"),
+            ("siblings", "siblings needs another argument: siblings KEY"),
         ] {
             let wrong = read(line).unwrap_err();
             assert!(wrong.contains(told), "{line}: {wrong}");

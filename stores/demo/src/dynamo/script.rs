@@ -51,8 +51,8 @@ pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong>
     deleted(&mut narrator, &cast)?;
     probed(&mut narrator, &cast)?;
     let explanation = format!(
-        "The checker has seen nothing else: it recomputes from the answers what each client can have known, and \
-         holds them against what {} claims.",
+        "The checker has seen nothing else: it recomputes from the responses what each client can have known, and \
+         checks them against what {} claims.",
         narrator.session.play().store()
     );
     narrator.finish(&explanation, None)
@@ -105,8 +105,8 @@ fn one_value(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Resul
     let owners = count(cast.owners.len() as u64, "node");
     narrator.scene("One key, and who owns it");
     narrator.say(&format!(
-        "{} stand on a ring of hashes. A key is owned by the first {owners} clockwise from its hash. Any \
-         node takes a request, and forwards a write to an owner if it is none. An owner coordinates it: \
+        "{} are on a hash ring. A key is owned by the first {owners} clockwise from its hash. Any \
+         node takes a request, and forwards a write to an owner if it is not one. An owner coordinates it: \
          it tells the others, and answers when enough of them have it on storage.",
         count(cast.nodes.into(), "node"),
     ));
@@ -115,7 +115,7 @@ fn one_value(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Resul
     let (ring, get) = (format!("ring {KEY}"), format!("get {KEY} as bob"));
     narrator.commands(&[&ring, &put, &get])?;
     narrator.say(
-        "Behind the value stands its dot: the name of its coordinator, and how many writes of the key that \
+        "After the value comes its dot: the name of its coordinator, and how many writes of the key that \
          one has coordinated. A dot names one write and no other. A context says how many of each node's \
          writes a client has seen. Each read returns one, and the client passes it on with its next write, \
          which replaces what the context covers.",
@@ -131,7 +131,7 @@ fn two_values(narrator: &mut Narrator<Dynamo<TaggedValue>>) -> Result<(), Wrong>
     narrator.commands(&[&eggs, &bread, &get, &siblings])?;
     narrator.say(
         "Both writes replace milk, and neither context covers the dot of the other write. So both values \
-         stay, as siblings. A store in which the last writer wins would have lost one without a word.",
+         stay, as siblings. A store in which the last writer wins would have silently lost one.",
     );
     Ok(())
 }
@@ -172,7 +172,7 @@ fn node_fails(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Resu
         "This store keeps no hints: owners find what they missed by comparing what they have.".to_owned()
     } else {
         format!(
-            "The coordinator did not hear from {failed} in time. It takes it for failed and keeps a hint: the \
+            "The coordinator did not hear from {failed} in time. It suspects that it has failed and keeps a hint: the \
              write is owed to it.",
         )
     });
@@ -188,7 +188,7 @@ fn stand_in(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Result
     }
     let failed = node_name(cast.last());
     narrator.say(&format!(
-        "The quorum is sloppy: now that {failed} is taken for failed, the next node on the ring stands in \
+        "The quorum is sloppy: now that {failed} is suspected, the next node on the ring stands in \
          for it, and keeps the write until it can be handed off."
     ));
     let put = format!("put {KEY} cheese via {}", node_name(cast.first()));
@@ -218,7 +218,7 @@ fn partitioned(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Res
         format!("{}, {writes}", count(owners as u64, "owner"))
     };
     narrator.say(&format!(
-        "Bob reads, and then the network falls apart: on the side of {} there is {}, on the other side {}.",
+        "Bob reads, and then the network is partitioned: on the side of {} there is {}, on the other side {}.",
         node_name(cast.first()),
         side(1),
         side(cast.owners.len() - 1),
@@ -230,17 +230,17 @@ fn partitioned(narrator: &mut Narrator<Dynamo<TaggedValue>>, cast: &Cast) -> Res
     let read = format!("get {KEY} as bob");
     narrator.commands(&[&read, &partition, &jam, &honey, &siblings])?;
     narrator.say(if cast.quorums.background {
-        "No node refuses a write that it can keep. When the network is whole again, all owners compare in \
+        "No node refuses a write that it can keep. When the partition heals, all owners compare in \
          turn what they have (anti-entropy)."
     } else {
-        "No node refuses a write that it can keep. When the network is whole again, there are three ways \
-         to what a node missed: hints are handed off; a read tells owners that it found behind (read \
+        "No node refuses a write that it can keep. When the partition heals, a \
+         node catches up in three ways: hints are handed off; a read updates stale owners (read \
          repair); and in turn all owners compare what they have (anti-entropy)."
     });
     let get = format!("get {KEY} as carol");
     narrator.commands(&["heal", &siblings, &get, &cast.catch_up(), &siblings])?;
     narrator.say(
-        "All owners have the same, and what was written on both sides stands side by side: the next \
+        "All owners agree, and what was written on both sides is kept as siblings: the next \
          client resolves it.",
     );
     narrator.commands(&[&format!("resolve {KEY} toast as dave"), "step 50"])
@@ -409,11 +409,11 @@ mod tests {
         let (failed, back) = probed.split_once("> restart n1").unwrap();
         let told = format!("{told}\n{store}");
         assert_eq!(
-            failed.matches("takes n1 for failed").count(),
+            failed.matches("suspects n1").count(),
             nodes as usize - 1,
             "{told}"
         );
-        assert!(!back.contains("for failed"), "{told}");
+        assert!(!back.contains("suspects n"), "{told}");
         assert!(kept.contains("a tombstone (n"), "{told}");
         assert!(forgotten.contains("tombstones reaped ("), "{told}");
         assert!(!forgotten.contains("a tombstone"), "{told}");

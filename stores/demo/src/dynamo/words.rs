@@ -166,12 +166,12 @@ pub(super) fn nodes(play: &Play, width: usize) -> String {
         how.extend(hears(play.groups(), node));
         let suspected = found.map(|found| found.suspected).unwrap_or_default();
         if !suspected.is_empty() {
-            how.push(format!("takes {} for failed", listed(suspected)));
+            how.push(format!("suspects {}", listed(suspected)));
         }
         text += &row(&node_name(node).to_string(), &how.join(", "), width);
     }
     if newest.is_some_and(|newest| newest.changes) {
-        text += &line("a change of the members is pending", width);
+        text += &line("a membership change is pending", width);
     }
     text
 }

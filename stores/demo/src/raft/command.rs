@@ -81,7 +81,7 @@ pub const COMMANDS: [Usage; 20] = [
         "fill KEY COUNT",
         "write 1, 2 and so on up to COUNT, one after the other: the log gets long",
     ),
-    usage("as", "as NAME", "go on as this client"),
+    usage("as", "as NAME", "switch to this client"),
     usage(
         "nodes",
         "nodes [KEY]",
@@ -95,16 +95,16 @@ pub const COMMANDS: [Usage; 20] = [
     usage(
         "reads",
         "reads",
-        "what a read costs by each way to read, on a cluster like this one",
+        "the cost of each read strategy, on a cluster like this one",
     ),
     KILL,
     RESTART,
     usage(
         "pause",
         "pause NODE",
-        "the node stands still, and does nothing meanwhile",
+        "suspend the node until it is resumed",
     ),
-    usage("resume", "resume NODE", "it goes on"),
+    usage("resume", "resume NODE", "resume a paused node"),
     PARTITION,
     HEAL,
     STEP,
@@ -246,11 +246,11 @@ mod tests {
                 "write k v w",
                 "write does not take w: write KEY VALUE, then via NODE, as NAME or nowait",
             ),
-            ("fill k x", "x is no number of writes from 1 to 200"),
+            ("fill k x", "x is not a number of writes from 1 to 200"),
             ("fill k 9 nowait", "fill does not take nowait"),
-            ("log 0", "0 is no number of entries from 1 to 1000"),
+            ("log 0", "0 is not a number of entries from 1 to 1000"),
             ("pause n9", "there is no node n9; the nodes are n1 to n5"),
-            ("check now", "check takes nothing, and there is now"),
+            ("check now", "check takes no arguments, but got now"),
         ] {
             let wrong = read(line).unwrap_err();
             assert!(wrong.contains(told), "{line}: {wrong}");

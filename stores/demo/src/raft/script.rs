@@ -40,7 +40,7 @@ pub fn play_script(play: Play, width: usize) -> Result<(String, Outcome), Wrong>
     let mut narrator = Narrator::new(play, &format!("demo --store {store} --interactive"), width);
     if let Some(flaw) = store.flaw() {
         narrator.say(&format!(
-            "This store has a planted bug: {}. So not all happens as it is explained.",
+            "This store has a planted bug: {}. So not everything happens as explained.",
             flaw.summary()
         ));
     }
@@ -141,7 +141,7 @@ fn until_all_agreed(narrator: &Narrator<Raft>) -> String {
 fn elected(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     narrator.scene("An election");
     narrator.say(
-        "All nodes carry out the same requests in the same order: that of a log, of which each node has a copy. \
+        "All nodes apply the same requests in the same order: that of a log, of which each node has a copy. \
          One node, the leader, decides what comes next in the log. At the start there is none.",
     );
     let wait = until_all_agreed(narrator);
@@ -149,7 +149,7 @@ fn elected(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     narrator.say(
         "A node that hears of no leader for a while asks the others whether they do. If most hear of none either, it \
          begins a new term, and asks for their votes. Each node has one vote in a term, and a leader needs more than half of them. So a term never has two leaders. \
-         The leader begins its term with an entry that does nothing, and gives a sign of life every 20 ms.",
+         The leader begins its term with an entry that does nothing, and sends a heartbeat every 20 ms.",
     );
     Ok(())
 }
@@ -170,18 +170,18 @@ fn written(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     narrator.commands(&["step 2", "log"])?;
     narrator.say(
         "More than half of the nodes have the entry, and the leader knows it: the entry is committed. Every later \
-         leader will have it, since nobody votes for a node whose log is behind. Only now the leader carries the write \
-         out and answers. The others hear of it with the next sign of life.",
+         leader will have it, since nobody votes for a node whose log is behind. Only now does \
+         the leader apply the write and respond. The others hear of it with the next heartbeat.",
     );
     narrator.commands(&["step 30", "log", "read cart as bob"])?;
     narrator.say(match narrator.session.play().store() {
         StoreName::Raft(Reads::Log) => "In this store a read is an entry of the log, too.",
         StoreName::Raft(Reads::Lease) => {
-            "A read is no entry of the log. The leader first asks the others whether they still follow it. Then it \
+            "A read is not a log entry. The leader first asks the others whether they still follow it. Then it \
              answers reads by itself for 50 ms, since the others elect nobody else in that time."
         }
         _ => {
-            "A read is no entry of the log. The leader asks the others whether they still follow it, and answers when \
+            "A read is not a log entry. The leader asks the others whether they still follow it, and answers when \
              more than half have said so."
         }
     });
@@ -219,12 +219,12 @@ fn what_became_of_the_copy(play: &Play, asked: &str) -> String {
     });
     let end = match answers.next_back() {
         Some((Status::Ok, true)) => {
-            "It is carried out once. All nodes remember what was answered to a request that may come again, and the copy \
-             gets the same answer. If it were carried out again, it would find no piece in stock, and bob would hear \
+            "It is applied once. All nodes remember the \
+             response to a request that may be retried, and the retry gets the same one. If it were applied again, it would find no piece in stock, and bob would hear \
              that he was too late."
         }
         Some((Status::Ok, false)) => {
-            "This store has carried it out again. The copy found no piece in stock, and bob hears that he was too late, \
+            "This store has applied it again. The retry found no piece in stock, and bob hears that he was too late, \
              although he took the piece himself."
         }
         _ => {
@@ -242,8 +242,8 @@ fn cut_off(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
     let old = cast.leader();
     narrator.scene("A leader that does not know that it was replaced");
     narrator.say(&format!(
-        "The leader {old} is cut off from the others. At the same time it stands still, as a virtual machine does while \
-         it is moved. The others elect a new leader, and alice writes there.",
+        "The leader {old} is cut off from the others. At the same time it is \
+         paused, like a virtual machine during migration. The others elect a new leader, and alice writes there.",
     ));
     let (partition, pause) = (format!("partition {old}"), format!("pause {old}"));
     narrator.commands(&[&partition, &pause])?;
@@ -265,7 +265,7 @@ fn cut_off(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
          stale read. The store faulty:stale-leader lacks the rule."
     };
     narrator.say(&format!(
-        "Before a leader answers a read, it must make sure that it still leads. {what} When the network is whole again, \
+        "Before a leader answers a read, it must make sure that it still leads. {what} When the partition heals, \
          the latest term counts, and {old} gets what it missed.",
     ));
     narrator.commands(&["heal"])?;
@@ -308,11 +308,11 @@ fn costs(narrator: &mut Narrator<Raft>) -> Result<(), Wrong> {
 
 fn verdict(narrator: Narrator<Raft>) -> Result<(String, Outcome), Wrong> {
     let other = if narrator.session.play().store().flaw().is_some() {
-        ("demo --store raft", "for this play without the bug")
+        ("demo --store raft", "for this demo without the bug")
     } else {
         (
             "demo --store faulty:stale-leader",
-            "for this play with the stale read, and the proof of it",
+            "for this demo with the stale read, and the proof of it",
         )
     };
     narrator.finish(

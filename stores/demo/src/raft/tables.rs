@@ -44,7 +44,7 @@ pub(super) fn nodes(play: &Play, key: Option<&str>, width: usize) -> String {
         let value = found.value.as_ref().map(shown_value);
         let value = key.map(|_| value.unwrap_or_else(|| "(no value)".to_owned()));
         let still = play.is_in(Trouble::Paused, node);
-        let still = still.then(|| "(stands still)".to_owned());
+        let still = still.then(|| "(paused)".to_owned());
         let columns = format!(
             "  {name:<4} {:<11} {:>4} {:>5} {:>9}",
             role(&found),
@@ -96,7 +96,7 @@ impl Mark {
         match self {
             Self::Committed => "committed, as the node knows",
             Self::InLog => "in its log",
-            Self::InSnapshot => "its snapshot stands in the place",
+            Self::InSnapshot => "compacted into its snapshot",
             Self::Lacking => "missing",
             Self::Down => "the node is down",
         }
@@ -215,7 +215,7 @@ fn content(found: &Inspected, index: u64, entry: &Entry) -> String {
         request, key, act, ..
     } = &entry.command
     else {
-        return "nothing: its leader begins the term".to_owned();
+        return "no-op: its leader begins the term".to_owned();
     };
     let key = shown::key(key.as_str());
     let what = match act {

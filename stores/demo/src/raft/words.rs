@@ -29,7 +29,7 @@ pub(super) fn asked(play: &Play, asked: &Asked<ObjectOf<Raft>>, width: usize) ->
         let (state, remedy) = if asked.down {
             ("is down", "restart")
         } else {
-            ("stands still", "resume")
+            ("is paused", "resume")
         };
         let why = format!("{node} {state}: {remedy} {node}, or ask another node with via");
         text += &line(&why, width);
@@ -86,7 +86,7 @@ pub(super) fn answered(play: &Play, operation: usize, width: usize) -> String {
 pub(super) fn history(play: &Play, rows: usize, width: usize) -> String {
     let all = play.operations();
     if all.is_empty() {
-        return line("nobody has asked for anything yet", width);
+        return line("no requests have been sent yet", width);
     }
     let earlier = all.len().saturating_sub(rows);
     let mut text = String::new();
@@ -150,8 +150,7 @@ fn described(play: &Play, operation: &Operation) -> String {
         Status::Fail => "no answer: no leader that a majority follows was found".to_owned(),
         Status::Info if play.is_open(operation) => "waits for the answer".to_owned(),
         Status::Info => {
-            "unknown: nobody has said in time that a majority has it. It may still be done"
-                .to_owned()
+            "unknown: timed out before a majority confirmed it. It may still take effect".to_owned()
         }
     };
     format!("{what} → {}{result}", latency(operation))

@@ -81,7 +81,7 @@ pub(super) fn number(word: &str, max: u64) -> Result<u64, String> {
     word.parse()
         .ok()
         .filter(|number| *number <= max)
-        .ok_or_else(|| format!("{word} is no whole number from 0 to {max}"))
+        .ok_or_else(|| format!("{word} is not an integer from 0 to {max}"))
 }
 
 pub(super) fn shown(key: &str, version: &Version) -> String {

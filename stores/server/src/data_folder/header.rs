@@ -68,7 +68,7 @@ impl Header {
         let read = File::open(path).and_then(|file| file.take(MOST_BYTES).read_to_end(&mut text));
         match read {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            read => read.map_err(FolderFault::failed("read whose it is"))?,
+            read => read.map_err(FolderFault::failed("read its header"))?,
         };
         let damaged = |error: serde_json::Error| FolderFault::Damaged {
             file: HEADER,

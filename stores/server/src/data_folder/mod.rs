@@ -180,7 +180,7 @@ impl DataFolder {
         let (records, new) = (self.path.join(RECORDS), self.path.join(NEW_RECORDS));
         let there = |path: &Path| {
             path.try_exists()
-                .map_err(FolderFault::failed("look into it"))
+                .map_err(FolderFault::failed("list its files"))
         };
         match &self.header {
             Some(theirs) => theirs.is(&ours)?,
@@ -207,7 +207,7 @@ impl DataFolder {
                     what: "it is missing".to_owned(),
                 });
             }
-            fs::rename(&new, &records).map_err(FolderFault::failed("name the records"))?;
+            fs::rename(&new, &records).map_err(FolderFault::failed("rename the records file"))?;
             self.sync_names()?;
         }
         Records::open(self, &records)
@@ -218,7 +218,7 @@ impl DataFolder {
         files::write(&self.path.join(HEADER), |out| {
             out.write_all(text.as_bytes())
         })
-        .map_err(FolderFault::failed("say whose it is"))?;
+        .map_err(FolderFault::failed("write its header"))?;
         self.sync_names()
     }
 

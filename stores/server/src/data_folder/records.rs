@@ -49,7 +49,7 @@ pub(super) fn create(path: &Path) -> Result<(), FolderFault> {
         let database = builder().create(path)?;
         commit(&database, &mut Vec::new())
     };
-    create().map_err(fault("make the records"))
+    create().map_err(fault("create the records file"))
 }
 
 /// Commits a batch and clears it.

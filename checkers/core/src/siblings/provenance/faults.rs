@@ -89,7 +89,7 @@ pub enum HistoryFault {
     },
     /// A context comes from an operation that was not answered.
     #[error(
-        "the context of operation {op} comes from operation {source_op}, which had no ok answer"
+        "the context of operation {op} comes from operation {source_op}, which had no ok response"
     )]
     SourceWithoutAnswer {
         /// The write.

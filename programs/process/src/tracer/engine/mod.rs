@@ -77,7 +77,7 @@ const CLOSE_ON_EXEC: u64 = nix::libc::O_CLOEXEC as u64;
 const NON_BLOCKING: u64 = nix::libc::O_NONBLOCK as u64;
 
 /// The name for 32-bit syscalls in reports: none of them is simulated.
-const COMPAT_SYSCALLS: &str = "calls of 32 bits";
+const COMPAT_SYSCALLS: &str = "32-bit system calls";
 
 /// How far a clock read beyond these limits advances time, in nanoseconds.
 const CLOCK_READ_STEP: Run = 20_000;
@@ -733,6 +733,8 @@ impl Tracer {
                 self.leaks.calls.insert("a timer of CPU time");
                 None
             }
+            // A process that is not dumpable can be inspected only with `CAP_SYS_PTRACE`.
+            syscalls::PRCTL if second == 0 => Some(Ok(0)),
             // Runtimes then fall back to other syscalls.
             syscalls::IO_URING_SETUP => Some(Err(Errno::ENOSYS)),
             syscalls::SYSINFO => return self.run_with_fixup(tid, ExitFixup::Uptime(first)),

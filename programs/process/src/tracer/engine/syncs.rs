@@ -54,7 +54,7 @@ pub(super) fn record_syscall(
             return None;
         }
         syscalls::IO_SUBMIT => {
-            storage.mark_unknown("io_submit, whose end is not seen".to_owned());
+            storage.mark_unknown("io_submit, whose completion is not observed".to_owned());
             return None;
         }
         syscalls::PWRITEV2 if last & RWF_SYNC_FLAGS != 0 => return open(storage, thread, first),

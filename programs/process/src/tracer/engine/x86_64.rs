@@ -70,6 +70,7 @@ syscalls! {
     SCHED_GETAFFINITY = 204, Condition::Always;
     SCHED_SETAFFINITY = 203, Condition::Always;
     RT_SIGACTION = 13, Condition::First(nix::libc::SIGSEGV.cast_unsigned());
+    PRCTL = 157, Condition::First(nix::libc::PR_SET_DUMPABLE.cast_unsigned());
     IO_URING_SETUP = 425, Condition::Always;
     MQ_TIMEDSEND = 242, Condition::NonNull(4);
     MQ_TIMEDRECEIVE = 243, Condition::NonNull(4);
@@ -173,7 +174,6 @@ pub(super) const MMAP: u32 = 9;
 pub(super) const RT_SIGPROCMASK: u32 = 14;
 pub(super) const PAUSE: u32 = 34;
 pub(super) const PERSONALITY: u32 = 135;
-pub(super) const PRCTL: u32 = 157;
 pub(super) const SECCOMP: u32 = 317;
 pub(super) const MEMFD_CREATE: u32 = 319;
 

@@ -73,7 +73,7 @@ impl Cluster {
             return Err(ProbeError::Failed(cause.failure(
                 FailureKind::Silence,
                 self.names[node].as_str(),
-                "no answer to its init came",
+                "it did not respond to init",
                 "it should answer init with init_ok",
             )));
         }

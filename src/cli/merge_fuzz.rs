@@ -1,0 +1,243 @@
+//! `sibcheck merge` for the shards of `fuzz`: groups their findings, and collects these and the corpora in one folder.
+
+use std::{
+    collections::BTreeSet,
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use serde_json::{Value as Json, json};
+use sibcheck_base::files;
+use sibcheck_campaign::Shard;
+use sibcheck_checkers::{
+    outside::{self, Outside},
+    sorting::Order,
+};
+use sibcheck_reports::json;
+
+use super::{Exit, Failure, format::given, output};
+use crate::corpus::SCRIPT_FILE;
+
+/// A finding of one shard.
+struct Finding<'r> {
+    /// The file of the shard's report.
+    report: &'r Path,
+    /// What was searched, and whether this is a violation, a failure or conditional.
+    subject: Json,
+    anomalies: BTreeSet<&'r str>,
+    /// The operations or steps that are left after shrinking.
+    size: u64,
+    details: &'r Json,
+}
+
+/// Whether `fuzz` wrote this report.
+pub(super) fn is_of_fuzz(report: &Json) -> bool {
+    words(report)
+        .iter()
+        .find(|word| matches!(word.as_str(), "fuzz" | "check"))
+        .is_some_and(|word| word == "fuzz")
+}
+
+fn words(report: &Json) -> Vec<String> {
+    shell_words::split(report["command"].as_str().unwrap_or_default()).unwrap_or_default()
+}
+
+fn items(list: &Json) -> impl Iterator<Item = &Json> {
+    list.as_array().into_iter().flatten()
+}
+
+/// Prints the report on all shards, and copies their files into `results`.
+pub(super) fn merge(reports: &[(PathBuf, Json)], results: &Path) -> Result<Exit, Failure> {
+    let missing = missing_shards(reports)?;
+    let mut exit = Exit::Holds;
+    if missing > 0 {
+        output::complain(&format!(
+            "{missing} of the shards gave no result; run them again"
+        ));
+        exit = Exit::Inconclusive;
+    }
+    for (_, report) in reports {
+        let code = report["exit_code"]
+            .as_u64()
+            .and_then(|code| u8::try_from(code).ok());
+        // An interrupted shard has not searched for all of its time.
+        exit = exit.and(code.and_then(Exit::of_code).unwrap_or(Exit::Inconclusive));
+    }
+    let mut copy = |from: &Path, to: PathBuf| {
+        let copied = copy_folder(from, &to, 1).inspect_err(|error| {
+            output::complain(&format!(
+                "failed to copy {} to {}: {error}; name another folder with --results",
+                outside::path(from),
+                outside::path(&to)
+            ));
+            exit = exit.and(Exit::Machine);
+        });
+        copied.ok().map(|()| to.to_string_lossy().into_owned())
+    };
+    let mut corpus = None;
+    for (path, report) in reports {
+        let words = words(report);
+        let usual =
+            Path::new(given(&words, "--results").unwrap_or("sibcheck-results")).join("corpus");
+        let saved = given(&words, "--corpus").map_or(usual, PathBuf::from);
+        corpus = locate(path, &saved)
+            .and_then(|from| copy(&from, results.join("corpus")))
+            .or(corpus);
+    }
+    let mut findings = Vec::new();
+    for group in groups(reports) {
+        let first = &group[0];
+        let saved = group
+            .iter()
+            .find_map(|each| each.folders(results))
+            .and_then(|(from, to)| copy(&from, to));
+        let anomalies: Vec<_> = first.anomalies.iter().copied().collect();
+        let place = saved
+            .as_deref()
+            .unwrap_or("its folder is not beside its report");
+        output::tell(
+            &Outside(format!(
+                "{} ({} found): {place}",
+                anomalies.join(", "),
+                group.len()
+            ))
+            .to_string(),
+        );
+        let duplicates = group[1..].iter().map(|other| json!({"report": other.report.to_string_lossy(), "saved_in": other.details["saved_in"]}));
+        findings.push(json!({"subject": first.subject, "anomalies": anomalies, "saved_in": saved, "finding": first.details, "duplicates": duplicates.collect::<Json>()}));
+    }
+    let shards = reports.iter().map(|(path, report)| json!({"report": path.to_string_lossy(), "command": report["command"], "exit_code": report["exit_code"]}));
+    output::print(&json::line(&json!({
+        "schema_version": sibcheck_reports::SCHEMA_VERSION,
+        "exit_code": exit.code(),
+        "shards": shards.collect::<Json>(),
+        "missing_shards": missing,
+        "findings": findings,
+        "corpus": corpus,
+    })))?;
+    Ok(exit)
+}
+
+/// The number of shards without a result. Refuses reports that do not belong together.
+fn missing_shards(reports: &[(PathBuf, Json)]) -> Result<usize, Failure> {
+    let (mut seen, mut total) = (BTreeSet::new(), None);
+    // A shard that ended with an error does not report its number.
+    for (path, report) in reports
+        .iter()
+        .filter(|(_, report)| report["error"].is_null())
+    {
+        let shard = given(&words(report), "--shard")
+            .and_then(|shard| shard.parse().ok())
+            .unwrap_or(Shard::WHOLE);
+        let problem = if !is_of_fuzz(report) {
+            "is not a report of fuzz, unlike others"
+        } else if *total.get_or_insert(shard.of()) != shard.of() {
+            "has a different number of shards than the reports before it"
+        } else if !seen.insert(shard.number()) {
+            "is of the same shard as an earlier report"
+        } else {
+            continue;
+        };
+        return Err(Failure::usage(format!(
+            "{} {problem}; give one report for each K of --shard K/N",
+            outside::path(path)
+        )));
+    }
+    Ok(total.unwrap_or(0) as usize - seen.len())
+}
+
+/// The findings of all shards. Each group begins with its smallest, with which the others share an anomaly.
+fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<Finding<'_>>> {
+    let mut all = Vec::new();
+    for (path, report) in reports {
+        all.extend(items(&report["findings"]).map(|details| Finding {
+            report: path,
+            subject: json!({"library": report["library"]}),
+            anomalies: details["kind"].as_str().into_iter().collect(),
+            size: items(&details["steps"]).count() as u64,
+            details,
+        }));
+        for store in items(&report["stores"]) {
+            for kind in ["violation", "failure", "conditional"]
+                .into_iter()
+                .filter(|kind| !store[kind].is_null())
+            {
+                let (details, program) = (&store[kind], &store["program"]);
+                let names = items(&details["verdict"]["violations"])
+                    .filter_map(|each| each["anomaly"].as_str().or(each["invariant"].as_str()));
+                all.push(Finding {
+                    report: path,
+                    subject: json!({"store": store["store"], "program": program["command_line"], "dialect": program["dialect"], "kind": kind}),
+                    anomalies: names.chain(details["node_failure"].as_str().map(|_| "node failure")).collect(),
+                    size: details["shrunk_operations"].as_u64().unwrap_or(u64::MAX),
+                    details,
+                });
+            }
+        }
+    }
+    all.order_by_key(|finding| (finding.size, finding.report));
+    let mut groups: Vec<Vec<Finding<'_>>> = Vec::new();
+    for finding in all {
+        let is_same = |first: &Finding<'_>| {
+            first.subject == finding.subject && !first.anomalies.is_disjoint(&finding.anomalies)
+        };
+        match groups.iter_mut().find(|group| is_same(&group[0])) {
+            Some(group) => group.push(finding),
+            None => groups.push(vec![finding]),
+        }
+    }
+    groups
+}
+
+impl Finding<'_> {
+    /// Its folder, and one in `results` that holds no other finding.
+    fn folders(&self, results: &Path) -> Option<(PathBuf, PathBuf)> {
+        let from = locate(self.report, self.details["saved_in"].as_str()?.as_ref())?;
+        let plan = |folder: &Path| {
+            ["plan.json", SCRIPT_FILE]
+                .map(|name| folder.join(name))
+                .into_iter()
+                .find(|path| path.is_file())
+                .and_then(|path| fs::read(path).ok())
+        };
+        let (own, name) = (
+            plan(&from)?,
+            from.file_name()?.to_string_lossy().into_owned(),
+        );
+        let names =
+            std::iter::once(name.clone()).chain((2..).map(|number| format!("{name}.{number}")));
+        let to = names
+            .map(|name| results.join(name))
+            .find(|to| !to.exists() || plan(to).as_ref() == Some(&own))?;
+        Some((from, to))
+    }
+}
+
+/// Finds a folder that a shard has saved, which may have moved with its report.
+fn locate(report: &Path, saved: &Path) -> Option<PathBuf> {
+    let beside = report.parent()?;
+    [
+        beside.join(saved.file_name()?),
+        beside.join(saved),
+        saved.to_owned(),
+    ]
+    .into_iter()
+    .find(|path| path.is_dir())
+}
+
+/// Copies the regular files that `to` lacks, down to this depth of subfolders.
+fn copy_folder(from: &Path, to: &Path, depth: u8) -> io::Result<()> {
+    files::create_folder(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (kind, target) = (entry.file_type()?, to.join(entry.file_name()));
+        if kind.is_dir() && depth > 0 {
+            copy_folder(&entry.path(), &target, depth - 1)?;
+        } else if kind.is_file() && !target.exists() {
+            files::write(&target, |out| {
+                io::copy(&mut fs::File::open(entry.path())?, out).map(drop)
+            })?;
+        }
+    }
+    Ok(())
+}
