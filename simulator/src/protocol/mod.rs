@@ -1,8 +1,8 @@
 //! The Maelstrom protocol: messages as JSON lines, and the fields of requests and responses.
 
-#[cfg(feature = "programs")]
 #[doc(hidden)]
 pub mod big_integers;
+#[cfg(feature = "programs")]
 mod conformance;
 #[cfg(feature = "programs")]
 mod difference;
