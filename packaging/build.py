@@ -87,7 +87,8 @@ def build(stage: Path, out: Path, profile: str) -> list[Path]:
     (npm / "package.json").write_text(json.dumps(manifest, indent=2) + "\n")
 
     output(executable, "man", archive / "man")
-    shutil.copytree(ROOT / "docs", archive / "docs")
+    for folder in ["docs", "examples"]:
+        shutil.copytree(ROOT / folder, archive / folder, ignore=shutil.ignore_patterns("__pycache__", "node_modules"))
     (archive / "completions").mkdir()
     for shell, file in SHELLS.items():
         (archive / "completions" / file).write_text(output(executable, "completions", shell), "utf-8")

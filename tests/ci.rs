@@ -62,14 +62,23 @@ fn shards_of_a_library_are_merged() {
     for k in 1..=2 {
         shell(&folder, &format!("sibcheck fuzz --library clock.py --first --seed 1 --shard {k}/3 --results {k} --format json --output {k}.json")).expect(1, &[]);
     }
-    shell(&folder, "sibcheck merge 1.json 2.json")
-        .expect(1, &["1 of the shards gave no result", "(2 found)"]);
+    shell(&folder, "sibcheck merge 1.json 2.json").expect(1, &["gave no result: 3/3", "(2 found)"]);
     shell(
         &folder,
         "sibcheck replay --library clock.py sibcheck-results",
     )
     .expect(1, &[]);
     shell(&folder, "sibcheck merge 1.json 1.json").expect(2, &["the same shard"]);
+    shell(
+        &folder,
+        "sed s/clock.py/other.py/g 2.json >3.json; sibcheck merge 1.json 3.json",
+    )
+    .expect(2, &["another subject"]);
+    shell(
+        &folder,
+        "for _ in 1 2; do sibcheck keep --library clock.py 1/*; done",
+    )
+    .expect(0, &["kept before"]);
 }
 
 #[test]

@@ -64,13 +64,22 @@ impl Language {
         }
     }
 
-    /// The user's interpreter.
+    /// The user's interpreter. `ENV/bin/sibcheck` uses the Python of that virtual environment, even if it is not active.
     pub fn interpreter(self) -> OsString {
         let (variable, usual) = match self {
             Self::Python => ("SIBCHECK_PYTHON", "python3"),
             Self::JavaScript => ("SIBCHECK_NODE", "node"),
         };
-        std::env::var_os(variable).unwrap_or_else(|| usual.into())
+        let of_environment = || {
+            // Not the resolved path: pipx links to an environment without the user's packages.
+            let started = PathBuf::from(std::env::args_os().next()?);
+            let sibling = started.with_file_name(usual);
+            (started.with_file_name("../pyvenv.cfg").is_file() && sibling.is_file())
+                .then(|| sibling.into())
+        };
+        std::env::var_os(variable)
+            .or_else(of_environment)
+            .unwrap_or_else(|| usual.into())
     }
 }
 
@@ -396,8 +405,15 @@ impl Host {
                 let Crash {
                     message, traceback, ..
                 } = process.terminate(silence, START_TIMEOUT);
+                let hint = Language::of(&adapter.path).map_or_else(String::new, |language| {
+                    let remedy = match language {
+                        Language::Python => "SIBCHECK_PYTHON selects another, and PYTHONPATH adds folders to import from",
+                        Language::JavaScript => "SIBCHECK_NODE selects another",
+                    };
+                    format!("\nthe interpreter was {}; {remedy}", language.interpreter().display())
+                });
                 Err(LibraryError::Adapter(format!(
-                    "it could not be loaded: {message}\n{traceback}\nSIBCHECK_PYTHON and SIBCHECK_NODE select other interpreters"
+                    "it could not be loaded: {message}\n{traceback}{hint}"
                 )))
             }
         }

@@ -110,6 +110,11 @@ fn write(
             "{target} holds another plan; choose another --name"
         )));
     }
+    if path.exists() {
+        output::tell(
+            "warning: this failure was kept before; a newer one is in the folder that its report names",
+        );
+    }
     files::in_folder(folder, || {
         files::write(&path, |out| out.write_all(text.as_bytes()))
     })

@@ -26,28 +26,44 @@ pub(super) struct Arguments {
     reports: Vec<PathBuf>,
 
     /// The folder that collects the findings and corpora of fuzz
-    #[arg(long, value_name = "FOLDER", default_value = "sibcheck-results")]
+    #[arg(long, value_name = "DIR", default_value = "sibcheck-results")]
     results: PathBuf,
+
+    /// Write the JSON report into this file instead of standard output
+    #[arg(long, value_name = "FILE", value_parser = super::format::file)]
+    output: Option<PathBuf>,
 }
 
 pub(super) fn merge(arguments: &Arguments) -> Result<Exit, Failure> {
     let read = |path: &PathBuf| {
         let told = outside::path(path);
-        let text = crate::text_file::read_text(path, Kind::Report)
-            .map_err(|error| Failure::reading(&error, format!("failed to read {told}: {error}")))?;
-        let json: Json = serde_json::from_str(&text)
-            .map_err(|error| Failure::usage(format!("{told} is not a JSON report: {error}")))?;
+        let text = crate::text_file::read_text(path, Kind::Report).map_err(|error| {
+            Failure::reading(
+                &error,
+                format!("failed to read {told}: {error}; give the report file of each shard"),
+            )
+        })?;
+        let json: Json = serde_json::from_str(&text).map_err(|error| {
+            Failure::usage(format!(
+                "{told} is not a JSON report: {error}; run each shard with --format json"
+            ))
+        })?;
         Ok((path.clone(), json))
     };
     let reports = arguments.reports.iter().map(read);
     let reports = reports.collect::<Result<Vec<_>, Failure>>()?;
-    if reports
+    let (report, exit) = if reports
         .iter()
         .any(|(_, report)| merge_fuzz::is_of_fuzz(report))
     {
-        return merge_fuzz::merge(&reports, &arguments.results);
+        merge_fuzz::merge(&reports, &arguments.results)?
+    } else {
+        let merged = reports::merge(reports).map_err(Failure::usage)?;
+        (merged.report, merged.exit)
+    };
+    match &arguments.output {
+        Some(file) => output::save(file, &report)?,
+        None => output::print(&report)?,
     }
-    let merged = reports::merge(reports).map_err(Failure::usage)?;
-    output::print(&merged.report)?;
-    Ok(merged.exit)
+    Ok(exit)
 }

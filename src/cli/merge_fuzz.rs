@@ -46,13 +46,17 @@ fn items(list: &Json) -> impl Iterator<Item = &Json> {
     list.as_array().into_iter().flatten()
 }
 
-/// Prints the report on all shards, and copies their files into `results`.
-pub(super) fn merge(reports: &[(PathBuf, Json)], results: &Path) -> Result<Exit, Failure> {
+/// Returns the report on all shards and their exit code, and copies their files into `results`.
+pub(super) fn merge(
+    reports: &[(PathBuf, Json)],
+    results: &Path,
+) -> Result<(String, Exit), Failure> {
     let missing = missing_shards(reports)?;
     let mut exit = Exit::Holds;
-    if missing > 0 {
+    if !missing.is_empty() {
         output::complain(&format!(
-            "{missing} of the shards gave no result; run them again"
+            "these shards gave no result: {}; run them again",
+            missing.join(", ")
         ));
         exit = Exit::Inconclusive;
     }
@@ -92,9 +96,13 @@ pub(super) fn merge(reports: &[(PathBuf, Json)], results: &Path) -> Result<Exit,
             .find_map(|each| each.folders(results))
             .and_then(|(from, to)| copy(&from, to));
         let anomalies: Vec<_> = first.anomalies.iter().copied().collect();
-        let place = saved
-            .as_deref()
-            .unwrap_or("its folder is not beside its report");
+        let place = saved.clone().unwrap_or_else(|| {
+            format!(
+                "not copied; put the folder {} beside {}",
+                first.details["saved_in"],
+                first.report.display()
+            )
+        });
         output::tell(
             &Outside(format!(
                 "{} ({} found): {place}",
@@ -107,30 +115,35 @@ pub(super) fn merge(reports: &[(PathBuf, Json)], results: &Path) -> Result<Exit,
         findings.push(json!({"subject": first.subject, "anomalies": anomalies, "saved_in": saved, "finding": first.details, "duplicates": duplicates.collect::<Json>()}));
     }
     let shards = reports.iter().map(|(path, report)| json!({"report": path.to_string_lossy(), "command": report["command"], "exit_code": report["exit_code"]}));
-    output::print(&json::line(&json!({
+    let report = json::line(&json!({
         "schema_version": sibcheck_reports::SCHEMA_VERSION,
         "exit_code": exit.code(),
         "shards": shards.collect::<Json>(),
         "missing_shards": missing,
         "findings": findings,
         "corpus": corpus,
-    })))?;
-    Ok(exit)
+    }));
+    Ok((report, exit))
 }
 
-/// The number of shards without a result. Refuses reports that do not belong together.
-fn missing_shards(reports: &[(PathBuf, Json)]) -> Result<usize, Failure> {
-    let (mut seen, mut total) = (BTreeSet::new(), None);
+/// The first hundred shards without a result. Refuses reports that do not belong together.
+fn missing_shards(reports: &[(PathBuf, Json)]) -> Result<Vec<String>, Failure> {
+    let (mut seen, mut total, mut subject) = (BTreeSet::new(), None, None);
     // A shard that ended with an error does not report its number.
     for (path, report) in reports
         .iter()
         .filter(|(_, report)| report["error"].is_null())
     {
-        let shard = given(&words(report), "--shard")
+        let words = words(report);
+        let own = ["--library", "--bin", "--store", "--profile", "--program"]
+            .map(|flag| given(&words, flag).map(str::to_owned));
+        let shard = given(&words, "--shard")
             .and_then(|shard| shard.parse().ok())
             .unwrap_or(Shard::WHOLE);
         let problem = if !is_of_fuzz(report) {
             "is not a report of fuzz, unlike others"
+        } else if *subject.get_or_insert_with(|| own.clone()) != own {
+            "is about another subject than the reports before it"
         } else if *total.get_or_insert(shard.of()) != shard.of() {
             "has a different number of shards than the reports before it"
         } else if !seen.insert(shard.number()) {
@@ -143,7 +156,11 @@ fn missing_shards(reports: &[(PathBuf, Json)]) -> Result<usize, Failure> {
             outside::path(path)
         )));
     }
-    Ok(total.unwrap_or(0) as usize - seen.len())
+    let total = total.unwrap_or(0);
+    let missing = (1..=total)
+        .filter(|number| !seen.contains(number))
+        .take(100);
+    Ok(missing.map(|number| format!("{number}/{total}")).collect())
 }
 
 /// The findings of all shards. Each group begins with its smallest, with which the others share an anomaly.

@@ -296,7 +296,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
         return Err(Failure {
             exit: Exit::Inconclusive,
             message: if arguments.paths.is_empty() {
-                "no plan is kept yet; `sibcheck keep` adds one"
+                "no failure is kept yet; `sibcheck keep` adds one"
             } else {
                 "the given paths contain no case to check"
             }

@@ -12,8 +12,10 @@ from __future__ import annotations
 import importlib.metadata
 import os
 import shlex
+import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 __all__ = ["CheckFailed", "check", "executable", "replay", "verify"]
 
@@ -53,6 +55,15 @@ def verify(*paths: str | os.PathLike[str], **flags: object) -> str:
     return _run("verify", paths, flags)
 
 
+def _shell_setup() -> str:
+    """The line that makes a report's commands work outside the test, if they need one."""
+    folders = [path for path in map(Path, sys.path) if Path.cwd() in path.parents and not path.is_relative_to(sys.prefix)]
+    settings = [] if shutil.which("sibcheck") else [f'PATH={shlex.quote(os.path.dirname(executable()))}:"$PATH"']
+    if folders:
+        settings.append("PYTHONPATH=" + shlex.quote(os.pathsep.join(map(os.path.relpath, map(str, folders)))))
+    return f"\nbefore these commands, run: export {' '.join(settings)}" if settings else ""
+
+
 def _run(command: str, paths: tuple[str | os.PathLike[str], ...], flags: dict[str, object]) -> str:
     __tracebackhide__ = True  # pytest then shows the report at the caller's line
     words = [executable(), command]
@@ -60,6 +71,8 @@ def _run(command: str, paths: tuple[str | os.PathLike[str], ...], flags: dict[st
         flag = "--" + name.rstrip("_").replace("_", "-")
         if isinstance(value, (list, tuple)):
             value = shlex.join(map(str, value)) if name == "bin" else ",".join(map(str, value))
+        if name == "library" and isinstance(value, Path) and value.is_relative_to(Path.cwd()):
+            value = value.relative_to(Path.cwd())  # so that the generated test works in another checkout
         if value is not None and value is not False:
             words.append(flag if value is True else f"{flag}={value}")
     has_subject = any(flags.get(name) for name in ("library", "bin", "store", "profile"))
@@ -73,7 +86,7 @@ def _run(command: str, paths: tuple[str | os.PathLike[str], ...], flags: dict[st
     words += ["--", *(os.fspath(path) for path in paths)] if paths else []
     done = subprocess.run(words, env=environment, capture_output=True, encoding="utf-8", errors="replace")
     if done.returncode != 0:
-        report = done.stdout + ("" if done.returncode == 1 else done.stderr)
+        report = done.stdout + (_shell_setup() if done.returncode == 1 else done.stderr)
         error = CheckFailed(report.strip() or f"sibcheck exited with {done.returncode}: {done.stderr}")
         error.exit_code = done.returncode
         raise error

@@ -109,7 +109,7 @@ fn start(adapter: &Adapter) -> Result<Host, Failure> {
     let metadata = adapter.path.metadata().map_err(|error| {
         Failure::reading(
             &error,
-            format!("failed to read {file}: {error}; `sibcheck init --library` writes an adapter"),
+            format!("failed to read {file}: {error}; paths start at the working directory, and `sibcheck init --library` writes an adapter"),
         )
     })?;
     if !metadata.is_file()
