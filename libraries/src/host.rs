@@ -410,7 +410,7 @@ impl Host {
                         Language::Python => "SIBCHECK_PYTHON selects another, and PYTHONPATH adds folders to import from",
                         Language::JavaScript => "SIBCHECK_NODE selects another",
                     };
-                    format!("\nthe interpreter was {}; {remedy}", language.interpreter().display())
+                    format!("\nthe interpreter was {}; {remedy}", outside::path(language.interpreter().as_ref()))
                 });
                 Err(LibraryError::Adapter(format!(
                     "it could not be loaded: {message}\n{traceback}{hint}"

@@ -100,7 +100,7 @@ pub(super) fn merge(
             format!(
                 "not copied; put the folder {} beside {}",
                 first.details["saved_in"],
-                first.report.display()
+                outside::path(first.report)
             )
         });
         output::tell(
