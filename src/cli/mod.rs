@@ -238,6 +238,12 @@ pub fn main() -> Exit {
         Command::Completions(arguments) => completions::completions(&arguments),
         Command::Man(arguments) => man::man(&arguments),
     };
+    if done.is_ok() && sibcheck_process::has_traced_with_random_addresses() {
+        output::tell(
+            "warning: runs that use Node.js's random numbers or order by address do not repeat here, since memory \
+             addresses stay random; allow personality(0x40000) in the container's seccomp profile",
+        );
+    }
     done.unwrap_or_else(|failure| {
         if let Some(format) = format {
             // If stdout is closed, the failure is still written to stderr.

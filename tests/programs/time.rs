@@ -157,6 +157,13 @@ fn the_same_seed_gives_the_same_run_with_timers_and_randomness() {
         if !have(interpreter) {
             continue;
         }
+        let probe = "import ctypes; exit(ctypes.CDLL(None).personality(0x40000) == -1)";
+        let has_random_addresses = have("python3")
+            && !Command::new("python3")
+                .args(["-c", probe])
+                .status()
+                .unwrap()
+                .success();
         let runs: Vec<[Vec<u8>; 2]> = (0..2)
             .map(|run| {
                 let folder = empty_folder(&format!("time-same-{interpreter}-{run}"));
@@ -174,11 +181,19 @@ fn the_same_seed_gives_the_same_run_with_timers_and_randomness() {
                 ];
                 let said = Said::by(&mut check(&folder, &bin, "3", &flags));
                 assert_eq!(said.code, Some(0), "{said:?}");
+                assert_eq!(
+                    said.stderr.contains("Node.js's"),
+                    has_random_addresses,
+                    "{said:?}"
+                );
                 let saved = folder.join("sibcheck-results/program-seed-1");
                 ["history.jsonl", "trace.jsonl"].map(|file| fs::read(saved.join(file)).unwrap())
             })
             .collect();
-        assert!(runs.iter().all(|run| *run == runs[0]), "{bin}");
+        assert!(
+            runs[0] == runs[1] || interpreter == "node" && has_random_addresses,
+            "{bin}"
+        );
     }
 }
 

@@ -67,6 +67,14 @@ pub const GUARD_COMMAND: &str = "__exec-guarded";
 /// another timeout. It usually takes 20 to 100 microseconds.
 pub const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 
+static RANDOM_ADDRESSES: std::sync::Once = std::sync::Once::new();
+
+/// Whether a program was traced with random memory addresses, because this machine refused to fix them.
+#[doc(hidden)]
+pub fn has_traced_with_random_addresses() -> bool {
+    RANDOM_ADDRESSES.is_completed()
+}
+
 /// The configuration for starting a program.
 #[derive(Clone, Debug)]
 pub struct Launch {

@@ -132,6 +132,9 @@ fn prepare(root: Pid, file_operations: bool, syncs: bool) -> io::Result<()> {
         else {
             return Err(io::ErrorKind::UnexpectedEof.into());
         };
+        if result < 0 && syscall == syscalls::PERSONALITY {
+            crate::RANDOM_ADDRESSES.call_once(|| ());
+        }
         // Docker refuses this personality, and some virtual machines have no accessible counter. Time is virtual without them.
         let is_optional = syscall == syscalls::PERSONALITY
             || (syscall, arguments[0]) == (syscalls::PRCTL, set_tsc);
