@@ -219,6 +219,10 @@ pub fn main() -> Exit {
         Color::Never => anstream::ColorChoice::Never.write_global(),
     }
     let format = arguments.command.format();
+    let uses_seeds = matches!(
+        arguments.command,
+        Command::Check(_) | Command::Fuzz(_) | Command::Test(_) | Command::Replay(_)
+    );
     let done = match arguments.command {
         Command::Check(arguments) => check::check(&arguments),
         Command::Fuzz(arguments) => fuzz::fuzz(&arguments),
@@ -238,7 +242,7 @@ pub fn main() -> Exit {
         Command::Completions(arguments) => completions::completions(&arguments),
         Command::Man(arguments) => man::man(&arguments),
     };
-    if done.is_ok() && sibcheck_process::has_traced_with_random_addresses() {
+    if uses_seeds && done.is_ok() && sibcheck_process::has_traced_with_random_addresses() {
         output::tell(
             "warning: runs that use Node.js's random numbers or order by address do not repeat here, since memory \
              addresses stay random; allow personality(0x40000) in the container's seccomp profile",
