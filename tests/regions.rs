@@ -95,11 +95,9 @@ fn long_planted_bugs_are_caught_within_twenty_runs() {
                 ),
             )
             .expect(1, &[]);
-            let mut words = said
-                .stdout
-                .split_whitespace()
-                .skip_while(|word| *word != "runs");
-            words.nth(1).unwrap().parse::<u32>().unwrap()
+            let (_, row) = said.stdout.split_once("\n  runs ").unwrap();
+            let runs = row.split_whitespace().next().unwrap();
+            runs.replace(',', "").parse::<u32>().unwrap()
         });
         let mut runs: Vec<_> = runs.collect();
         runs.sort_unstable();

@@ -1,5 +1,7 @@
 //! A register with a version. A put or a delete may name the version that it expects; an absent key has version 0.
 
+use std::collections::BTreeSet;
+
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
@@ -27,7 +29,7 @@ pub(super) struct Versioned {
     pub(super) counts: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Version {
     Number(u64),
     Tag(Value),
@@ -41,6 +43,8 @@ pub(super) struct State {
     version: Version,
     /// If there were puts since `version` was seen: the value that it had.
     outdated: Option<Value>,
+    /// While the version is unknown: those that rejected conditions have ruled out.
+    excluded: BTreeSet<Version>,
 }
 
 /// What an operation found, and what it wrote.
@@ -57,6 +61,7 @@ pub(super) struct Request {
 impl State {
     fn may_have(&self, version: &Version) -> bool {
         match (&self.outdated, &self.version, version) {
+            _ if self.excluded.contains(version) => false,
             (None, ..) => self.version == *version,
             (_, Version::Number(old), Version::Number(new)) => new > old,
             (Some(value), ..) => {
@@ -70,6 +75,7 @@ impl State {
             Some(version) => Self {
                 version: version.clone(),
                 outdated: None,
+                excluded: BTreeSet::new(),
                 ..self
             },
             None => self,
@@ -94,8 +100,13 @@ impl Versioned {
         } else if state.outdated.is_none() && request.other_than.as_ref() == Some(&state.version) {
             return Err("its condition gives the opposite result");
         }
-        let old = state.clone().seen_as(request.version.as_ref());
+        let mut old = state.clone().seen_as(request.version.as_ref());
         let Some((value, version)) = request.put.clone() else {
+            let ruled_out = request
+                .other_than
+                .clone()
+                .filter(|version| old.may_have(version));
+            old.excluded.extend(ruled_out);
             return Ok(old);
         };
         let new = match old.version {
@@ -104,11 +115,13 @@ impl Versioned {
                 value,
                 version: Version::Number(number + 1),
                 outdated: None,
+                excluded: BTreeSet::new(),
             },
             version => State {
                 value,
                 version,
                 outdated: old.outdated.or(Some(old.value)),
+                excluded: BTreeSet::new(),
             },
         };
         let fits = version.as_ref().is_none_or(|version| new.may_have(version));
@@ -127,6 +140,7 @@ impl Model for Versioned {
             value: NULL,
             version: ABSENT,
             outdated: None,
+            excluded: BTreeSet::new(),
         }
     }
 
@@ -145,6 +159,7 @@ impl Model for Versioned {
             value,
             version,
             outdated,
+            ..
         }: &State,
     ) -> String {
         let relation = if outdated.is_some() { "after" } else { "at" };
@@ -155,9 +170,11 @@ impl Model for Versioned {
     }
 
     fn is_read_only(&self, request: &Request, _: Option<&()>) -> Option<bool> {
-        // A read may reveal a version, and that changes the state.
-        (self.counts || request.put.is_some() || request.version.is_none())
-            .then_some(request.put.is_none())
+        // A read may reveal a version, or a rejection rule one out, and that changes the state.
+        (self.counts
+            || request.put.is_some()
+            || request.version.is_none() && request.other_than.is_none())
+        .then_some(request.put.is_none())
     }
 
     fn is_observation(&self, request: &Request, (): &()) -> bool {

@@ -253,3 +253,25 @@ fn built_in_models_agree_with_brute_force() {
 fn built_in_models_agree_on_many_histories() {
     agree(100_000);
 }
+
+#[test]
+fn a_rejected_condition_rules_out_an_unknown_revision() {
+    for (revision, expected) in [(10, Outcome::Violated), (20, Outcome::Valid)] {
+        let events = [
+            json!({"process": 0, "type": "invoke", "f": "put", "value": 1}),
+            json!({"process": 0, "type": "ok"}),
+            json!({"process": 0, "type": "invoke", "f": "put", "value": 2, "if_match": 10}),
+            json!({"process": 0, "type": "ok", "ok": false}),
+            json!({"process": 0, "type": "invoke", "f": "get"}),
+            json!({"process": 0, "type": "ok", "value": 1, "version": revision}),
+        ];
+        let text = events.map(|event| event.to_string()).join("\n");
+        let history = import_verbatim(text.as_bytes(), &Known::default())
+            .unwrap()
+            .history;
+        let checked = BuiltIn::Revisioned
+            .check(history, Budget::default())
+            .unwrap();
+        assert_eq!(checked.judged.verdict.outcome, expected);
+    }
+}
