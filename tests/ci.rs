@@ -227,12 +227,31 @@ fn shells_and_man_get_what_they_need() {
     assert!(page.contains("replica\\-monotonic"), "{page}");
 }
 
+#[test]
+fn junit_counts_skipped_tests_and_assertions() {
+    let xml = support::run_line(
+        &empty_folder("ci-junit-counts"),
+        "check --store dotted --seed 1 --runs 9 --format junit",
+    )
+    .expect(0, &[])
+    .stdout;
+    let report = quick_junit::Report::deserialize_from_str(&xml).unwrap();
+    let suite = &report.test_suites[0];
+    let root = xml.lines().find(|line| line.starts_with("<testsuites "));
+    let skipped = format!(" skipped=\"{}\"", suite.skipped);
+    assert!(root.unwrap().contains(&skipped), "{xml}");
+    let case = &suite.test_cases[0];
+    let (name, checks) = (case.name.as_str(), case.assertions.unwrap());
+    let property = format!("name=\"checks of {name}\" value=\"{checks}\"");
+    assert!(xml.contains(&property), "{xml}");
+}
+
 /// As in `junit-10.xsd` of Jenkins's xUnit plugin.
 #[test]
-fn junit_has_only_attributes_that_jenkins_allows() {
+fn strict_junit_has_only_attributes_that_jenkins_allows() {
     let xml = support::run_line(
         &empty_folder("ci-junit"),
-        "check --store dotted --seed 1 --runs 9 --format junit",
+        "check --store dotted --seed 1 --runs 9 --format junit-strict",
     )
     .expect(0, &["checks of no thin air"])
     .stdout;

@@ -68,4 +68,9 @@ pub const FORMATS: &[Format] = &[
         about: "An HTML page with a diagram of each violation; best with --output",
         writer: |_| Box::<HtmlReport>::default(),
     },
+    Format {
+        name: "junit-strict",
+        about: "JUnit XML with only the attributes that Jenkins's xUnit plugin allows",
+        writer: |_| Box::new(JunitReport::strict()),
+    },
 ];

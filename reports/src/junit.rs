@@ -35,6 +35,17 @@ use super::{
 #[derive(Default)]
 pub(super) struct JunitReport {
     suites: Vec<TestSuite>,
+    strict: bool,
+}
+
+impl JunitReport {
+    /// A report for the schema of Jenkins's xUnit plugin, which has neither `assertions`, nor `skipped` at the root.
+    pub(super) fn strict() -> Self {
+        Self {
+            strict: true,
+            ..Self::default()
+        }
+    }
 }
 
 impl Writer for JunitReport {
@@ -69,8 +80,10 @@ impl Writer for JunitReport {
             for case in &mut suite.test_cases {
                 // CI servers group test cases by class name.
                 case.set_classname(suite.name.clone());
-                // The schema of Jenkins's xUnit plugin has neither this attribute, nor `skipped` at the root.
-                let checks = case.assertions.take();
+                let checks = case.assertions;
+                if self.strict {
+                    case.assertions = None;
+                }
                 suite.properties.extend(
                     checks.map(|count| {
                         property(&format!("checks of {}", case.name.as_str()), &count)
@@ -80,11 +93,12 @@ impl Writer for JunitReport {
             document.add_test_suite(suite);
         }
         // Writing to a string cannot fail.
-        document.to_string().unwrap_or_default().replacen(
-            &format!(" skipped=\"{}\"", document.skipped),
-            "",
-            1,
-        )
+        let xml = document.to_string().unwrap_or_default();
+        if self.strict {
+            xml.replacen(&format!(" skipped=\"{}\"", document.skipped), "", 1)
+        } else {
+            xml
+        }
     }
 }
 

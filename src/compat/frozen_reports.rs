@@ -194,4 +194,5 @@ pub const FORMATS: &[Format] = &[
     Format::at::<3>(),
     Format::at::<4>(),
     Format::at::<5>(),
+    Format::at::<6>(),
 ];
