@@ -275,6 +275,15 @@ server.serve_forever()
 "#;
 
 #[test]
+fn shims_conclude_nothing_from_a_body_that_is_not_json() {
+    if have("python3") {
+        let mut python = std::process::Command::new("python3");
+        python.arg("-B").arg(root().join("tests/shim_bodies.py"));
+        Said::by(python.env("PATH", support::path())).expect(0, &[]);
+    }
+}
+
+#[test]
 fn the_shim_answers_whatever_goes_wrong_in_it() {
     if !have("python3") {
         return;

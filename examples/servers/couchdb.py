@@ -35,6 +35,8 @@ class CouchDb(shim.Shim):
 
     def call(self, method, path, body=None, allowed=()):
         status, response = shim.request(self.address, 5984, method, path, body, HEADERS)
+        if not isinstance(response, (dict, list)):  # not CouchDB's answer, so its status proves nothing
+            raise shim.Error(shim.UNKNOWN, f"status {status}: {response!r:.200}")
         if status >= 300 and status not in allowed:
             raise shim.Error(shim.MISMATCH if status == 409 else shim.UNKNOWN, str(response))
         return response if status < 300 else None

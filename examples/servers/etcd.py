@@ -28,6 +28,8 @@ class Etcd(shim.Shim):
 
     def call(self, method, **body):
         status, response = shim.request(self.address, 2379, "POST", "/v3/kv/" + method, body)
+        if not isinstance(response, dict):
+            raise shim.Error(shim.UNKNOWN, f"status {status}: {response!r:.200}")
         if status != 200:
             raise shim.Error(shim.UNKNOWN, response["message"])
         return response
