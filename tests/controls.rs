@@ -1,5 +1,5 @@
 //! Positive controls: every planted bug is caught under its invariant, and the correct stores have no
-//! violation. The long campaigns are ignored by default; their commands stand above them.
+//! violation. The long campaigns are ignored by default; `.ci/long` runs them.
 
 #![allow(
     clippy::unwrap_used,
@@ -17,6 +17,8 @@ use sibcheck::{
     stores::{Store, StoreName},
 };
 use sibcheck_checkers::{Claim, Outcome};
+
+use crate::support::search;
 
 fn campaign(store: StoreName, nodes: u32, seed: u64, runs: u64) -> Campaign {
     let mut shape = Shape::new(store);
@@ -37,9 +39,9 @@ fn run(campaign: &Campaign) -> Tally {
     campaign.run(&Interrupt::default(), |_| {}).unwrap().0
 }
 
-fn assert_clean(nodes: u32, runs: u64) {
+fn assert_clean(nodes: u32, seed: u64, runs: u64) {
     for store in StoreName::CORRECT {
-        let campaign = campaign(store, nodes, 1_000_000 * u64::from(nodes), runs);
+        let campaign = campaign(store, nodes, seed + 1_000_000 * u64::from(nodes), runs);
         let (tally, failure) = campaign.run(&Interrupt::default(), |_| {}).unwrap();
         if let Some(failure) = failure {
             let judged = run_and_judge(store, &failure.plan).unwrap();
@@ -57,19 +59,18 @@ fn assert_clean(nodes: u32, runs: u64) {
 
 #[test]
 fn correct_stores_are_clean_alone_and_in_clusters() {
-    assert_clean(1, 300);
-    assert_clean(2, 200);
-    assert_clean(3, 500);
-    assert_clean(5, 100);
+    assert_clean(1, 0, 300);
+    assert_clean(2, 0, 200);
+    assert_clean(3, 0, 500);
+    assert_clean(5, 0, 100);
 }
 
-/// `cargo test --release --test all controls:: -- --ignored`
 #[test]
-#[ignore = "a minute of campaigns"]
-fn correct_stores_are_clean_over_ten_thousand_runs() {
-    assert_clean(3, 10_000);
-    assert_clean(1, 10_000);
-    assert_clean(5, 3_000);
+#[ignore = "long: .ci/long runs it"]
+fn correct_stores_are_clean_over_many_runs() {
+    for (nodes, runs) in [(3, 10_000), (1, 10_000), (5, 3_000)] {
+        assert_clean(nodes, search::seed(), search::size(runs));
+    }
 }
 
 /// From each of these seeds on, every bug must be caught under its invariant within [`RUNS_TO_CATCH`] runs.

@@ -12,6 +12,8 @@ use sibcheck::{
 };
 use sibcheck_checkers::{Claim, Outcome};
 
+use crate::support::search;
+
 /// Configurations, numbers of nodes, and the claims that hold for them.
 const CONFIGURATIONS: [(&str, u32, Claim); 14] = [
     ("dynamo", 5, Claim::Quorum),
@@ -30,12 +32,12 @@ const CONFIGURATIONS: [(&str, u32, Claim); 14] = [
     ("dynamo:3-2-2-sloppy-swim", 5, Claim::Eventual),
 ];
 
-fn keeps_its_claims(runs: u64) {
+fn keeps_its_claims(seed: u64, runs: u64) {
     for (number, (name, nodes, claim)) in (0u64..).zip(CONFIGURATIONS) {
         let store: StoreName = name.parse().unwrap();
         let shape = Shape::with_nodes(store, nodes);
         assert_eq!(shape.claim, claim, "{name} on {nodes} nodes");
-        let tally = keeps(store, shape, 1_000_000 * (number + 1), runs);
+        let tally = keeps(store, shape, seed + 1_000_000 * (number + 1), runs);
         for (mechanism, _) in store.mechanisms(nodes) {
             let times = tally.situations.count(mechanism);
             assert!(
@@ -73,7 +75,7 @@ fn keeps(store: StoreName, shape: Shape, seed: u64, runs: u64) -> Tally {
 }
 
 /// Adds lost disks, or old copies of disks, to all other faults.
-fn keeps_what_lost_disks_leave(fault: FaultName, runs: u64) {
+fn keeps_what_lost_disks_leave(fault: FaultName, seed: u64, runs: u64) {
     for (name, nodes) in [
         ("dynamo:3-2-2-blocking", 5),
         ("dynamo:3-2-2-blocking", 3),
@@ -85,7 +87,7 @@ fn keeps_what_lost_disks_leave(fault: FaultName, runs: u64) {
         shape.faults.retain(|other| !other.loses_disks());
         shape.faults.push(fault);
         shape.claim = Claim::Eventual;
-        let tally = keeps(store, shape, 50_000_000, runs);
+        let tally = keeps(store, shape, seed + 50_000_000, runs);
         let lost = tally.faults[&fault];
         assert!(
             lost.exercised >= runs / 4,
@@ -96,16 +98,15 @@ fn keeps_what_lost_disks_leave(fault: FaultName, runs: u64) {
 
 #[test]
 fn what_was_answered_outlives_the_disks_that_can_be_spared() {
-    keeps_what_lost_disks_leave(FaultName::DiskLoss, 24);
-    keeps_what_lost_disks_leave(FaultName::OldDisk, 24);
+    keeps_what_lost_disks_leave(FaultName::DiskLoss, 0, 24);
+    keeps_what_lost_disks_leave(FaultName::OldDisk, 0, 24);
 }
 
-/// `cargo test --release --test all dynamo:: -- --ignored`
 #[test]
-#[ignore = "some minutes of campaigns"]
+#[ignore = "long: .ci/long runs it"]
 fn what_was_answered_outlives_them_over_many_runs() {
-    keeps_what_lost_disks_leave(FaultName::DiskLoss, 5_000);
-    keeps_what_lost_disks_leave(FaultName::OldDisk, 5_000);
+    keeps_what_lost_disks_leave(FaultName::DiskLoss, search::seed(), search::size(5_000));
+    keeps_what_lost_disks_leave(FaultName::OldDisk, search::seed(), search::size(5_000));
 }
 
 #[test]
@@ -151,12 +152,11 @@ fn blocking_reads_keep_causality_and_others_do_not() {
 
 #[test]
 fn every_configuration_keeps_what_it_promises() {
-    keeps_its_claims(20);
+    keeps_its_claims(0, 20);
 }
 
-/// `cargo test --release --test all dynamo:: -- --ignored`
 #[test]
-#[ignore = "some minutes of campaigns"]
+#[ignore = "long: .ci/long runs it"]
 fn every_configuration_keeps_it_over_many_runs() {
-    keeps_its_claims(10_000);
+    keeps_its_claims(search::seed(), search::size(10_000));
 }

@@ -18,7 +18,7 @@ use sibcheck::{
 };
 use sibcheck_checkers::Outcome;
 
-use crate::support;
+use crate::support::{self, search};
 
 /// Runs a campaign, with these faults in place of the usual ones if there are any.
 fn tally(store: &str, nodes: u32, faults: &[FaultName], seed: u64, runs: u64) -> Tally {
@@ -39,9 +39,14 @@ fn tally(store: &str, nodes: u32, faults: &[FaultName], seed: u64, runs: u64) ->
 
 #[test]
 fn every_way_to_read_is_linearizable_under_all_faults() {
+    assert_linearizable(0, &[(1, 50), (2, 50), (3, 150), (5, 50)]);
+}
+
+/// Tests each way to read on clusters, which are given as numbers of nodes and of runs.
+fn assert_linearizable(seed: u64, clusters: &[(u32, u64)]) {
     for store in ["raft", "raft:log", "raft:lease"] {
-        for (nodes, runs) in [(1, 50), (2, 50), (3, 150), (5, 50)] {
-            let tally = tally(store, nodes, &[], 0, runs);
+        for &(nodes, runs) in clusters {
+            let tally = tally(store, nodes, &[], seed, runs);
             let valid = tally.runs(Outcome::Valid);
             assert_eq!(
                 valid, runs,
@@ -80,20 +85,11 @@ fn what_was_answered_outlives_a_minority_of_the_disks() {
     }
 }
 
-/// `cargo test --release --test all raft:: -- --ignored`
 #[test]
-#[ignore = "some minutes"]
-fn a_hundred_thousand_runs_are_linearizable() {
-    for nodes in 3..=7 {
-        for store in ["raft", "raft:log", "raft:lease"] {
-            let tally = tally(store, nodes, &[], 0, 7_000);
-            assert_eq!(
-                tally.runs(Outcome::Valid),
-                7_000,
-                "{store} on {nodes} nodes"
-            );
-        }
-    }
+#[ignore = "long: .ci/long runs it"]
+fn many_runs_are_linearizable() {
+    let clusters = [3, 4, 5, 6, 7].map(|nodes| (nodes, search::size(7_000)));
+    assert_linearizable(search::seed(), &clusters);
 }
 
 #[test]

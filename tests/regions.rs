@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 use sibcheck::stores::Store;
 use sibcheck_server::Server;
 
-use crate::support::{Said, empty_folder, sibcheck};
+use crate::support::{Said, empty_folder, search, sibcheck};
 
 const STORES: [&str; 6] = [
     "raft:occ",
@@ -82,27 +82,31 @@ fn a_planted_bug_gets_the_plans_of_its_correct_store() {
 }
 
 #[test]
-#[ignore = "cargo test --test all regions::long -- --ignored --nocapture"]
+#[ignore = "long: .ci/long runs it"]
 fn long_planted_bugs_are_caught_within_twenty_runs() {
     let folder = empty_folder("regions-bugs");
     for bug in bugs() {
-        let runs = (0..50).map(|seed| {
-            let said = run(
+        let check = |seed: u64, options: &str| {
+            let seed = 1_000 * seed;
+            run(
                 &folder,
-                &format!(
-                    "check --store {bug} --seed {} --shrink-for 0s",
-                    1_000 * seed
-                ),
+                &format!("check --store {bug} --seed {seed} --shrink-for 0s{options}"),
             )
-            .expect(1, &[]);
+        };
+        let runs = search::seeds(0..50).map(|seed| {
+            let said = check(seed, "").expect(1, &[]);
             let (_, row) = said.stdout.split_once("\n  runs ").unwrap();
             let runs = row.split_whitespace().next().unwrap();
             runs.replace(',', "").parse::<u32>().unwrap()
         });
         let mut runs: Vec<_> = runs.collect();
         runs.sort_unstable();
-        println!("{bug}: median {}, worst {}", runs[25], runs[49]);
-        assert!(runs[25] <= 20);
+        let (median, worst) = (runs[runs.len() / 2], runs[runs.len() - 1]);
+        println!("{bug}: median {median}, worst {worst}");
+
+        // Some medians are near the bound, so that other seeds would often exceed it by chance.
+        let caught = (0..50).filter(|seed| check(*seed, " --runs 20").code == Some(1));
+        assert_eq!(caught.take(26).count(), 26, "{bug}: the median is above 20");
     }
 }
 

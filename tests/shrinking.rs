@@ -18,7 +18,7 @@ use sibcheck::{
 };
 use sibcheck_checkers::Invariant;
 
-use crate::support::of_each;
+use crate::support::{of_each, search};
 
 /// Shrinks the first failure from a seed on with at most `most` tries, and returns it with its invariant.
 fn shrunk(flaw: Flaw, nodes: u32, seed: u64, most: u64) -> (Shrunk, Invariant) {
@@ -73,20 +73,20 @@ fn a_write_that_a_leader_answered_too_early_is_shown_by_a_few_operations() {
     );
 }
 
-/// `cargo test --release --test all shrinking:: -- --ignored --nocapture`
 #[test]
-#[ignore = "some minutes"]
+#[ignore = "long: .ci/long runs it"]
 fn mistakes_of_leaders_end_in_ten_operations_in_the_median() {
     let flaws = Flaw::ALL.into_iter();
     let flaws: Vec<_> = flaws.filter(|flaw| flaw.basis() == Basis::Raft).collect();
     of_each(&flaws, |&flaw| {
-        let mut sizes = [0, 10_000, 20_000].map(|seed| {
-            let (shrunk, _) = shrunk(flaw, StoreName::Faulty(flaw).nodes(), seed, 10_000);
+        let sizes = search::seeds(0..3).map(|seed| {
+            let (shrunk, _) = shrunk(flaw, StoreName::Faulty(flaw).nodes(), 10_000 * seed, 10_000);
             shrunk.plan.operations()
         });
+        let mut sizes: Vec<_> = sizes.collect();
         sizes.sort_unstable();
         println!("{}: {sizes:?}", flaw.name());
-        assert!(sizes[1] <= 10, "{}: {sizes:?}", flaw.name());
+        assert!(sizes[sizes.len() / 2] <= 10, "{}: {sizes:?}", flaw.name());
     });
 }
 

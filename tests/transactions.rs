@@ -6,13 +6,13 @@ use std::{fs, path::Path};
 
 use serde_json::{Value as Json, json};
 
-use crate::support::{Said, empty_folder, sibcheck};
+use crate::support::{Said, empty_folder, search, sibcheck};
 
 fn run(folder: &Path, line: &str) -> Said {
     Said::by(&mut sibcheck(folder, &line.split(' ').collect::<Vec<_>>()))
 }
 
-fn controls_hold_exactly_their_levels(runs: u32) {
+fn controls_hold_exactly_their_levels(seed: u64, runs: u64) {
     let folder = empty_folder(&format!("transactions-controls-{runs}"));
     for (store, holds, fails) in [
         (
@@ -29,7 +29,7 @@ fn controls_hold_exactly_their_levels(runs: u32) {
     ] {
         let said = run(
             &folder,
-            &format!("check --store txn:{store} --seed 1 --runs {runs} --format json"),
+            &format!("check --store txn:{store} --seed {seed} --runs {runs} --format json"),
         )
         .expect(0, &[]);
         let report: Json = serde_json::from_str(&said.stdout).unwrap();
@@ -42,13 +42,13 @@ fn controls_hold_exactly_their_levels(runs: u32) {
 
 #[test]
 fn each_control_holds_exactly_its_levels() {
-    controls_hold_exactly_their_levels(100);
+    controls_hold_exactly_their_levels(1, 100);
 }
 
 #[test]
-#[ignore = "cargo test --test all transactions::long -- --ignored"]
+#[ignore = "long: .ci/long runs it"]
 fn long_each_control_holds_exactly_its_levels() {
-    controls_hold_exactly_their_levels(20_000);
+    controls_hold_exactly_their_levels(search::seed() + 1, search::size(20_000));
 }
 
 #[test]

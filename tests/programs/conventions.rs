@@ -8,7 +8,7 @@ use std::{fs, path::Path};
 use serde_json::Value as Json;
 use sibcheck::plans::{SeededChoices, Shape, generate};
 
-use crate::support::{Said, empty_folder, have, of_each, sibcheck};
+use crate::support::{Said, empty_folder, have, of_each, search, sibcheck};
 
 const NODE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/conventions.py");
 
@@ -29,8 +29,9 @@ fn check(traits: &str, options: &str) -> Said {
         .chars()
         .filter(char::is_ascii_alphanumeric)
         .collect();
-    let mut line = format!("check --bin NODE --seed 1 --verbose {options}");
+    let mut line = format!("check --bin NODE --verbose {options}");
     for (option, value) in [
+        ("--seed", "1"),
         ("--runs", "2"),
         ("--ops", "30"),
         ("--shrink-for", "0s"),
@@ -184,10 +185,13 @@ fn a_program_for_one_node_is_told_the_option() {
 }
 
 #[test]
-#[ignore = "takes half a minute: cargo test --test programs -- --ignored slower_than_real_time"]
+#[ignore = "long: .ci/long runs it"]
 fn a_program_slower_than_real_time_gets_fewer_requests() {
-    let options = "--dialect echo --faults none --runs 1 --steady-for 10s --ops 10000";
-    expect_all(&[("echo computes", options, 0, &["slower than real time"])]);
+    let (seed, runs) = (search::seed() + 1, search::size(1));
+    let options = format!(
+        "--dialect echo --faults none --seed {seed} --runs {runs} --steady-for 10s --ops 10000"
+    );
+    expect_all(&[("echo computes", &options, 0, &["slower than real time"])]);
 }
 
 #[test]

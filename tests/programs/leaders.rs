@@ -22,7 +22,7 @@ use sibcheck::{
 };
 use sibcheck_checkers::Outcome;
 
-use crate::support::{Said, empty_folder, have, of_each, python, sibcheck};
+use crate::support::{Said, empty_folder, have, of_each, python, search, sibcheck};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -67,13 +67,12 @@ fn classic_mistakes_are_found_in_the_first_runs() {
     assert_eq!(first_violation("", 1, 4), None);
 }
 
-/// `cargo test --test programs -- --ignored --nocapture medians`, with the number of seeds in
-/// `SIBCHECK_SEEDS`, 20 by default.
+/// Takes an hour at full size. `SIBCHECK_SEEDS` sets the number of seeds, and `SIBCHECK_MISTAKES` the mistakes.
 #[test]
-#[ignore = "takes an hour"]
+#[ignore = "long: .ci/long runs it"]
 fn medians_of_the_runs_until_a_mistake_is_found() {
     const MOST: u64 = 30;
-    let seeds = env::var("SIBCHECK_SEEDS").map_or(20, |seeds| seeds.parse().unwrap());
+    let seeds = search::number("SIBCHECK_SEEDS").unwrap_or_else(|| search::size(20));
     let all = "local-reads follower-reads long-lease new-leader-reads early-ack half-commits \
         match-at-answer old-terms any-vote longest-log vote-by-commit two-votes votes-kept half-votes \
         stale-leader keeps-leading unchecked-previous commits-behind conflicts-kept always-truncates \
@@ -82,7 +81,7 @@ fn medians_of_the_runs_until_a_mistake_is_found() {
     let mistakes = env::var("SIBCHECK_MISTAKES").unwrap_or_else(|_| all.to_owned());
     let tasks: Vec<(&str, u64)> = mistakes
         .split_whitespace()
-        .flat_map(|mistake| (0..seeds).map(move |seed| (mistake, 1_000 * seed)))
+        .flat_map(|mistake| (0..seeds).map(move |seed| (mistake, search::seed() + 1_000 * seed)))
         .collect();
     let next = AtomicUsize::new(0);
     let found = Mutex::new(Vec::new());

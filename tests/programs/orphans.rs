@@ -15,11 +15,12 @@ use std::{
     fs,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
+    sync::atomic::{AtomicU32, Ordering},
     thread::sleep,
     time::{Duration, Instant},
 };
 
-use crate::support::{have, of_each, sibcheck};
+use crate::support::{have, of_each, search, sibcheck};
 
 /// A node with a child in its process group, one in its own session, and an orphaned one. Each of them sleeps
 /// for an hour, with TOKEN in its command line.
@@ -113,7 +114,7 @@ fn alive(token: &str) -> Vec<String> {
         .collect()
 }
 
-fn start(folder: &PathBuf, token: &str, end: End, time: &str) -> Child {
+fn start(folder: &PathBuf, token: &str, end: End, time: &str, seed: u64) -> Child {
     let _ = fs::remove_dir_all(folder);
     fs::create_dir_all(folder).unwrap();
     fs::write(folder.join("node.py"), NODE).unwrap();
@@ -126,7 +127,7 @@ fn start(folder: &PathBuf, token: &str, end: End, time: &str) -> Child {
     };
     let check = format!(
         "--dialect vc --faults none --leave-out all --time {time} --nodes 2 --ops {ops} --runs {runs} \
-         --patience-ms 60 --shrink-for {shrink}"
+         --patience-ms 60 --shrink-for {shrink} --seed {seed}"
     );
     let arguments: Vec<&str> = ["check", "--bin", &bin]
         .into_iter()
@@ -156,11 +157,12 @@ fn is_there(folder: &Path, token: &str, end: End) -> bool {
 }
 
 /// Does one run, and returns the processes that are left after two seconds.
-fn left_over(number: u32, end: End, time: &str) -> Vec<String> {
-    let token = format!("{:07}{number:03}", std::process::id());
-    let folder =
-        PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("orphans-{time}-{number}"));
-    let mut harness = start(&folder, &token, end, time);
+fn left_over(end: End, time: &str, seed: u64) -> Vec<String> {
+    static RUNS: AtomicU32 = AtomicU32::new(0);
+    let number = RUNS.fetch_add(1, Ordering::Relaxed);
+    let token = format!("{:07}{number:06}", std::process::id());
+    let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("orphans-{token}"));
+    let mut harness = start(&folder, &token, end, time, seed);
     if let Some(signal) = end.signal() {
         let began = Instant::now();
         while !is_there(&folder, &token, end) {
@@ -175,7 +177,7 @@ fn left_over(number: u32, end: End, time: &str) -> Vec<String> {
             );
             sleep(Duration::from_millis(5));
         }
-        sleep(Duration::from_millis(u64::from(number % 10) * 7));
+        sleep(Duration::from_millis(seed % 10 * 7));
         let id = harness.id().to_string();
         Command::new("kill").args([signal, &id]).status().unwrap();
     }
@@ -190,16 +192,14 @@ fn left_over(number: u32, end: End, time: &str) -> Vec<String> {
     left
 }
 
-fn do_runs(time: &str, first: u32, each: u32) {
+fn do_runs(time: &str, first: u64, each: u64) {
     if !have("python3") || !have("setsid") {
         return;
     }
-    let ends: Vec<(u32, End)> = (0..).zip(End::ALL).collect();
+    let ends: Vec<(u64, End)> = (0..).zip(End::ALL).collect();
     of_each(&ends, |&(position, end)| {
-        let numbers = first + position * each..first + (position + 1) * each;
-        let left: Vec<String> = numbers
-            .flat_map(|number| left_over(number, end, time))
-            .collect();
+        let seeds = first + position * each..first + (position + 1) * each;
+        let left: Vec<String> = seeds.flat_map(|seed| left_over(end, time, seed)).collect();
         println!(
             "{each} runs, {time}, {end:?}: {} processes left over",
             left.len()
@@ -221,15 +221,15 @@ fn nothing_is_left_over_of_programs_whose_clock_is_ours() {
 }
 
 #[test]
-#[ignore = "takes a minute or two"]
-fn a_hundred_runs_leave_nothing_over() {
-    do_runs("lockstep", 0, 10);
+#[ignore = "long: .ci/long runs it"]
+fn many_runs_leave_nothing_over() {
+    do_runs("lockstep", search::seed(), search::size(10));
 }
 
 #[test]
-#[ignore = "takes a minute or two"]
-fn a_hundred_runs_in_virtual_time_leave_nothing_over() {
+#[ignore = "long: .ci/long runs it"]
+fn many_runs_in_virtual_time_leave_nothing_over() {
     if cfg!(target_arch = "x86_64") {
-        do_runs("virtual", 200, 10);
+        do_runs("virtual", search::seed(), search::size(10));
     }
 }

@@ -877,7 +877,7 @@ fn a_guard_without_its_parent_executes_nothing() {
     assert_eq!(status.code(), Some(126));
 }
 
-fn stress(burners: u32, deliveries: u32) {
+fn stress(burners: u32, deliveries: u64) {
     let Some(mut node) = Node::python(ECHO) else {
         return;
     };
@@ -909,11 +909,10 @@ fn no_answer_is_missed_while_all_cores_burn() {
     stress(4, 2_000);
 }
 
-/// `cargo test --test programs processes:: -- --ignored`
 #[test]
-#[ignore = "a minute of deliveries"]
-fn no_answer_is_missed_in_100_000() {
-    stress(0, 100_000);
+#[ignore = "long: .ci/long runs it"]
+fn no_answer_is_missed_in_many() {
+    stress(0, crate::support::search::size(100_000));
 }
 
 #[test]

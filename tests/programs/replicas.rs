@@ -5,7 +5,9 @@
 
 use std::{fs, path::PathBuf};
 
-use crate::support::{Said, check_test_node, empty_folder, have, sibcheck};
+use crate::support::{
+    Said, check_test_node, check_test_node_from, empty_folder, have, search, sibcheck,
+};
 
 const REPLICA: &str = include_str!("../../examples/dialects/replica.toml");
 const CLUSTER: &str = "--nodes 3 --time virtual --period 100ms --leave-out all --shrink-for 0s --no-ladder --faults reorder,partition,loss,duplicate,pause";
@@ -17,31 +19,34 @@ write = { request = { type = "mv_write", key = "${key}", value = "${value}", con
 "#;
 
 fn check(class: &str, dialect: &str, options: &str) -> (Said, PathBuf) {
+    check_from(1, class, dialect, options)
+}
+
+fn check_from(seed: u64, class: &str, dialect: &str, options: &str) -> (Said, PathBuf) {
     let folder = empty_folder(&format!("replicas-{class}-{}", options.len()));
     fs::write(folder.join("dialect.toml"), dialect).unwrap();
     let options = format!("--dialect ./dialect.toml {options}");
     (
-        check_test_node(&folder, &format!("replicas.py {class}"), &options),
+        check_test_node_from(seed, &folder, &format!("replicas.py {class}"), &options),
         folder,
     )
 }
 
-#[test]
-fn correct_stores_pass_and_say_what_was_not_checked() {
+/// Checks correct stores, each given with whether its replicas can be observed.
+fn assert_correct(stores: &[(&str, bool)], seed: u64, runs: u64) {
     if !have("python3") {
         return;
     }
-    for (class, is_observable) in [
-        ("State", true),
-        ("Operations", true),
-        ("StaleReads", true),
-        ("Quorum", false),
-        ("SharedFiles", false),
-    ] {
-        let (said, _) = check(class, REPLICA, &format!("{CLUSTER} --runs 8"));
+    for &(class, is_observable) in stores {
+        let (said, _) = check_from(seed, class, REPLICA, &format!("{CLUSTER} --runs {runs}"));
+        print!("{}", said.stdout);
         let text = said
             .expect(0, &["not checked", "all clock invariants"])
             .unwrapped();
+        assert!(
+            text.replace(',', "").contains(&format!(" {runs} runs")),
+            "{text}"
+        );
         assert_eq!(text.contains("dominance"), !is_observable, "{text}");
         assert_eq!(
             text.contains("sibling preservation was not checked"),
@@ -52,12 +57,22 @@ fn correct_stores_pass_and_say_what_was_not_checked() {
 }
 
 #[test]
-#[ignore = "takes minutes: cargo test --release --test programs replicas::long -- --ignored --nocapture"]
-fn long_correct_stores_pass_a_thousand_runs() {
-    for class in ["State", "Operations", "Quorum"] {
-        let (said, _) = check(class, REPLICA, &format!("{CLUSTER} --runs 1000"));
-        print!("{}", said.expect(0, &["1,000 runs"]).stdout);
-    }
+fn correct_stores_pass_and_say_what_was_not_checked() {
+    let stores = [
+        ("State", true),
+        ("Operations", true),
+        ("StaleReads", true),
+        ("Quorum", false),
+        ("SharedFiles", false),
+    ];
+    assert_correct(&stores, 1, 8);
+}
+
+#[test]
+#[ignore = "long: .ci/long runs it"]
+fn long_correct_stores_pass_many_runs() {
+    let stores = [("State", true), ("Operations", true), ("Quorum", false)];
+    assert_correct(&stores, search::seed() + 1, search::size(1_000));
 }
 
 #[test]

@@ -7,14 +7,18 @@ use std::{fs, path::Path, process::Command};
 
 use serde_json::Value as Json;
 
-use crate::support::{self, Said, compiled, empty_folder, have};
+use crate::support::{self, Said, compiled, empty_folder, have, search};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
 
 /// The command that checks a `vc` program with seed 1 and plain keys and values.
 fn check(folder: &Path, bin: &str, nodes: &str, flags: &[&str]) -> Command {
+    check_from(1, folder, bin, nodes, flags)
+}
+
+fn check_from(seed: u64, folder: &Path, bin: &str, nodes: &str, flags: &[&str]) -> Command {
     let check = ["check", "--bin", bin, "--dialect", "vc", "--nodes", nodes];
-    let plain = ["--leave-out", "all", "--seed", "1"];
+    let plain = ["--leave-out", "all", "--seed", &seed.to_string()];
     support::sibcheck(folder, &[&check[..], &plain, flags].concat())
 }
 
@@ -295,12 +299,12 @@ fn runtimes(folder: &Path) -> Vec<String> {
 fn every_kind_of_runtime_is_tested_in_virtual_time_under_all_faults() {
     let folder = empty_folder("time-runtimes");
     support::of_each(&runtimes(&folder), |bin| {
-        check_runtime(&folder, bin, "2");
+        check_runtime(&folder, bin, 1, 2);
     });
 }
 
 #[test]
-#[ignore = "takes half a minute a run"]
+#[ignore = "long: .ci/long runs it"]
 fn so_is_java() {
     let folder = empty_folder("time-java");
     let classes = folder.display().to_string();
@@ -308,16 +312,18 @@ fn so_is_java() {
         "javac",
         &["-d", &classes, &format!("{NODES}/Runtimes.java")],
     ) {
-        check_runtime(&folder, &format!("java -cp {classes} Runtimes"), "2");
+        let bin = format!("java -cp {classes} Runtimes");
+        check_runtime(&folder, &bin, search::seed() + 1, search::size(2));
     }
 }
 
-fn check_runtime(folder: &Path, bin: &str, runs: &str) {
+fn check_runtime(folder: &Path, bin: &str, seed: u64, runs: u64) {
+    let runs = runs.to_string();
     let time = ["--time", "virtual", "--period", "200ms"];
-    let brief = ["--runs", runs, "--no-ladder", "--format", "json"];
+    let brief = ["--runs", &runs, "--no-ladder", "--format", "json"];
     let faults = ["--faults", "partition,loss,pause,crash"];
     let flags = [&time[..], &brief, &faults].concat();
-    let said = Said::by(&mut check(folder, bin, "3", &flags));
+    let said = Said::by(&mut check_from(seed, folder, bin, "3", &flags));
     assert_eq!(said.code, Some(0), "{bin}: {said:?}");
     let program = program(&said);
     assert_eq!(program["real_time_because"], Json::Null, "{bin}");

@@ -2,6 +2,8 @@
 #![allow(dead_code, reason = "no test program needs all of it")]
 #![allow(clippy::unwrap_used, reason = "a panic fails the test")]
 
+pub(crate) mod search;
+
 use std::{
     env,
     ffi::{OsStr, OsString},
@@ -187,9 +189,15 @@ pub(crate) fn sibcheck(folder: &Path, arguments: &[&str]) -> Command {
 
 /// Checks a Python program of `tests/nodes/`, given with its arguments, from seed 1.
 pub(crate) fn check_test_node(folder: &Path, node: &str, options: &str) -> Said {
+    check_test_node_from(1, folder, node, options)
+}
+
+/// As `check_test_node`, from any seed.
+pub(crate) fn check_test_node_from(seed: u64, folder: &Path, node: &str, options: &str) -> Said {
+    let seed = seed.to_string();
     let nodes = shell_words::quote(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes"));
     let bin = format!("python3 -B {nodes}/{node}");
-    let mut arguments = vec!["check", "--bin", &bin, "--seed", "1"];
+    let mut arguments = vec!["check", "--bin", &bin, "--seed", &seed];
     arguments.extend(options.split_whitespace());
     Said::by(&mut sibcheck(folder, &arguments))
 }

@@ -11,7 +11,7 @@
 //! The larger scopes take a while:
 //! `cargo test --release -p sibcheck-checkers --test checkers exhaustive -- --ignored --nocapture`
 
-use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
+use rayon::iter::{IndexedParallelIterator, IntoParallelRefIterator, ParallelIterator};
 use sibcheck_checkers::{
     Claim, History, ObjectModel,
     history::{
@@ -20,7 +20,10 @@ use sibcheck_checkers::{
     },
 };
 
-use crate::support::{definitions::agree, tally::Tally};
+use crate::{
+    search::Sample,
+    support::{definitions::agree, tally::Tally},
+};
 
 /// What is enumerated.
 #[derive(Clone, Copy, Debug)]
@@ -70,8 +73,8 @@ struct Counts {
     tally: Tally,
 }
 
-/// Judges every history of the scope.
-fn enumerate(scope: Scope) -> Counts {
+/// Judges every history of the scope that is in the sample.
+fn enumerate(scope: Scope, sample: Sample) -> Counts {
     let names = |prefix: &str, count| (1..=count).map(|n| format!("{prefix}{n}").into()).collect();
     let header = Header {
         model: scope.model,
@@ -96,7 +99,11 @@ fn enumerate(scope: Scope) -> Counts {
     let mut begun = Vec::new();
     let shared = Until::Invoked(scope.operations.min(2));
     enumeration.step(shared, &mut |beginning| begun.push(beginning.clone()));
-    let judged: Vec<_> = begun.par_iter().map(Enumeration::judge_all).collect();
+    let judged: Vec<_> = begun
+        .par_iter()
+        .enumerate()
+        .map(|(part, beginning)| beginning.judge_all(|number| sample.includes((part, number))))
+        .collect();
     let mut total = Counts::default();
     for judged in judged {
         match judged {
@@ -111,10 +118,15 @@ fn enumerate(scope: Scope) -> Counts {
 }
 
 impl Enumeration {
-    /// Judges every history that begins like this one.
-    fn judge_all(&self) -> Result<Counts, String> {
+    /// Judges every history that begins like this one, if its number is wanted.
+    fn judge_all(&self, is_wanted: impl Fn(u64) -> bool) -> Result<Counts, String> {
         let mut result = Ok(Counts::default());
+        let mut number = 0;
         self.clone().step(Until::Completed, &mut |whole| {
+            number += 1;
+            if !is_wanted(number) {
+                return;
+            }
             let Ok(counts) = &mut result else { return };
             let history = &whole.history;
             let agreed = agree(history).and_then(|asked| {
@@ -292,10 +304,10 @@ fn value(op: usize, tombstone: bool) -> Value {
     }
 }
 
-fn enumerate_all(scopes: &[Scope]) {
+fn enumerate_all(scopes: &[Scope], sample: Sample) {
     let mut total = Counts::default();
     for scope in scopes {
-        let counts = enumerate(*scope);
+        let counts = enumerate(*scope, sample);
         println!("{} histories of {scope:?}", counts.histories);
         total.histories += counts.histories;
         total.tally += &counts.tally;
@@ -343,17 +355,17 @@ fn up_to_three_operations_through_one_node() {
     for scope in &mut scopes {
         scope.nodes = 1;
     }
-    enumerate_all(&scopes);
+    enumerate_all(&scopes, Sample::ALL);
 }
 
 #[test]
-#[ignore = "takes seconds; the head of this file has the command"]
+#[ignore = "long: .ci/long runs it"]
 fn up_to_three_operations() {
-    enumerate_all(&scopes(3));
+    enumerate_all(&scopes(3), Sample::ALL);
 }
 
 #[test]
-#[ignore = "takes minutes; the head of this file has the command"]
+#[ignore = "long: .ci/long runs it"]
 fn up_to_four_operations() {
-    enumerate_all(&scopes(4));
+    enumerate_all(&scopes(4), Sample::from_env());
 }

@@ -1,6 +1,9 @@
 //! Tests of the checker of isolation levels: it agrees with their definitions, and reads other tools' files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use sibcheck_checkers::{
     Outcome,
@@ -13,6 +16,8 @@ use sibcheck_oracles::{
     SplitMix64,
     transactions::{enumerate, generate},
 };
+
+use crate::search::{self, Sample};
 
 const STEPS: u64 = 100_000_000;
 
@@ -32,9 +37,9 @@ fn found(text: &str, level: &str) -> &'static str {
     first.map_or(verdict.outcome.name(), |first| first.finding.anomaly().name)
 }
 
-fn agrees_on_random_histories(cases: u64, max_transactions: fn(u64) -> u64) {
+fn agrees_on_random_histories(seeds: Range<u64>, max_transactions: fn(u64) -> u64) {
     let (mut anomalies, mut outcomes) = (BTreeMap::new(), BTreeSet::new());
-    for seed in 0..cases {
+    for seed in seeds {
         let case = generate(seed, max_transactions(seed));
         let history = case.history();
         let verdicts = case
@@ -63,11 +68,14 @@ fn agrees_on_random_histories(cases: u64, max_transactions: fn(u64) -> u64) {
     assert!(anomalies.len() >= 25, "{anomalies:#?}");
 }
 
-fn agrees_on_all_histories(transactions: usize) -> u64 {
-    let mut cases = 0;
+fn agrees_on_all_histories(transactions: usize, sample: Sample) -> u64 {
+    let (mut number, mut cases) = (0_u64, 0);
     enumerate(transactions, |case| {
-        case.compare().unwrap();
-        cases += 1;
+        number += 1;
+        if sample.includes(number) {
+            case.compare().unwrap();
+            cases += 1;
+        }
     });
     println!("{cases} histories of {transactions} transactions");
     cases
@@ -75,20 +83,20 @@ fn agrees_on_all_histories(transactions: usize) -> u64 {
 
 #[test]
 fn every_level_agrees_with_its_definition() {
-    agrees_on_random_histories(5_000, |seed| if seed % 50 == 0 { 7 } else { 5 });
-    assert!(agrees_on_all_histories(1) < agrees_on_all_histories(2));
+    agrees_on_random_histories(0..5_000, |seed| if seed % 50 == 0 { 7 } else { 5 });
+    assert!(agrees_on_all_histories(1, Sample::ALL) < agrees_on_all_histories(2, Sample::ALL));
 }
 
 #[test]
-#[ignore = "cargo test --release -p sibcheck-checkers --test checkers isolation::long -- --ignored --nocapture"]
-fn long_a_million_random_histories_agree() {
-    agrees_on_random_histories(1_000_000, |_| 7);
+#[ignore = "long: .ci/long runs it"]
+fn long_many_random_histories_agree() {
+    agrees_on_random_histories(search::seeds(0..1_000_000), |_| 7);
 }
 
 #[test]
-#[ignore = "cargo test --release -p sibcheck-checkers --test checkers isolation::long -- --ignored --nocapture"]
+#[ignore = "long: .ci/long runs it"]
 fn long_all_histories_of_three_transactions_agree() {
-    agrees_on_all_histories(3);
+    agrees_on_all_histories(3, Sample::from_env());
 }
 
 /// Serial executions of blind writes and reads, listed in a random order without times or sessions: the search has no

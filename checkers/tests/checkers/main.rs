@@ -39,3 +39,5 @@ mod schema;
 mod support;
 mod timeline;
 mod transactions;
+
+use property_tests::search;

@@ -12,6 +12,8 @@ use sibcheck_checkers::{
     sequential::Budget,
 };
 
+use crate::search;
+
 struct Dice(u64);
 
 impl Dice {
@@ -173,12 +175,12 @@ fn has_order(model: BuiltIn, state: &[i64], left: &[&Operation]) -> bool {
         })
 }
 
-fn agree(histories: u64) {
+fn agree(seed: u64, histories: u64) {
     for model in BuiltIn::NAMES
         .iter()
         .map(|name| name.parse::<BuiltIn>().unwrap())
     {
-        let (mut dice, mut violated) = (Dice(1), 0);
+        let (mut dice, mut violated) = (Dice(seed), 0);
         for _ in 0..histories {
             let (mut states, mut operations, mut text, mut busy) =
                 (vec![Vec::new()], Vec::new(), String::new(), [0; 7]);
@@ -245,13 +247,13 @@ fn agree(histories: u64) {
 
 #[test]
 fn built_in_models_agree_with_brute_force() {
-    agree(1_000);
+    agree(1, 1_000);
 }
 
 #[test]
-#[ignore = "a minute: cargo test -p sibcheck-checkers models:: -- --ignored"]
+#[ignore = "long: .ci/long runs it"]
 fn built_in_models_agree_on_many_histories() {
-    agree(100_000);
+    agree(search::seed() + 1, search::size(100_000));
 }
 
 #[test]

@@ -8,6 +8,8 @@ mod raft_orders;
 mod raft_reads;
 mod raft_retries;
 mod regions;
+#[path = "../../../tests/support/search.rs"]
+mod search;
 
 use sibcheck_oracles::SplitMix64;
 use sibcheck_simulator::{

@@ -9,14 +9,14 @@
     reason = "a panic fails the test, and all numbers are small"
 )]
 
-use std::{collections::BTreeMap, fmt::Write as _, sync::Arc};
+use std::{collections::BTreeMap, fmt::Write as _, path::Path, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{Invariant, Outcome, Verdict, format::read_history, judge};
 use sibcheck_oracles::SplitMix64;
 
-use crate::{answers_of, next_message, recovered};
+use crate::{answers_of, next_message, recovered, search};
 use sibcheck_simulator::{
     clocks::{Actor, DottedVersionVector, VectorClock},
     simulation::{Disk, Nanos},
@@ -407,7 +407,8 @@ fn run(store: &str, nodes: u32, seeds: std::ops::Range<u64>) -> u64 {
     for seed in seeds {
         let (text, verdict) = play(store, nodes, seed);
         if verdict.outcome == Outcome::Violated {
-            let file = std::env::temp_dir().join(format!("dynamo-orders-{seed}.jsonl"));
+            let file =
+                Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("dynamo-orders-{seed}.jsonl"));
             std::fs::write(&file, text).unwrap();
             let violated = violated(&verdict);
             panic!(
@@ -556,8 +557,16 @@ fn the_same_orders_find_planted_bugs() {
 fn no_order_of_events_breaks_a_promise() {
     cov_mark::check!(others_know_dots_that_a_node_forgot);
     cov_mark::check!(a_written_key_was_handed_off);
+    keeps_promises(0, 60);
+}
+
+fn keeps_promises(seed: u64, runs: u64) {
     for (store, nodes) in STORES {
-        assert!(run(store, nodes, 0..60) > 50, "{store} is hardly tested");
+        let valid = run(store, nodes, seed..seed + runs);
+        assert!(
+            valid > runs * 5 / 6,
+            "{store} is hardly tested: {valid} of {runs} runs are valid"
+        );
     }
 }
 
@@ -568,12 +577,9 @@ const STORES: [(&str, u32); 4] = [
     ("dynamo:3-2-2-sloppy", 5),
 ];
 
-/// The same test with many runs: `cargo test --release -p sibcheck-simulator --test stores orders:: -- --ignored`.
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "long: .ci/long runs it"]
 fn no_order_of_events_breaks_a_promise_in_many_runs() {
-    let runs = std::env::var("SIBCHECK_HISTORIES").map_or(20_000, |runs| runs.parse().unwrap());
-    for (store, nodes) in STORES {
-        run(store, nodes, 1_000..1_000 + runs);
-    }
+    let runs = search::number("SIBCHECK_HISTORIES").unwrap_or_else(|| search::size(20_000));
+    keeps_promises(search::seed() + 1_000, runs);
 }

@@ -18,7 +18,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_oracles::SplitMix64;
 
-use crate::{answers_of, next_message, recovered};
+use crate::{answers_of, next_message, recovered, search};
 use sibcheck_simulator::{
     clocks::Actor,
     simulation::{Disk, Nanos},
@@ -341,11 +341,10 @@ fn no_order_of_events_makes_the_store_forget() {
     orders(0..60);
 }
 
-/// `cargo test --release -p sibcheck-simulator --test stores raft_orders:: -- --ignored`
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "long: .ci/long runs it"]
 fn no_order_of_events_makes_the_store_forget_in_many_runs() {
-    orders(1_000..3_000);
+    orders(search::seeds(1_000..3_000));
 }
 
 fn orders(seeds: std::ops::Range<u64>) {

@@ -27,6 +27,7 @@ use sibcheck_checkers::registers::{
 use sibcheck_oracles::registers::brute_force;
 
 use super::{asking::agree, notation::text};
+use crate::search::Sample;
 
 /// What is enumerated.
 struct Scope {
@@ -134,9 +135,14 @@ impl Scope {
         })
     }
 
-    /// Judges every history of so many operations; returns how many there are, and how many of them
-    /// are violated.
-    fn judge_all(&self, operations: usize, lists: Lists) -> Result<[u64; 3], String> {
+    /// Judges every history of so many operations in the sample; returns how many there are, and how
+    /// many of them are violated.
+    fn judge_all(
+        &self,
+        operations: usize,
+        lists: Lists,
+        sample: Sample,
+    ) -> Result<[u64; 3], String> {
         let all = 0..self.choices.len();
         let orders = Orders {
             in_time: (0..1_u32 << operations)
@@ -157,7 +163,7 @@ impl Scope {
             .into_par_iter()
             .map(|mut choices| {
                 let mut counts = [0; 3];
-                self.extend(&mut choices, operations, &orders, &mut counts)?;
+                self.extend(&mut choices, operations, &orders, sample, &mut counts)?;
                 Ok(counts)
             })
             .try_reduce(|| [0; 3], |a, b| Ok([0, 1, 2].map(|at| a[at] + b[at])))
@@ -168,6 +174,7 @@ impl Scope {
         choices: &mut Vec<usize>,
         operations: usize,
         orders: &Orders,
+        sample: Sample,
         counts: &mut [u64; 3],
     ) -> Result<(), String> {
         if choices.len() < operations {
@@ -177,12 +184,12 @@ impl Scope {
             };
             for choice in first..self.choices.len() {
                 choices.push(choice);
-                self.extend(choices, operations, orders, counts)?;
+                self.extend(choices, operations, orders, sample, counts)?;
                 choices.pop();
             }
             return Ok(());
         }
-        if !self.is_first(choices, orders.lists) {
+        if !self.is_first(choices, orders.lists) || !sample.includes(&*choices) {
             return Ok(());
         }
         let unknown = |(at, choice): (usize, &usize)| {
@@ -341,7 +348,7 @@ fn orders(operations: usize, unknown: u32) -> Vec<Vec<(Time, Time)>> {
 }
 
 /// Of up to three operations in every order of the list, of four in one.
-fn enumerate(scope: &Scope, operations: usize) {
+fn enumerate(scope: &Scope, operations: usize, sample: Sample) {
     let mut total = [0; 3];
     for operations in 1..=operations {
         let lists = if operations < 4 {
@@ -349,7 +356,7 @@ fn enumerate(scope: &Scope, operations: usize) {
         } else {
             Lists::One
         };
-        let counts = scope.judge_all(operations, lists);
+        let counts = scope.judge_all(operations, lists, sample);
         let counts = counts.unwrap_or_else(|what| panic!("{}: {what}", scope.name));
         total = [0, 1, 2].map(|at| total[at] + counts[at]);
     }
@@ -388,23 +395,23 @@ fn orders_in_time_are_complete() {
 #[test]
 fn up_to_two_operations_and_three_of_two_values() {
     for scope in scopes(3) {
-        enumerate(&scope, 2);
+        enumerate(&scope, 2, Sample::ALL);
     }
-    enumerate(&Scope::values("two values", 1), 3);
+    enumerate(&Scope::values("two values", 1), 3, Sample::ALL);
 }
 
 #[test]
-#[ignore = "takes seconds; the head of this file has the command"]
+#[ignore = "long: .ci/long runs it"]
 fn up_to_three_operations() {
     for scope in scopes(3) {
-        enumerate(&scope, 3);
+        enumerate(&scope, 3, Sample::ALL);
     }
 }
 
 #[test]
-#[ignore = "takes minutes; the head of this file has the command"]
+#[ignore = "long: .ci/long runs it"]
 fn up_to_four_operations() {
     for scope in scopes(3) {
-        enumerate(&scope, 4);
+        enumerate(&scope, 4, Sample::from_env());
     }
 }
