@@ -80,6 +80,8 @@ struct World {
     copies: Vec<Option<Disk<Place, Record<Value>>>>,
     /// How many more nodes may be removed by force or get an old copy of their disk.
     spare: u32,
+    /// The number of the last start, if nodes are told these numbers.
+    starts: Option<u64>,
     clients: Vec<Client>,
     operations: Vec<ClientOperation>,
     now: usize,
@@ -92,6 +94,7 @@ impl World {
         let store: StoreName = store.parse().unwrap();
         let mut world = Self {
             spare: store.spare_disks(nodes),
+            starts: None,
             store,
             names: (1..=nodes).map(|n| format!("n{n}").into()).collect(),
             random: SplitMix64::new(seed),
@@ -121,7 +124,11 @@ impl World {
             disk: 0,
             anti_entropy: Nanos::from_millis(48),
         };
-        self.nodes[at] = Some(Node::new(self.store, setting));
+        let node = self.nodes[at].insert(Node::new(self.store, setting));
+        if let Some(starts) = &mut self.starts {
+            *starts += 1;
+            node.mark_start(*starts);
+        }
         let found = recovered(&mut self.disks[at]);
         self.act(at, |node, effects| {
             node.start(&mut found.into_iter(), effects);
@@ -385,6 +392,8 @@ impl World {
 /// Runs one random world to its end and judges its history.
 fn play(store: &str, nodes: u32, seed: u64) -> (String, Verdict) {
     let mut world = World::new(store, nodes, seed);
+    // As in the simulator and the server. A node with an old copy of its disk needs them to name its dots.
+    world.starts = Some(1);
     for _ in 0..3_000 {
         world.step();
     }
@@ -494,6 +503,24 @@ fn what_is_written_after_an_old_copy_of_a_disk_was_put_back_stays() {
         let once = values.iter().filter(|value| **value == fourth);
         assert_eq!(once.count(), 1, "{values:?}");
     }
+}
+
+/// The node cannot learn from the others which dots it has forgotten.
+#[test]
+fn no_dot_is_reused_on_an_old_copy_while_a_member_is_down() {
+    let mut world = World::new("dynamo:3-2-2", 3, 1);
+    world.starts = Some(1);
+    world.deliver_all();
+    world.nodes[2] = None;
+    let copy = world.disks[0].clone();
+    world.start(0);
+    let first = world.put(0, 0, Vec::new());
+    world.disks[0] = copy;
+    world.start(0);
+    let second = world.put(0, 0, Vec::new());
+    let mut values = world.values(1, 0);
+    values.sort_unstable();
+    assert_eq!(values, [first, second]);
 }
 
 /// Since the copy was made, the others may have dropped the tombstones of values that are in it.
