@@ -1,0 +1,54 @@
+name: Long searches
+on:
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
+    inputs:
+      seed:
+        description: The seed; by default a fresh one
+      size:
+        description: The size, in percent of a full search; by default that of each slice
+permissions:
+  contents: read
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      slices: ${{ steps.list.outputs.slices }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        shell: bash
+        run: |
+          slices=$(.ci/long --list | jq --raw-input --null-input --compact-output '[inputs]')
+          echo "slices=$slices" >>"$GITHUB_OUTPUT"
+  search:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        slice: ${{ fromJSON(needs.list.outputs.slices) }}
+    runs-on: ubuntu-24.04
+    env:
+      CARGO_INCREMENTAL: 0
+      SIBCHECK_SEED: ${{ inputs.seed }}
+      SIBCHECK_SIZE: ${{ inputs.size }}
+      SLICE: ${{ matrix.slice }}
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install 1.95.0 && rustup default 1.95.0
+      - name: Allow user namespaces
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/long --build "$SLICE"
+        timeout-minutes: 30
+      - run: .ci/long "$SLICE"
+        timeout-minutes: ${{ inputs.size && 300 || 10 }}
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.slice }}
+          path: |
+            fuzz/artifacts
+            target/long
+            target/tmp
+            !target/tmp/bare-python
