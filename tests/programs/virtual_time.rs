@@ -683,6 +683,13 @@ fn unusual_calls_behave_as_on_linux_or_are_reported() {
     if !compiled("cc", &[source, "-pthread", "-o", program]) {
         return;
     }
+    let [first, same_seed, other_seed] = [1, 1, 2].map(|seed| {
+        Traced::start("linux-device", &[program, "random-device"], seed)
+            .leave()
+            .lines
+    });
+    assert_eq!((first.len(), &first), (6, &same_seed));
+    assert!(first.iter().all(|word| !other_seed.contains(word)));
     for case in [
         "expirations",
         "exec",

@@ -1,15 +1,19 @@
 // Each case exits with 0 if the program sees what the man pages promise.
 #define _GNU_SOURCE
 #include <assert.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/stat.h>
 #include <sys/timerfd.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 #include <x86intrin.h>
@@ -72,6 +76,21 @@ int main(int argc, char **argv) {
     CASE("random") {
         static char bytes[3 << 20];
         assert(fread(bytes, sizeof bytes, 1, fopen("/dev/urandom", "r")) && memcmp(bytes, bytes + (1 << 20), 64));
+    }
+    CASE("random-device") {
+        static uint64_t words[1 << 18];
+        struct stat file;
+        int fd = open("/dev/urandom", O_RDWR);
+        assert(!fstat(fd, &file) && S_ISCHR(file.st_mode) && lseek(fd, 0, SEEK_CUR) == 0);
+        for (int turn = 0; turn < 2000; turn++) assert(read(fd, words, 333) == 333);
+        assert(read(fd, words, sizeof words) == sizeof words);
+        words[0] = words[(1 << 18) - 1];
+        assert(pread(fd, words + 1, 8, 99) == 8);
+        assert(readv(fd, (struct iovec[]){{words + 2, 8}, {NULL, 0}, {words + 3, 8}}, 3) == 16);
+        assert(read(dup(fd), words + 4, 8) == 8 && read(fcntl(fd, F_DUPFD, 50), words + 5, 8) == 8);
+        for (int at = 0; at < 6; at++) printf("%lx\n", words[at]);
+        close(fd);
+        assert(open("/dev/zero", O_RDONLY) == fd && read(fd, words, 8) == 8 && !words[0]);
     }
     CASE("affinity") {
         cpu_set_t last = {{8}}, absent = {{16}}, found;

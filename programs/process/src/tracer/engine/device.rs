@@ -1,4 +1,4 @@
-//! A pipe that a program reads in place of a `timerfd` or `/dev/urandom`.
+//! A pipe that a program reads in place of a `timerfd`.
 //!
 //! The program opens it through `/proc`, so no descriptor has to be passed: containers refuse `pidfd_getfd`. A write
 //! wakes its readers at once, so the program cannot seem idle in between.

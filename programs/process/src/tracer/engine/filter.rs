@@ -6,9 +6,15 @@
 //!
 //! It is built without a library, because the library for such filters kills programs that make 32-bit syscalls.
 
+use nix::errno::Errno;
+
 use super::{
+    memory::Memory,
     syncs::SYNCS,
-    x86_64::{ARCHITECTURE, Condition, FILE_OPERATIONS, FUTEX_WAITS, SYNC_ONLY, TRACED},
+    x86_64::{
+        ARCHITECTURE, Condition, DUPS, FILE_OPERATIONS, FUTEX_WAITS, READS, SYNC_ONLY, TRACED,
+        VECTOR_READS,
+    },
 };
 
 /// One instruction in the kernel's format.
@@ -64,6 +70,17 @@ fn allow_or_trace() -> [Instruction; 2] {
     [statement(RETURN, ALLOW), statement(RETURN, TRACE)]
 }
 
+/// Returns instructions that allow the syscall, unless the loaded word is one of these.
+fn allow_unless_among(values: &[u32]) -> Vec<Instruction> {
+    let count = u8::try_from(values.len()).unwrap_or(u8::MAX);
+    // A match jumps over the remaining comparisons and the return.
+    let comparisons = (1..=count)
+        .rev()
+        .zip(values)
+        .map(|(distance, value)| jump(JUMP_EQUAL, *value, distance, 0));
+    comparisons.chain([statement(RETURN, ALLOW)]).collect()
+}
+
 /// Returns the instructions that check the condition of one syscall, after its number has matched.
 fn condition_block(condition: Condition) -> Vec<Instruction> {
     let mut block = Vec::new();
@@ -93,26 +110,28 @@ fn condition_block(condition: Condition) -> Vec<Instruction> {
         }
         Condition::FutexWait(argument) => {
             block.extend([load_low_half(1), statement(AND, 0x7f)]);
-            let operations = u8::try_from(FUTEX_WAITS.len()).unwrap_or(u8::MAX);
-            for (remaining, operation) in (0..operations).rev().zip(FUTEX_WAITS) {
-                // Jump over the remaining comparisons and the return.
-                block.push(jump(JUMP_EQUAL, operation, remaining + 1, 0));
-            }
-            block.push(statement(RETURN, ALLOW));
+            block.extend(allow_unless_among(&FUTEX_WAITS));
             check_non_null(&mut block, argument);
         }
     }
     block
 }
 
-fn program(file_operations: bool, syncs: bool) -> Vec<Instruction> {
-    let mut program = vec![
+/// Returns the first instructions of a filter, which load the syscall number.
+fn prologue() -> Vec<Instruction> {
+    vec![
         statement(LOAD, ARCHITECTURE_OFFSET),
         // 32-bit syscalls are executed unchanged, but reported.
         jump(JUMP_EQUAL, ARCHITECTURE, 1, 0),
         statement(RETURN, TRACE | u32::from(COMPAT_SYSCALL_TAG)),
         statement(LOAD, NUMBER_OFFSET),
-    ];
+    ]
+}
+
+/// The filter of a new program. With `file_operations` it also stops the program before each change of a file, with
+/// `syncs` in all syscalls that affect storage. Syscalls that only sync always stop it, so that they can be skipped.
+pub(super) fn for_program(file_operations: bool, syncs: bool) -> Filter {
+    let mut program = prologue();
     let always = |number: u32| SYNC_ONLY.contains(&number);
     let file_operations = FILE_OPERATIONS
         .into_iter()
@@ -127,24 +146,42 @@ fn program(file_operations: bool, syncs: bool) -> Vec<Instruction> {
         program.extend(block);
     }
     program.push(statement(RETURN, ALLOW));
-    program
+    Filter(program)
 }
 
-/// Encodes the filter in the kernel's format: the number of instructions, and their bytes. With `file_operations` it
-/// also stops the program before each change of a file, with `syncs` in all syscalls that affect storage. Syscalls that
-/// only sync always stop it, so that they can be skipped.
-pub(super) fn bytes(file_operations: bool, syncs: bool) -> (u16, Vec<u8>) {
-    let program = program(file_operations, syncs);
-    let count = u16::try_from(program.len()).unwrap_or(u16::MAX);
-    let bytes = program.iter().flat_map(|instruction| {
-        let [code, operand] = [
-            u64::from(instruction.code) | u64::from(instruction.jump_true) << 16,
-            u64::from(instruction.operand),
-        ];
-        let word = code | u64::from(instruction.jump_false) << 24 | operand << 32;
-        word.to_le_bytes()
-    });
-    (count, bytes.collect())
+/// A further filter, which stops the program when it reads or duplicates this descriptor.
+pub(super) fn for_descriptor(descriptor: u32) -> Filter {
+    let mut program = prologue();
+    program.extend(allow_unless_among(
+        &[&READS[..], &VECTOR_READS, &DUPS].concat(),
+    ));
+    program.extend(condition_block(Condition::First(descriptor)));
+    Filter(program)
+}
+
+/// A BPF program.
+pub(super) struct Filter(Vec<Instruction>);
+
+impl Filter {
+    /// The size of `struct sock_fprog`, which the instructions follow.
+    const HEADER_BYTES: usize = 16;
+
+    /// The number of bytes that [`Filter::write`] needs.
+    pub(super) fn size(&self) -> usize {
+        Self::HEADER_BYTES + self.0.len() * size_of::<u64>()
+    }
+
+    /// Writes the argument of `seccomp` to a program's memory.
+    pub(super) fn write(&self, memory: Memory, address: u64) -> Result<(), Errno> {
+        let mut words = vec![self.0.len() as u64, address + Self::HEADER_BYTES as u64];
+        words.extend(self.0.iter().map(|instruction| {
+            u64::from(instruction.code)
+                | u64::from(instruction.jump_true) << 16
+                | u64::from(instruction.jump_false) << 24
+                | u64::from(instruction.operand) << 32
+        }));
+        memory.write_words(address, &words)
+    }
 }
 
 #[cfg(test)]
@@ -152,7 +189,7 @@ mod tests {
     use super::*;
 
     fn traced(number: u32, arguments: [u64; 6]) -> bool {
-        stopped_by(&program(true, true), number, arguments)
+        stopped_by(&for_program(true, true).0, number, arguments)
     }
 
     /// Runs the filter as the kernel does.
@@ -193,7 +230,7 @@ mod tests {
     /// The tracer needs the stop in order to skip them.
     #[test]
     fn sync_only_syscalls_always_stop() {
-        let program = program(false, false);
+        let program = for_program(false, false).0;
         let stops = |number| stopped_by(&program, number, [3; 6]);
         assert!(SYNC_ONLY.into_iter().all(stops));
         assert!(

@@ -111,11 +111,8 @@ fn prepare(root: Pid, file_operations: bool, syncs: bool) -> io::Result<()> {
     if memory.read(saved.syscall_address())? != SYSCALL_INSTRUCTION {
         return Err(io::Error::other("the shell did not stop in a system call"));
     }
-    let (count, program) = filter::bytes(file_operations, syncs);
     let header = (saved.stack_pointer() - SCRATCH_OFFSET) & !15;
-    let filter = header + 16;
-    memory.write_words(header, &[count.into(), filter])?;
-    memory.write(filter, &program)?;
+    filter::for_program(file_operations, syncs).write(memory, header)?;
     let [set_tsc, sigsegv] = TRAP_TSC_READS;
     let [no_new_privs, enable] = SET_NO_NEW_PRIVILEGES;
     for (syscall, arguments) in [

@@ -6,6 +6,7 @@ mod exec;
 mod filter;
 mod launch;
 mod memory;
+mod random_device;
 mod randomness;
 mod storage;
 mod syncs;
@@ -38,7 +39,8 @@ pub(crate) use cpu::cpu_time;
 use cpu::{FaultHandler, VISIBLE_CPU_MASK};
 pub(crate) use launch::command;
 use memory::Memory;
-use randomness::{RandomDevices, Randomness};
+use random_device::RandomDevices;
+use randomness::Randomness;
 use storage::Storage;
 use timers::{SigEvent, TimerId, Timers};
 use vdso::ClockPage;
@@ -69,10 +71,9 @@ const MAX_POLLS: u32 = 200;
 const MAX_EVENT_POLLS: u32 = 5_000;
 
 /// The name in reports for what a program gets that cannot open our pipes.
-const NO_DEVICES: &str = "timerfd or /dev/urandom after a change of user or root folder";
+const NO_DEVICES: &str = "timerfd after a change of user or root folder";
 
 /// Flags of `open`.
-const ACCESS_MODE: u64 = nix::libc::O_ACCMODE as u64;
 const CLOSE_ON_EXEC: u64 = nix::libc::O_CLOEXEC as u64;
 const NON_BLOCKING: u64 = nix::libc::O_NONBLOCK as u64;
 
@@ -165,6 +166,10 @@ enum ExitFixup {
     Timer(u64, SigEvent),
     /// Record that this file was synced.
     Synced(File),
+    /// Trace the new descriptor of a random device.
+    RandomDescriptor,
+    /// Replace the bytes that were read from a random device.
+    RandomRead,
     /// Restore the syscall that was replaced by the opening of this pipe.
     Opened {
         syscall: u32,
@@ -471,7 +476,7 @@ impl Tracer {
     pub(crate) fn handle_stops(&mut self) -> io::Result<bool> {
         for handled in 0..MAX_STOPS_PER_BATCH {
             let Some((tid, stop)) = self.next_stop_of_any()? else {
-                return Ok(handled > 0 || self.random_devices.refill());
+                return Ok(handled > 0);
             };
             self.handle_stop(tid, stop)?;
             // A timed wait is mostly the last thing before the program is idle.
@@ -545,6 +550,7 @@ impl Tracer {
             Stop::Exited(status) => {
                 self.threads.remove(&tid);
                 self.timers.remove_process(tid);
+                self.random_devices.remove_process(tid);
                 self.pages.remove(&tid);
                 self.fault_handlers.remove(&tid);
                 if tid == self.root {
@@ -697,13 +703,12 @@ impl Tracer {
         };
         let process = thread.process;
         let interrupted_wait = thread.interrupted_wait.take();
+        if let Some(fixup) = random_device::fixup_for(tid, &registers) {
+            return self.run_with_fixup(tid, fixup);
+        }
         let [first, second, ..] = registers.arguments();
         let result = match registers.syscall() {
-            syscalls::OPEN | syscalls::OPENAT | syscalls::TIMERFD_CREATE
-                if self.leaks.calls.contains(NO_DEVICES) =>
-            {
-                None
-            }
+            syscalls::TIMERFD_CREATE if self.leaks.calls.contains(NO_DEVICES) => None,
             syscalls::CLOCK_GETTIME | syscalls::GETTIMEOFDAY | syscalls::TIME | syscalls::TIMES => {
                 Some(self.emulate_time_syscall(tid, &registers, memory))
             }
@@ -745,8 +750,6 @@ impl Tracer {
                 }
                 Err(errno) => Some(Err(errno)),
             },
-            syscalls::OPEN => return self.on_open(tid, registers, 0),
-            syscalls::OPENAT => return self.on_open(tid, registers, 1),
             syscall
                 if syscalls::SYNC_ONLY.contains(&syscall)
                     || self.tracing_file_operations && affects_storage(syscall) =>
@@ -916,25 +919,6 @@ impl Tracer {
         with_errno(resume(tid, Resume::ToSyscall, 0))
     }
 
-    /// Redirects an `open` of a random device to a pipe of simulated random bytes.
-    fn on_open(&mut self, tid: i32, registers: Registers, argument: u32) -> Result<(), Errno> {
-        let pid = Pid::from_raw(tid);
-        let memory = Memory(pid);
-        let address = registers.arguments()[argument as usize];
-        let path = memory.read_c_string(address, RANDOM_PATHS[0].len() + 1);
-        if !path.is_ok_and(|path| RANDOM_PATHS.iter().any(|random| random.as_bytes() == path)) {
-            return with_errno(resume(tid, Resume::Run, 0));
-        }
-        let flags = registers.arguments()[argument as usize + 1];
-        if flags & ACCESS_MODE == 0
-            && let Ok(pipe) = self.random_devices.create(&mut self.randomness)
-        {
-            return self.open_instead(tid, registers, pipe, flags & CLOSE_ON_EXEC);
-        }
-        self.leaks.calls.insert("open of /dev/urandom");
-        with_errno(resume(tid, Resume::Run, 0))
-    }
-
     /// Replaces a syscall that returns a descriptor by one that opens a pipe of ours for reading.
     fn open_instead(
         &mut self,
@@ -1045,6 +1029,14 @@ impl Tracer {
                     self.with_storage(|storage| storage.sync(file));
                 }
             }
+            ThreadState::InSyscall(ExitFixup::RandomDescriptor) => {
+                let process = thread.process;
+                let signal = self.trace_random_descriptor(process, tid, &registers)?;
+                return with_errno(resume(tid, Resume::Run, signal));
+            }
+            ThreadState::InSyscall(ExitFixup::RandomRead) => {
+                self.replace_random_bytes(&registers, memory)?;
+            }
             ThreadState::InSyscall(ExitFixup::Opened {
                 syscall, arguments, ..
             }) => {
@@ -1064,9 +1056,6 @@ impl Tracer {
         with_errno(resume(tid, Resume::Run, 0))
     }
 }
-
-/// The longer path comes first: its length bounds how much is read.
-const RANDOM_PATHS: [&str; 2] = ["/dev/urandom", "/dev/random"];
 
 /// Whether a syscall changes a file or affects storage in another way.
 fn affects_storage(syscall: u32) -> bool {

@@ -102,6 +102,16 @@ pub(super) const FILE_OPERATIONS: [(u32, Condition); 15] = [
 /// Those of [`FILE_OPERATIONS`] that write to a descriptor, which may be something other than a file.
 pub(super) const WRITES: [u32; 5] = [1, 18, 20, 296, PWRITEV2];
 
+/// Syscalls that read a descriptor into one buffer: `read`, `pread64`.
+pub(super) const READS: [u32; 2] = [0, 17];
+
+/// Those that read into several: `readv`, `preadv`, `preadv2`.
+pub(super) const VECTOR_READS: [u32; 3] = [19, 295, 327];
+
+/// Those that duplicate a descriptor: `dup`, `dup2`, `dup3`, and `fcntl` with some commands.
+pub(super) const DUPS: [u32; 4] = [32, 33, 292, FCNTL];
+pub(super) const FCNTL: u32 = 72;
+
 /// Syscalls that do nothing but wait for a disk.
 pub(super) const SYNC_ONLY: [u32; 3] = [FSYNC, FDATASYNC, SYNC];
 
