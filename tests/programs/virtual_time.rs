@@ -692,6 +692,7 @@ fn unusual_calls_behave_as_on_linux_or_are_reported() {
     assert!(first.iter().all(|word| !other_seed.contains(word)));
     for case in [
         "expirations",
+        "without-main-thread",
         "exec",
         "blocked-fault",
         "spinning-thread",

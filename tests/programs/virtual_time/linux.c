@@ -40,6 +40,12 @@ static void *spin(void *result) {
     return result;
 }
 
+static void *tick_alone(void *main_thread) {
+    uint64_t count;
+    assert(!pthread_join((pthread_t)main_thread, NULL) && !usleep(1000));
+    exit(read(ticker(), &count, 8) != 8);
+}
+
 int main(int argc, char **argv) {
     assert(argc == 2);
     struct epoll_event event = {.events = EPOLLIN};
@@ -51,6 +57,11 @@ int main(int argc, char **argv) {
         usleep(35000);
         assert(read(fd, &count, 8) == 8 && count == 3);
         for (int closed = 0; closed < 3000; closed++) close(ticker());
+    }
+    CASE("without-main-thread") {
+        pthread_t thread;
+        assert(!pthread_create(&thread, NULL, tick_alone, (void *)pthread_self()));
+        pthread_exit(NULL);
     }
     CASE("exec") {
         fatal_timer(CLOCK_MONOTONIC);

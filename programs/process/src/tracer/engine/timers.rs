@@ -186,9 +186,10 @@ impl Timers {
         Ok(reader)
     }
 
-    /// The `timerfd` that a descriptor refers to, with the id of its clock.
-    fn timerfd(&self, process: i32, descriptor: u64) -> Option<(TimerKey, &Device, u64)> {
-        let file = fs::metadata(format!("/proc/{process}/fd/{descriptor}")).ok()?;
+    /// The `timerfd` that a descriptor refers to, with the id of its clock. It takes a thread, since `/proc` lists no descriptors
+    /// for a process whose main thread has exited.
+    fn timerfd(&self, Memory(thread): Memory, descriptor: u64) -> Option<(TimerKey, &Device, u64)> {
+        let file = fs::metadata(format!("/proc/{thread}/fd/{descriptor}")).ok()?;
         let (device, clock) = self
             .timerfds
             .get(&file.ino())
@@ -273,7 +274,7 @@ impl Timers {
                 Some(write_timer_value(memory, second, old, 1_000))
             }
             syscalls::TIMERFD_SETTIME => {
-                let (key, device, clock_id) = self.timerfd(process, first)?;
+                let (key, device, clock_id) = self.timerfd(memory, first)?;
                 let (interval, value) = (
                     nanos(memory, third, false)?,
                     nanos(memory, third + 16, false)?,
@@ -287,7 +288,7 @@ impl Timers {
             }
             syscalls::TIMERFD_GETTIME => {
                 let old =
-                    self.remaining((SHARED_OWNER, self.timerfd(process, first)?.0), clock, now);
+                    self.remaining((SHARED_OWNER, self.timerfd(memory, first)?.0), clock, now);
                 Some(write_timer_value(memory, second, old, 1))
             }
             syscalls::TIMER_SETTIME | syscalls::TIMER_GETTIME => {
