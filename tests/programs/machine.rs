@@ -61,3 +61,13 @@ fn a_lack_of_descriptors_is_not_blamed_on_the_node() {
     )
     .expect(5, &["Too many open files"]);
 }
+
+#[test]
+fn each_node_may_use_the_descriptors_of_its_own_limit() {
+    if have("python3") {
+        let node = r#"--bin "python3 '$ROOT/tests/nodes/demanding.py' timers 200" --dialect echo --time virtual"#;
+        check("machine-soft-limit", "ulimit -Sn 200;", node).expect(0, &[]);
+        check("machine-hard-limit", "ulimit -n 200;", node)
+            .expect(5, &["sibcheck ran out of file descriptors"]);
+    }
+}

@@ -17,6 +17,7 @@
 
 mod affinity;
 mod contention;
+mod descriptors;
 mod files;
 mod guardian;
 mod idle;

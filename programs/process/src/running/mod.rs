@@ -23,6 +23,7 @@ use super::{
     DATA_DIR_VARIABLE, DEFAULT_IDLE_TIMEOUT, ExternalError, Idle, Launch, Limits, Line, Unsettled,
     WaitOutcome,
     contention::{self, Contention},
+    descriptors,
     files::{locate, read_stderr_tail},
     guardian::Guardian,
     idle::{self, Activity, IdleDetector, PidBaseline},
@@ -65,7 +66,9 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of rounds of killing descendants that were started meanwhile.
 const MAX_KILL_ROUNDS: usize = 8;
 const TRACE_REMEDY: &str = "it needs ptrace and seccomp (Docker's default profile allows both); without them: `--time real`, or `--time lockstep` for a program without timers";
-const READ_REMEDY: &str = "this is a system error; raise `ulimit -n` if file descriptors ran out, else run again with `--time real`";
+const READ_REMEDY: &str = "this is a system error; run again with `--time real`";
+const DESCRIPTORS_REMEDY: &str =
+    "sibcheck ran out of file descriptors; raise `ulimit -n`, or lower --jobs";
 
 /// How a program terminated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,6 +100,8 @@ pub struct Process {
     detector: Option<IdleDetector>,
     /// The tracer, if the program is on a simulated clock.
     tracer: Option<Tracer>,
+    /// An error of the tracer during a check for the program's exit. It is reported in place of the exit.
+    tracer_error: Option<ExternalError>,
     idle_timeout: Duration,
     started: Instant,
     contention: Contention,
@@ -191,6 +196,7 @@ impl Process {
             return Err(spawn_error(io::ErrorKind::BrokenPipe.into()));
         };
         let group = Pid::from_child(&child);
+        descriptors::raise_limit_except_for(group);
         if let Some(guardian) = guardian {
             guardian.register_group(child.id());
         }
@@ -210,6 +216,7 @@ impl Process {
             chunk: vec![0; CHUNK_BYTES].into_boxed_slice(),
             detector: None,
             tracer: None,
+            tracer_error: None,
             idle_timeout: DEFAULT_IDLE_TIMEOUT,
             started: now(),
             contention: Contention::default(),
@@ -975,9 +982,12 @@ impl Process {
     fn has_exited(&mut self) -> bool {
         if self.tracer.is_some() && !self.reaped {
             // The exit is reported to the tracer like a ptrace-stop.
-            let failed = self.handle_stops().is_err();
+            if let Err(error) = self.handle_stops() {
+                self.tracer_error = Some(error);
+                return true;
+            }
             let tracer = self.tracer.as_ref();
-            return failed || tracer.is_some_and(|tracer| tracer.status().is_some());
+            return tracer.is_some_and(|tracer| tracer.status().is_some());
         }
         self.reaped
             || !matches!(
@@ -1115,8 +1125,9 @@ impl Process {
     /// Handles the exit of the process: returns its last output, and kills what is left of its group.
     fn on_exit(&mut self, out: &mut Vec<Line>) -> ExternalError {
         self.drain_stdout(out);
+        let tracer_error = self.tracer_error.take();
         self.kill_all();
-        self.died_error()
+        tracer_error.unwrap_or_else(|| self.died_error())
     }
 
     fn died_error(&self) -> ExternalError {
@@ -1136,15 +1147,16 @@ impl Process {
     }
 
     fn system_error(&self, action: &'static str, source: io::Error) -> ExternalError {
+        let (action, remedy) = match action {
+            _ if descriptors::are_exhausted(&source) => ("watch the process", DESCRIPTORS_REMEDY),
+            Self::TRACE => (action, TRACE_REMEDY),
+            _ => (action, READ_REMEDY),
+        };
         ExternalError::System {
             name: self.name.clone(),
             action,
             source,
-            remedy: if action == Self::TRACE {
-                TRACE_REMEDY
-            } else {
-                READ_REMEDY
-            },
+            remedy,
         }
     }
 }

@@ -728,10 +728,8 @@ impl Tracer {
             syscalls::TIMERFD_CREATE
                 if matches!(first, 0 | 1 | 7) && second & !(CLOSE_ON_EXEC | NON_BLOCKING) == 0 =>
             {
-                match self.timers.create_timerfd(first) {
-                    Ok(pipe) => return self.open_instead(tid, registers, pipe, second),
-                    Err(error) => Some(Err(errno(error))),
-                }
+                let pipe = self.timers.create_timerfd(first).map_err(errno)?;
+                return self.open_instead(tid, registers, pipe, second);
             }
             // The ids of CPU-time clocks are 2, 3 and negative.
             syscalls::TIMER_CREATE if matches!(first, 2 | 3 | 0x8000_0000..) => {
