@@ -30,6 +30,7 @@ mod real_time;
 mod registers;
 mod replicas;
 mod run_size;
+mod runtimes;
 mod served_raft;
 mod store_tasks;
 mod strata;

@@ -17,6 +17,8 @@ pub(super) enum SilenceCause {
     InputUnread,
     /// The missing responses arrived when its input was closed: this many lines were buffered.
     Buffered(usize),
+    /// The same for a node that was busy-polling, which virtual time slows down.
+    Polling,
     /// The node wrote other messages in the meantime, so its output is not buffered.
     OtherOutput,
     /// The node wrote nothing.
@@ -35,6 +37,7 @@ impl SilenceCause {
         is_response: impl Fn(&Map<String, Json>) -> bool,
     ) -> Self {
         let unread = process.leaves_input_unread() && !stalled;
+        let was_polling = process.is_busy_polling();
         let mut lines = Vec::new();
         process.stop(EXIT_TIMEOUT, &mut lines);
         let has_response = |line: &Line| {
@@ -44,7 +47,11 @@ impl SilenceCause {
         if unread {
             Self::InputUnread
         } else if lines.iter().any(has_response) {
-            Self::Buffered(lines.len())
+            if was_polling {
+                Self::Polling
+            } else {
+                Self::Buffered(lines.len())
+            }
         } else if stalled {
             Self::Stalled
         } else if sent_to_peer || !lines.is_empty() {
@@ -75,6 +82,11 @@ impl SilenceCause {
                 format!("{what}, but {count} lines came when its input ended: stdout is block-buffered"),
                 "flush stdout after each line: flush=True or `python3 -u`, fflush, setvbuf, `stdbuf -oL`; if it does, \
                  the code that writes the response is blocked waiting for input"
+                    .to_owned(),
+            ),
+            Self::Polling => (
+                format!("{what} while it was busy-polling, but it responded when its input ended"),
+                "flush stdout after each line; if it does, virtual time has slowed its loop down: use --time real"
                     .to_owned(),
             ),
             Self::OtherOutput => (

@@ -106,6 +106,8 @@ pub struct Process {
     started: Instant,
     contention: Contention,
     paused: bool,
+    /// The program has written no line since its last input.
+    awaits_output: bool,
     /// The process has exited and was reaped, so its pid may have been reused.
     reaped: bool,
     status: Option<ExitStatus>,
@@ -221,6 +223,7 @@ impl Process {
             started: now(),
             contention: Contention::default(),
             paused: false,
+            awaits_output: false,
             reaped: false,
             status: None,
             interrupt: launch.interrupt.clone(),
@@ -464,6 +467,7 @@ impl Process {
     pub fn send(&mut self, line: &str, out: &mut Vec<Line>) -> Result<(), ExternalError> {
         self.check_alive()?;
         self.lines.begin_burst();
+        self.awaits_output = true;
         let mut bytes = std::mem::take(&mut self.line);
         bytes.clear();
         bytes.extend_from_slice(line.as_bytes());
@@ -693,9 +697,25 @@ impl Process {
         deadline: Instant,
         out: &mut Vec<Line>,
     ) -> Result<Idle, ExternalError> {
+        let lines_before = out.len();
+        let idle = self.await_idle(deadline, out)?;
+        self.awaits_output &= out.len() == lines_before;
+        if idle == Idle::Reached
+            && let Some(tracer) = &mut self.tracer
+        {
+            tracer.on_idle(self.awaits_output);
+        }
+        Ok(idle)
+    }
+
+    /// Waits until no thread of the program can run.
+    fn await_idle(
+        &mut self,
+        deadline: Instant,
+        out: &mut Vec<Line>,
+    ) -> Result<Idle, ExternalError> {
         self.check_alive()?;
         if self.hand_off(out)? {
-            self.tracer.iter_mut().for_each(Tracer::on_idle);
             return Ok(Idle::Reached);
         }
         if let Some(detector) = &mut self.detector {
@@ -749,12 +769,7 @@ impl Process {
                 Some(Activity::Idle) => match self.transfer(out)? {
                     // A thread that was stopped may just have been resumed.
                     Transfer::NoOutput if self.handle_stops()? => continue,
-                    Transfer::NoOutput => {
-                        if let Some(tracer) = &mut self.tracer {
-                            tracer.on_idle();
-                        }
-                        return Ok(Idle::Reached);
-                    }
+                    Transfer::NoOutput => return Ok(Idle::Reached),
                     Transfer::Closed(stream) => return Err(self.on_pipe_closed(stream, out)),
                     Transfer::Output => continue,
                 },

@@ -83,7 +83,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn on_idle(&mut self) {
+    pub(crate) fn on_idle(&mut self, _: bool) {
         match *self {}
     }
 

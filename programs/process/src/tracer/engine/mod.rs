@@ -6,6 +6,7 @@ mod exec;
 mod filter;
 mod launch;
 mod memory;
+mod polling;
 mod random_device;
 mod randomness;
 mod storage;
@@ -39,6 +40,7 @@ pub(crate) use cpu::cpu_time;
 use cpu::{FaultHandler, VISIBLE_CPU_MASK};
 pub(crate) use launch::command;
 use memory::Memory;
+use polling::Polling;
 use random_device::RandomDevices;
 use randomness::Randomness;
 use storage::Storage;
@@ -62,13 +64,6 @@ const MAX_CLOCK_READS: u32 = 1_000;
 /// after each further advance of time.
 const VDSO_READ_BUDGET: u32 = 20_000;
 const VDSO_READ_REFILL: u32 = 20;
-
-/// How often a thread may poll with a zero timeout before the program is idle. Beyond that it counts as busy-polling,
-/// and from then on each of its polls blocks briefly.
-const MAX_POLLS: u32 = 200;
-
-/// The same for `poll` and `epoll_wait`, which event loops call in this way whenever they have more work.
-const MAX_EVENT_POLLS: u32 = 5_000;
 
 /// The name in reports for what a program gets that cannot open our pipes.
 const NO_DEVICES: &str = "timerfd after a change of user or root folder";
@@ -193,14 +188,9 @@ struct Thread {
     /// How often it has read the clock since the program was last idle, by stack pointer: a loop that polls
     /// the clock always has the same one.
     clock_reads: BTreeMap<u64, u32>,
-    /// How often it has polled with a zero timeout since the program was last idle.
-    polls: u32,
-    /// The same for `poll` and `epoll_wait`.
-    event_polls: u32,
+    polling: Polling,
     /// The CPUs on which it believes it may run.
     affinity: u64,
-    /// If it is busy-polling: the number of its latest consecutive polls that found no input.
-    empty_polls: Option<u32>,
 }
 
 /// Where a program is to crash.
@@ -345,7 +335,7 @@ impl Tracer {
     pub(crate) fn is_busy_polling(&self) -> bool {
         self.threads
             .values()
-            .any(|thread| thread.empty_polls.is_some())
+            .any(|thread| thread.polling.is_slowed())
     }
 
     /// Whether the program crashed at its crash point.
@@ -379,16 +369,16 @@ impl Tracer {
         thread.is_some_and(|thread| thread.group_stopped || thread.in_vfork)
     }
 
-    /// Called when the program is idle: resets the limits on clock reads and polls.
-    pub(crate) fn on_idle(&mut self) {
+    /// Called when the program is idle: resets the limits on clock reads and polls. `awaits_output` means that it has
+    /// written nothing since its last input.
+    pub(crate) fn on_idle(&mut self, awaits_output: bool) {
         for thread in self.threads.values_mut() {
             thread.clock_reads.clear();
-            thread.event_polls = 0;
-            // A loop that sleeps briefly between its polls is still busy-polling.
-            if !matches!(&thread.state, ThreadState::Waiting(wait) if wait.is_short_sleep(&self.clock))
-            {
-                thread.polls = 0;
-            }
+            let wait = match &thread.state {
+                ThreadState::Waiting(wait) => Some(wait),
+                _ => None,
+            };
+            thread.polling.on_idle(wait, &self.clock, awaits_output);
         }
         if std::mem::take(&mut self.vdso_budget_exhausted) {
             self.update_pages(VDSO_READ_BUDGET);
@@ -663,10 +653,8 @@ impl Tracer {
             group_stopped: false,
             in_vfork: false,
             clock_reads: BTreeMap::new(),
-            polls: 0,
-            event_polls: 0,
+            polling: Polling::default(),
             affinity: VISIBLE_CPU_MASK,
-            empty_polls: None,
         };
         self.threads.insert(tid, thread);
         if let (Ok(process), Ok(tid)) = (u32::try_from(process), u32::try_from(tid)) {
@@ -810,16 +798,7 @@ impl Tracer {
         interrupted_wait: Option<InterruptedWait>,
     ) -> Result<(), Errno> {
         let (pid, memory) = (Pid::from_raw(tid), Memory(Pid::from_raw(tid)));
-        let is_event_poll = matches!(
-            registers.syscall(),
-            syscalls::POLL | syscalls::EPOLL_WAIT | syscalls::EPOLL_PWAIT
-        );
-        let empty_polls = self.threads.get_mut(&tid).and_then(|thread| {
-            if thread.polls >= MAX_POLLS || thread.event_polls >= MAX_EVENT_POLLS {
-                thread.empty_polls.get_or_insert(0);
-            }
-            thread.empty_polls
-        });
+        let on_poll = |syscall| self.threads.get_mut(&tid)?.polling.on_poll(syscall);
         let (clock, now) = (&self.clock, self.now);
         match waits::begin(
             &mut registers,
@@ -827,7 +806,7 @@ impl Tracer {
             clock,
             now,
             interrupted_wait,
-            empty_polls,
+            on_poll,
         ) {
             WaitAction::Skip(result) => {
                 registers.skip(result);
@@ -836,20 +815,9 @@ impl Tracer {
             WaitAction::Block(wait) => {
                 ptrace::setregs(pid, registers.0)?;
                 if let Some(thread) = self.threads.get_mut(&tid) {
-                    if is_event_poll && !wait.is_poll {
-                        // The event loop has finished its work.
-                        (thread.event_polls, thread.empty_polls) = (0, None);
-                    }
                     thread.state = ThreadState::Waiting(wait);
                 }
                 with_errno(resume(tid, Resume::ToSyscall, 0))
-            }
-            WaitAction::Poll => {
-                if let Some(thread) = self.threads.get_mut(&tid) {
-                    thread.polls += u32::from(!is_event_poll);
-                    thread.event_polls += u32::from(is_event_poll);
-                }
-                with_errno(resume(tid, Resume::Run, 0))
             }
             WaitAction::PassThrough => {
                 let syscall = registers.syscall();
@@ -1000,11 +968,7 @@ impl Tracer {
             ThreadState::Waiting(ref wait) | ThreadState::TimedOut(ref wait) => {
                 let timed_out = matches!(state, ThreadState::TimedOut(_));
                 if wait.is_poll {
-                    thread.empty_polls = thread
-                        .empty_polls
-                        .filter(|_| timed_out)
-                        .map(|count| count + 1)
-                        .or(Some(0));
+                    thread.polling.on_poll_end(timed_out);
                 }
                 let (clock, now) = (&self.clock, self.now);
                 thread.interrupted_wait = wait.end(&mut registers, memory, clock, now, timed_out);

@@ -29,12 +29,6 @@ const TIMER_ABSTIME: u64 = 1;
 const TINY_SLEEP_THRESHOLD: u64 = 100_000;
 const TINY_SLEEP_DURATION: u64 = 1_500_000;
 
-/// How long a zero-timeout poll of a busy-polling thread blocks, unless there is input: otherwise the thread would
-/// never let time pass. It may have work to do after the first one; each further empty poll blocks twice as long, up to
-/// [`MAX_BACKOFF_DOUBLINGS`] doublings.
-const INITIAL_POLL_BACKOFF: u64 = 2_000_000;
-const MAX_BACKOFF_DOUBLINGS: u32 = 4;
-
 /// The maximum sleep between two polls of a thread that counts as busy-polling.
 const MAX_SHORT_SLEEP: u64 = 10_000_000;
 
@@ -100,8 +94,6 @@ pub(super) enum WaitAction {
     Block(Wait),
     /// It is not a timed wait: pass it through unchanged.
     PassThrough,
-    /// It polls with a zero timeout: pass it through unchanged.
-    Poll,
     /// Skip it and return this result.
     Skip(i64),
 }
@@ -130,15 +122,14 @@ pub(super) fn nanos(memory: Memory, address: u64, micros: bool) -> Option<u64> {
 }
 
 /// Decides what to do with a syscall that may have a timeout, and removes the timeout if it will block. A zero-timeout
-/// poll blocks only if the thread is busy-polling; `empty_polls` is then the number of its latest consecutive polls
-/// that found no input.
+/// poll blocks for as long as `on_poll` returns.
 pub(super) fn begin(
     registers: &mut Registers,
     memory: Memory,
     clock: &NodeClock,
     now: Run,
     interrupted_wait: Option<InterruptedWait>,
-    empty_polls: Option<u32>,
+    on_poll: impl FnOnce(u32) -> Option<Run>,
 ) -> WaitAction {
     let (syscall, arguments) = (registers.syscall(), registers.arguments());
     let mut modified = *registers;
@@ -154,12 +145,9 @@ pub(super) fn begin(
         (None, Some(Timeout::Relative(0))) if matches!(kind, Kind::Sleep { .. }) => {
             return WaitAction::Skip(0);
         }
-        (None, _) if is_poll => match empty_polls {
-            Some(count) => clock.after(
-                now,
-                INITIAL_POLL_BACKOFF << count.min(MAX_BACKOFF_DOUBLINGS),
-            ),
-            None => return WaitAction::Poll,
+        (None, _) if is_poll => match on_poll(syscall) {
+            Some(duration) => clock.after(now, duration),
+            None => return WaitAction::PassThrough,
         },
         // It does not wait, or the kernel will return the right error.
         (None, None | Some(Timeout::Relative(0))) => return WaitAction::PassThrough,

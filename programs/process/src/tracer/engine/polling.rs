@@ -1,0 +1,97 @@
+//! Lets time pass for threads that poll with a zero timeout, and so would never be idle.
+//!
+//! An event loop polls in this way between any two tasks, so many polls may be finite work. It therefore first runs at about
+//! the speed of a real machine. Only if it goes on does it count as busy-polling: then each poll blocks for milliseconds,
+//! which keeps an endless loop cheap to simulate.
+
+use sibcheck_base::node_clock::{NodeClock, Run};
+
+use super::{waits::Wait, x86_64 as syscalls};
+
+/// After this many polls with `select` and its like, a thread is busy-polling.
+const MAX_SELECTS: u32 = 200;
+
+/// This many polls of an event loop in a row take no time.
+const FREE_EVENT_POLLS: u32 = 5_000;
+
+/// Of the following ones, one in so many blocks for so many nanoseconds.
+const EVENT_POLLS_PER_PAUSE: u32 = 1_000;
+const PAUSE: Run = 1_000_000;
+
+/// After this many, the loop is busy-polling.
+const MAX_EVENT_POLLS: u32 = 25_000;
+
+/// The same while the program has written nothing since its last input, so that it may be working on a response.
+const MAX_EVENT_POLLS_BEFORE_OUTPUT: u32 = 1_000_000;
+
+/// How long a poll of a busy-polling thread blocks, unless there is input. The thread may have work to do after the first
+/// one; each further empty poll blocks twice as long, up to [`MAX_BACKOFF_DOUBLINGS`] doublings.
+const INITIAL_BACKOFF: Run = 2_000_000;
+const MAX_BACKOFF_DOUBLINGS: u32 = 4;
+
+/// The recent polls of a thread.
+#[derive(Debug, Default)]
+pub(super) struct Polling {
+    /// The polls with `select` and its like since the thread last slept for long.
+    selects: u32,
+    /// The polls with `poll` and `epoll_wait` since it last blocked by itself.
+    event_polls: u32,
+    /// If it is busy-polling: the number of its latest consecutive polls that found no input.
+    empty_polls: Option<u32>,
+}
+
+impl Polling {
+    /// Counts a poll. Returns how long it has to block, if at all.
+    pub(super) fn on_poll(&mut self, syscall: u32) -> Option<Run> {
+        let is_event_poll = matches!(
+            syscall,
+            syscalls::POLL | syscalls::EPOLL_WAIT | syscalls::EPOLL_PWAIT
+        );
+        if self.selects >= MAX_SELECTS {
+            self.empty_polls.get_or_insert(0);
+        }
+        if let Some(count) = self.empty_polls {
+            return Some(INITIAL_BACKOFF << count.min(MAX_BACKOFF_DOUBLINGS));
+        }
+        if !is_event_poll {
+            self.selects += 1;
+            return None;
+        }
+        self.event_polls += 1;
+        (self.is_slowed() && self.event_polls.is_multiple_of(EVENT_POLLS_PER_PAUSE))
+            .then_some(PAUSE)
+    }
+
+    /// Notes the end of a poll that had to block.
+    pub(super) fn on_poll_end(&mut self, timed_out: bool) {
+        if let Some(count) = &mut self.empty_polls {
+            *count = if timed_out { *count + 1 } else { 0 };
+        }
+    }
+
+    /// Notes that the program is idle, with the thread's timed wait if it is in one.
+    pub(super) fn on_idle(&mut self, wait: Option<&Wait>, clock: &NodeClock, awaits_output: bool) {
+        // A loop that sleeps briefly between its polls is still busy-polling.
+        if !wait.is_some_and(|wait| wait.is_short_sleep(clock)) {
+            self.selects = 0;
+        }
+        let limit = if awaits_output {
+            MAX_EVENT_POLLS_BEFORE_OUTPUT
+        } else {
+            MAX_EVENT_POLLS
+        };
+        if wait.is_some_and(|wait| wait.is_poll) {
+            if self.event_polls >= limit {
+                self.empty_polls.get_or_insert(0);
+            }
+        } else if std::mem::take(&mut self.event_polls) >= MAX_EVENT_POLLS || wait.is_none() {
+            // The loop has finished its work.
+            self.empty_polls = None;
+        }
+    }
+
+    /// Whether the thread is idle only because some of its polls are made to block.
+    pub(super) fn is_slowed(&self) -> bool {
+        self.empty_polls.is_some() || self.event_polls >= FREE_EVENT_POLLS
+    }
+}
