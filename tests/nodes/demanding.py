@@ -5,6 +5,7 @@ import ctypes
 import json
 import resource
 import sys
+import threading
 import time
 
 
@@ -32,6 +33,11 @@ def yields(count):
             await asyncio.sleep(0)
 
     serve(lambda: asyncio.run(handler()))
+
+
+def loses_reader(seconds):
+    threading.Thread(target=time.sleep, args=[seconds]).start()
+    serve(lambda: {}["missing field"])
 
 
 globals()[sys.argv[1]](int(sys.argv[2]))

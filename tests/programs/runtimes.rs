@@ -21,3 +21,11 @@ fn a_handler_may_yield_many_times() {
         check("yields 30000", "--runs 1 --ops 1").expect(0, &[]);
     }
 }
+
+#[test]
+fn the_stderr_of_a_silent_node_is_shown() {
+    if have("python3") {
+        check("loses_reader 9999", "--runs 1")
+            .expect(4, &["has not read its input", "KeyError: 'missing field'"]);
+    }
+}

@@ -10,7 +10,7 @@ use super::{
     FailureKind, NodeFailure, Program,
     framing::{self, Framer},
     parse,
-    silence::SilenceCause,
+    silence::Silence,
 };
 
 /// How long to wait after each line for a program that never becomes idle.
@@ -100,9 +100,9 @@ fn run_script(
     if lines.is_empty() && expected > 0 {
         let is_response = |message: &Map<String, Json>| message.contains_key("body");
         let stalled = process.was_held_up();
-        let cause = SilenceCause::diagnose(&mut process, (false, stalled), is_response);
+        let silence = Silence::diagnose(&mut process, (false, stalled), is_response);
         let expectation = "it should answer init with init_ok";
-        return Err(cause.failure(
+        return Err(silence.failure(
             FailureKind::Silence,
             name,
             "no response arrived",

@@ -7,7 +7,7 @@ use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, Unsettled, Wa
 use sibcheck_simulator::{nodes::Output, simulation::Death, workloads::Workload};
 
 use super::{
-    Deviation, External, FailureKind, NodeFailure, Packet, framing::Framer, silence::SilenceCause,
+    Deviation, External, FailureKind, NodeFailure, Packet, framing::Framer, silence::Silence,
 };
 
 /// The maximum amount of a node's stderr that is kept with a finding, from its end.
@@ -234,13 +234,13 @@ impl<W: Workload> External<'_, W> {
         expectation: &str,
     ) {
         let evidence = (self.members[node as usize].sent_to_peer, self.any_stalled());
-        let cause = match self.members[node as usize].process.take() {
-            Some(mut process) => SilenceCause::diagnose(&mut process, evidence, |message| {
+        let silence = match self.members[node as usize].process.take() {
+            Some(mut process) => Silence::diagnose(&mut process, evidence, |message| {
                 self.is_awaited(node, message)
             }),
-            None => SilenceCause::NoOutput,
+            None => Silence::default(),
         };
-        let failure = cause.failure(kind, self.names[node as usize].as_str(), what, expectation);
+        let failure = silence.failure(kind, self.names[node as usize].as_str(), what, expectation);
         self.failure.get_or_insert(failure);
     }
 

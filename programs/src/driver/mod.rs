@@ -251,7 +251,12 @@ impl<'p, W: Workload> External<'p, W> {
     }
 
     fn fail(&mut self, kind: FailureKind, node: u32, what: &str, remedy: &str) {
-        let failure = NodeFailure::new(kind, self.names[node as usize].as_str(), what, remedy);
+        let process = self.members[node as usize].process.as_ref();
+        let stderr = process
+            .filter(|_| kind == FailureKind::Silence)
+            .map(Process::stderr_excerpt);
+        let remedy = remedy.to_owned() + &stderr.unwrap_or_default();
+        let failure = NodeFailure::new(kind, self.names[node as usize].as_str(), what, &remedy);
         self.failure.get_or_insert(failure);
     }
 

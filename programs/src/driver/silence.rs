@@ -11,8 +11,8 @@ use super::{FailureKind, NodeFailure, parse};
 const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why a node did not respond, as observed while it is stopped.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SilenceCause {
+#[derive(Clone, Copy, Debug, Default)]
+enum SilenceCause {
     /// The node had not read its input.
     InputUnread,
     /// The missing responses arrived when its input was closed: this many lines were buffered.
@@ -22,12 +22,21 @@ pub(super) enum SilenceCause {
     /// The node wrote other messages in the meantime, so its output is not buffered.
     OtherOutput,
     /// The node wrote nothing.
+    #[default]
     NoOutput,
     /// Nodes could not run for most of the time, so the program is not to blame.
     Stalled,
 }
 
-impl SilenceCause {
+/// What was observed of a silent node.
+#[derive(Debug, Default)]
+pub(super) struct Silence {
+    cause: SilenceCause,
+    /// The end of its stderr before it was stopped.
+    stderr: String,
+}
+
+impl Silence {
     /// Stops a silent node and determines why it did not respond. `is_response` recognises an awaited response.
     /// `sent_to_peer` says that the node has written other messages since the request, and `stalled` that nodes could
     /// not run for most of the time.
@@ -37,6 +46,7 @@ impl SilenceCause {
         is_response: impl Fn(&Map<String, Json>) -> bool,
     ) -> Self {
         let unread = process.leaves_input_unread() && !stalled;
+        let stderr = process.stderr_excerpt();
         let was_polling = process.is_busy_polling();
         let mut lines = Vec::new();
         process.stop(EXIT_TIMEOUT, &mut lines);
@@ -44,21 +54,22 @@ impl SilenceCause {
             let objects = parse::objects(&line.bytes).unwrap_or_default();
             objects.iter().any(&is_response)
         };
-        if unread {
-            Self::InputUnread
+        let cause = if unread {
+            SilenceCause::InputUnread
         } else if lines.iter().any(has_response) {
             if was_polling {
-                Self::Polling
+                SilenceCause::Polling
             } else {
-                Self::Buffered(lines.len())
+                SilenceCause::Buffered(lines.len())
             }
         } else if stalled {
-            Self::Stalled
+            SilenceCause::Stalled
         } else if sent_to_peer || !lines.is_empty() {
-            Self::OtherOutput
+            SilenceCause::OtherOutput
         } else {
-            Self::NoOutput
-        }
+            SilenceCause::NoOutput
+        };
+        Self { cause, stderr }
     }
 
     /// Builds the failure for this cause. `what` describes the missing response, and `expectation` what the node should
@@ -70,30 +81,30 @@ impl SilenceCause {
         what: &str,
         expectation: &str,
     ) -> NodeFailure {
-        let (what, remedy) = match self {
-            Self::Stalled => return NodeFailure::busy_machine(node, what),
-            Self::InputUnread => (
+        let (what, remedy) = match self.cause {
+            SilenceCause::Stalled => return NodeFailure::busy_machine(node, what),
+            SilenceCause::InputUnread => (
                 format!("{what}, and it has not read its input"),
                 "it should read every line of its stdin as it comes; a program that needs longer to start \
                  gets more time with --startup-timeout"
                     .to_owned(),
             ),
-            Self::Buffered(count) => (
+            SilenceCause::Buffered(count) => (
                 format!("{what}, but {count} lines came when its input ended: stdout is block-buffered"),
                 "flush stdout after each line: flush=True or `python3 -u`, fflush, setvbuf, `stdbuf -oL`; if it does, \
                  the code that writes the response is blocked waiting for input"
                     .to_owned(),
             ),
-            Self::Polling => (
+            SilenceCause::Polling => (
                 format!("{what} while it was busy-polling, but it responded when its input ended"),
                 "flush stdout after each line; if it does, virtual time has slowed its loop down: use --time real"
                     .to_owned(),
             ),
-            Self::OtherOutput => (
+            SilenceCause::OtherOutput => (
                 format!("{what}, although it writes other messages"),
                 format!("{expectation}, if only with an error; its output is not buffered, so look at what it waits for"),
             ),
-            Self::NoOutput => (
+            SilenceCause::NoOutput => (
                 what.to_owned(),
                 format!(
                     "{expectation}, on a line of its own, and flush stdout after each line; a program that waits \
@@ -102,6 +113,6 @@ impl SilenceCause {
                 ),
             ),
         };
-        NodeFailure::new(kind, node, &what, &remedy)
+        NodeFailure::new(kind, node, &what, &(remedy + &self.stderr))
     }
 }

@@ -377,6 +377,16 @@ impl Process {
         Ok(any)
     }
 
+    /// The end of the program's stderr so far, as the last part of a message; empty if it has written none.
+    #[doc(hidden)]
+    pub fn stderr_excerpt(&self) -> String {
+        let stderr = read_stderr_tail(&self.stderr_file);
+        if stderr.tail.is_empty() {
+            return String::new();
+        }
+        super::format_stderr_tail(&stderr)
+    }
+
     /// The node's name in messages.
     pub fn name(&self) -> &str {
         &self.name

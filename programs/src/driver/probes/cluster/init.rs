@@ -10,7 +10,7 @@ use sibcheck_simulator::{
 use super::Cluster;
 use crate::driver::{
     FailureKind, INITIATOR, Program, private_network::init_body, probes::error::ProbeError,
-    silence::SilenceCause, startup::INIT_TIMEOUT,
+    silence::Silence, startup::INIT_TIMEOUT,
 };
 
 /// The message limit until all nodes have responded to `init`. A program such as `cat` echoes messages forever.
@@ -65,12 +65,12 @@ impl Cluster {
             let is_response = |message: &Map<String, Json>| {
                 message.get("dest").is_some_and(|dest| dest == INITIATOR)
             };
-            let cause = SilenceCause::diagnose(
+            let silence = Silence::diagnose(
                 process,
                 (self.network.sent > self.names.len() as u64, stalled),
                 is_response,
             );
-            return Err(ProbeError::Failed(cause.failure(
+            return Err(ProbeError::Failed(silence.failure(
                 FailureKind::Silence,
                 self.names[node].as_str(),
                 "it did not respond to init",
