@@ -53,6 +53,8 @@ pub(crate) struct Probes {
     with_leader: Option<Shape>,
     /// Whether an earlier dialect replaces disks. Later ones may have smaller quorums than the nodes are built for.
     replaces_disks: bool,
+    /// Whether an earlier dialect runs in virtual time, and so has the idle periods.
+    has_idle_periods: bool,
 }
 
 /// What the probes have found out so far in one dialect.
@@ -111,6 +113,7 @@ impl Probes {
             storage: BTreeMap::new(),
             with_leader: None,
             replaces_disks: false,
+            has_idle_periods: false,
         };
         probes.prober.use_network(options.network());
         if probes.spoken.is_empty() {
@@ -249,6 +252,10 @@ impl Probes {
         if draft.is_restless {
             subject.expect_real_time();
         }
+        if self.has_idle_periods {
+            subject.skip_idle_periods();
+        }
+        self.has_idle_periods |= draft.shape.time == Time::Virtual;
         let mut options = draft.options();
         let own = self.profile.by_dialect.get(dialect.name());
         options.replace_disks = self

@@ -16,7 +16,7 @@ fn a_full_profile_is_not_probed_and_gives_the_same_plans_with_any_jobs_or_shard(
     if !have("python3") {
         return;
     }
-    for time in ["lockstep", "virtual"] {
+    for (time, directed_runs) in [("lockstep", 1), ("virtual", 3)] {
         let folder = storage_project(&format!("profile-full-{time}"));
         let read = |file: &str| fs::read_to_string(folder.join(file)).unwrap();
         fs::write(folder.join("starts"), "").unwrap();
@@ -32,7 +32,7 @@ fn a_full_profile_is_not_probed_and_gives_the_same_plans_with_any_jobs_or_shard(
             let said = run_line(&folder, &line);
             let said = said.expect(0, &[&format!("sibcheck {line} --verbose")]);
             assert!(said.stderr.contains("using the profile sibcheck.toml"));
-            assert_eq!(read("starts").lines().count(), 3);
+            assert_eq!(read("starts").lines().count(), 3 + directed_runs);
         }
         run_line(
             &folder,

@@ -44,8 +44,8 @@ pub use probes::{
 };
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
-pub(crate) use timers::has_real_timers;
 pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
+pub(crate) use timers::{MAX_IDLE_PERIOD, has_real_timers};
 use wire::Packet;
 pub use wire::Wire;
 
@@ -149,6 +149,8 @@ pub struct External<'p, W: Workload> {
     membership_requests: u64,
     /// The number of messages delivered to nodes, from clients and from nodes.
     pub delivered: u64,
+    /// The number of timers that fired in virtual time.
+    pub(crate) timers_fired: u64,
     /// How many messages of each type nodes have sent to each other.
     pub sent: BTreeMap<String, u64>,
     /// The first error that a client got, other than that a key is absent.
@@ -214,6 +216,7 @@ impl<'p, W: Workload> External<'p, W> {
             services: Services::new(plan.network.seed),
             membership_requests: 0,
             delivered: 0,
+            timers_fired: 0,
             sent: BTreeMap::new(),
             first_error: None,
         }
@@ -515,6 +518,7 @@ impl<W: Workload> Nodes<W> for External<'_, W> {
         };
         let mut lines = Vec::new();
         let settled = process.fire().and_then(|()| process.settle(&mut lines));
+        self.timers_fired += 1;
         self.storm.on_timer(node);
         self.handle_output(node, &lines, settled, out);
     }

@@ -2,7 +2,7 @@
 //! responds before it has received anything from its peers.
 //!
 //! The node gets its `init` and [`KEYS`] writes, and is then observed for [`OBSERVATION_TIME`] of virtual time; its
-//! messages to peers are dropped. Only written output counts as activity, not a runtime's waiting threads, nor output
+//! messages to peers are dropped. Only output and an exit count as activity, not a runtime's waiting threads, nor output
 //! within `MAX_REACTION_TIME` of a message. This costs the start of one process, plus the program's own work during
 //! that time.
 
@@ -29,6 +29,11 @@ const KEYS: usize = 8;
 
 /// How long the node is observed without requests, in virtual time.
 const OBSERVATION_TIME: Duration = Duration::from_secs(30);
+
+/// The longest time for which nodes are left idle. A node that has done nothing is observed for so long, unless its runtime
+/// wakes up more than [`MAX_SILENT_WAKEUPS`] times.
+pub(crate) const MAX_IDLE_PERIOD: Nanos = Nanos::from_millis(610_000);
+const MAX_SILENT_WAKEUPS: u32 = 2_000;
 
 /// The real-time limit of that observation.
 const MAX_REAL_TIME: Duration = Duration::from_secs(5);
@@ -265,11 +270,24 @@ fn observe_timers(
         return Ok(Some(timestamps));
     }
     let mut last_input = idle_since;
+    let mut wakeups = 0;
     while timestamps.len() < MAX_SAMPLES {
-        let timestamp = match fire_next_timer(process, idle_since + OBSERVATION_TIME, &mut lines)? {
-            TimerOutcome::Fired(timestamp) => timestamp,
-            TimerOutcome::NoneDue => break,
-            TimerOutcome::NeverIdle => return Ok(None),
+        wakeups += 1;
+        let length = if timestamps.len() == 1 && wakeups <= MAX_SILENT_WAKEUPS {
+            Duration::from_nanos(MAX_IDLE_PERIOD.0)
+        } else {
+            OBSERVATION_TIME
+        };
+        let timestamp = match fire_next_timer(process, idle_since + length, &mut lines) {
+            Ok(TimerOutcome::Fired(timestamp)) => timestamp,
+            Ok(TimerOutcome::NoneDue) => break,
+            Ok(TimerOutcome::NeverIdle) => return Ok(None),
+            // Only runs in which timers fire can report this.
+            Err(ExternalError::Died { .. }) => {
+                timestamps.extend(process.time());
+                break;
+            }
+            Err(error) => return Err(error),
         };
         if !lines.is_empty()
             && timestamp > last_input + MAX_REACTION_TIME

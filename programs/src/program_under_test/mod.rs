@@ -1,6 +1,7 @@
 //! An external program under test: single runs, each with new processes in their own folders; campaigns over fault
 //! levels; and the reproduction and shrinking of findings.
 
+mod directed;
 mod experiments;
 mod logging;
 mod quiet_reads;
@@ -57,6 +58,8 @@ pub struct ProgramUnderTest {
     next_run: AtomicU64,
     /// Whether its plans are saved ones, which run to their end.
     is_replay: bool,
+    /// Whether its directed runs include idle periods.
+    has_idle_periods: bool,
     stats: Mutex<Shown>,
     schedule: Schedule,
     logging: Option<Logging>,
@@ -68,6 +71,8 @@ pub struct Shown {
     tolerated: Tolerated,
     /// The number of messages that were delivered to nodes.
     delivered: u64,
+    /// The number of timers that fired in virtual time.
+    timers_fired: u64,
     /// How many messages of each type nodes have sent to each other.
     sent: BTreeMap<String, u64>,
     saw_opaque_clock: bool,
@@ -95,6 +100,7 @@ impl Shown {
     fn merge(&mut self, run: Self) {
         self.tolerated.merge(&run.tolerated);
         self.delivered += run.delivered;
+        self.timers_fired += run.timers_fired;
         add_counts(&mut self.sent, &run.sent);
         self.saw_opaque_clock |= run.saw_opaque_clock;
         self.first_error = self.first_error.take().or(run.first_error);
@@ -125,6 +131,7 @@ impl ProgramUnderTest {
             dialect_name: dialect,
             next_run: AtomicU64::new(1),
             is_replay: false,
+            has_idle_periods: true,
             stats: Mutex::new(Shown {
                 real_time_because,
                 ..Shown::default()
@@ -154,6 +161,12 @@ impl ProgramUnderTest {
     /// Sets how the plans of its campaigns are generated, and what is printed of their runs.
     pub fn configure(&mut self, schedule: Schedule, logging: Option<Logging>) {
         (self.schedule, self.logging) = (schedule, logging);
+    }
+
+    /// Leaves out the idle periods, for a program that has them in another dialect.
+    #[doc(hidden)]
+    pub fn skip_idle_periods(&mut self) {
+        self.has_idle_periods = false;
     }
 
     /// Its command line.
@@ -349,6 +362,7 @@ impl ProgramUnderTest {
             *behaviours = trace.behaviours(plan.nodes, &nodes);
         }
         stats.delivered += nodes.delivered;
+        stats.timers_fired += nodes.timers_fired;
         add_counts(&mut stats.sent, &nodes.sent);
         stats.saw_opaque_clock |= nodes.heard_opaque();
         stats.first_error = stats.first_error.take().or(nodes.first_error.take());
@@ -482,6 +496,14 @@ impl Subject for ProgramUnderTest {
         let observed = self.run_in_any_time(plan, Purpose::Search, number, &mut stats)?;
         let behaviours = stats.behaviours.take().unwrap_or_default();
         Ok((observed, stats, behaviours))
+    }
+
+    /// A steady schedule does only what Maelstrom does, and a cluster of real servers takes long to start.
+    fn run_directed(&self, seed: u64, shape: &Shape) -> Result<Option<FirstFailure>, RunError> {
+        if self.schedule.steady_for.is_some() || self.has_long_runs() {
+            return Ok(None);
+        }
+        directed::DirectedRuns::new(self, seed, shape).first_failure()
     }
 
     fn was_in_real_time(stats: &Shown) -> bool {

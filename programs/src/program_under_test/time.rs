@@ -1,5 +1,7 @@
 //! Chooses the time mode for a program. The program first runs in isolation, to detect whether it has timers.
 
+use std::time::Duration;
+
 use sibcheck_checkers_core::Claim;
 use sibcheck_simulator::{
     plans::{Shape, Time},
@@ -48,6 +50,12 @@ fn followers(program: &Program, nodes: u32) -> Option<Followers> {
     (has_failover || program.dialect.transactions().is_none()).then_some(found)
 }
 
+/// The period of timers that are too slow to fire while a cluster is probed.
+fn slow_period(program: &Program, nodes: u32) -> Option<Nanos> {
+    let period = probe_isolated(program, nodes).ok()?.period?;
+    (Duration::from_nanos(period.0) >= Followers::OBSERVATION_TIME).then_some(period)
+}
+
 /// Chooses the time mode for the runs of a program, and detects the period of its timers unless the shape
 /// has one. If the program has no timers, its [`Program::timer_patience`] becomes shorter. If virtual time is not
 /// available although it may be needed, returns why.
@@ -82,9 +90,9 @@ pub fn settle_time(
     let is_leaderless = |found: &Followers| found.at_once && shape.claim != Claim::Linearizable;
     if let Some(found) = followers(program, shape.nodes).filter(|found| !is_leaderless(found)) {
         // Faults in virtual time need it even if nodes only react to messages.
-        shape.period = found.period;
+        shape.period = found.period.or_else(|| slow_period(program, shape.nodes));
         shape.recovery = found.recovery;
-        if found.period.is_some() {
+        if shape.period.is_some() {
             shape.time = Time::Virtual;
         } else {
             program.timer_patience /= NO_TIMERS_DIVISOR;

@@ -13,7 +13,8 @@ use sibcheck_simulator::{
 };
 
 use super::{
-    MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject, budget::MIN_SHRINK_TIME,
+    FirstFailure, MAX_SHRINK_TIME, Observed, Purpose, RunError, ShrinkLimit, Subject,
+    budget::MIN_SHRINK_TIME,
 };
 use crate::{FailureKind, NodeFailure};
 
@@ -29,19 +30,6 @@ const MAX_REPLAY_TIME: Duration = Duration::from_secs(2);
 
 /// The default time limit for shrinking a plan for real servers. Replays of the smallest one get half as long.
 const SERVER_TIME: Duration = Duration::from_secs(30);
-
-/// The first run with a finding: its claim was violated, or a node failed.
-#[derive(Debug)]
-pub struct FirstFailure {
-    /// The seed of its plan.
-    pub seed: u64,
-    /// Its plan.
-    pub plan: Plan,
-    /// The run.
-    pub observed: Observed,
-    /// The command line that reproduces only this run.
-    pub command: String,
-}
 
 /// The results of replaying a failing plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

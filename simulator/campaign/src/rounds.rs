@@ -18,7 +18,7 @@ use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 use sibcheck_simulator::plans::{Plan, Shape, Time, fewest_runs};
 
 use super::{
-    Coverage, FaultLevel, FirstFailure, Purpose, RunError, Subject, Tally, TimeBudget,
+    Coverage, FaultLevel, FirstFailure, Purpose, RunError, Subject, Tally, TimeBudget, directed,
     load_meter::LoadMeter,
 };
 
@@ -220,7 +220,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                 tasks = self.next_tasks(&mut scheduled, u64::MAX);
             }
             if tasks.is_empty() {
-                break;
+                return self.run_directed();
             }
             let results = interrupt.cancellable(|| self.run_batch(&tasks, interrupt));
             for (task, result) in tasks.iter().zip(results) {
@@ -239,6 +239,18 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
             round = next;
         }
         Ok(None)
+    }
+
+    /// Runs the subject's directed plans, and returns the first that fails.
+    #[doc(hidden)]
+    pub fn run_directed(&mut self) -> Result<Option<FirstFailure>, RunError> {
+        directed::run(
+            self.subject,
+            self.seed,
+            &self.shape,
+            &mut self.rungs,
+            &mut self.tally,
+        )
     }
 
     /// Whether nodes follow a leader and none of the level's faults can target it. Such a level gets few runs.

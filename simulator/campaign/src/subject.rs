@@ -96,6 +96,17 @@ pub trait Subject: Sync {
         Ok((observed, learned, Behaviours::default()))
     }
 
+    /// Runs the plans that a valid verdict needs besides the random ones, and returns the first that fails. Subjects in
+    /// process have none: they get enough runs to leave everything to chance.
+    ///
+    /// # Errors
+    ///
+    /// As [`Subject::attempt`].
+    #[doc(hidden)]
+    fn run_directed(&self, _seed: u64, _shape: &Shape) -> Result<Option<FirstFailure>, RunError> {
+        Ok(None)
+    }
+
     /// Whether the run that learned these facts took place in real time, regardless of its plan.
     fn was_in_real_time(_learned: &Self::Shown) -> bool {
         false
@@ -184,4 +195,17 @@ impl Observed {
     pub fn is_finding(&self) -> bool {
         self.is_violation() || self.failure.is_some()
     }
+}
+
+/// The first run with a finding: its claim was violated, or a node failed.
+#[derive(Debug)]
+pub struct FirstFailure {
+    /// The seed of its plan.
+    pub seed: u64,
+    /// Its plan.
+    pub plan: Plan,
+    /// The run.
+    pub observed: Observed,
+    /// The command line that reproduces only this run.
+    pub command: String,
 }

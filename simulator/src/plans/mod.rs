@@ -10,6 +10,8 @@
 mod blank;
 mod clients;
 mod demands;
+#[doc(hidden)]
+pub mod directed;
 mod equal_values;
 mod error;
 mod faults;

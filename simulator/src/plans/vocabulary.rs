@@ -287,7 +287,7 @@ impl Kinds {
     }
 
     /// The kinds of a table that are not in the set.
-    fn others_of(self, table: Table) -> Vec<Kind> {
+    pub(super) fn others_of(self, table: Table) -> Vec<Kind> {
         let others = Kind::ALL.into_iter();
         others
             .filter(|kind| kind.table() == table && !self.contains(*kind))

@@ -215,11 +215,20 @@ impl Session<'_> {
             let target = &mut targets[at];
             target.withdraw(&refuted)?;
             let has_new_behaviour = target.run_batch(self)?;
+            // A search with a limit makes them at its end, where they take no time from the random runs.
+            if !self.has_limit() && target.has_minimum_runs() {
+                target.run_directed(self)?;
+            }
             let has_found =
                 target.has_certain_finding() || !self.has_limit() && !target.refuted.is_empty();
             status.update(has_new_behaviour, targets);
             if has_found && self.stops_at_first {
                 break;
+            }
+        }
+        for at in 0..targets.len() {
+            if !(self.stops_at_first && targets.iter().any(Target::has_certain_finding)) {
+                targets[at].run_directed(self)?;
             }
         }
         status.print(targets);

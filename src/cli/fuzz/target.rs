@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_campaign::{CampaignOn, FirstFailure, Observed, Search, Subject};
+use sibcheck_campaign::{CampaignOn, FirstFailure, Observed, RunError, Search, Subject};
 use sibcheck_reports::Checked;
 use sibcheck_simulator::plans::{Guarantee, fewest_runs};
 
@@ -32,6 +32,7 @@ pub(super) struct Target<'s, S: Subject> {
     pub(super) refuted: Vec<Guarantee>,
     corpus: Option<Corpus>,
     findings: Vec<Group>,
+    has_run_directed: bool,
     /// The time spent in runs.
     elapsed: Duration,
 }
@@ -79,6 +80,7 @@ impl<'s, S: Subject> Target<'s, S> {
             refuted: Vec::new(),
             corpus: session.corpus.as_deref().map(open).transpose()?,
             findings: Vec::new(),
+            has_run_directed: false,
             elapsed: Duration::ZERO,
         })
     }
@@ -167,6 +169,18 @@ impl<'s, S: Subject> Target<'s, S> {
             }
         }
         saved.map(|()| !batch.kept.is_empty())
+    }
+
+    /// Makes the directed runs once, unless it has a finding. A valid verdict needs them however late it is.
+    pub(super) fn run_directed(&mut self, session: &Session<'_>) -> Result<(), Failure> {
+        if std::mem::replace(&mut self.has_run_directed, true) || self.has_certain_finding() {
+            return Ok(());
+        }
+        match self.search.campaign.run_directed() {
+            Ok(Some(failure)) => self.add_failure(session, failure),
+            Ok(None) | Err(RunError::Interrupted) => Ok(()),
+            Err(RunError::Machine(why)) => Err(Failure::machine(why)),
+        }
     }
 
     /// Whether it has a finding that needs no guess.

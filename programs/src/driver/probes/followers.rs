@@ -12,10 +12,7 @@ use crate::driver::timers::{clamp_period, median_gap, round_to_two_digits};
 
 use super::{Prober, cluster::Cluster, error::ProbeError, vocabulary::ProbeClient};
 
-/// How long the cluster runs without requests, in simulated time.
-const OBSERVATION_TIME: Duration = Duration::from_secs(10);
-
-/// The limit of that observation for nodes that poll. Unlike real time, it does not depend on the machine's load.
+/// The limit of the observation for nodes that poll. Unlike real time, it does not depend on the machine's load.
 const MAX_WAKEUPS: u32 = 12_000;
 
 /// The observation ends early once the timers of a single node, the leader, have made it write this often.
@@ -45,6 +42,11 @@ pub struct Followers {
     pub at_once: bool,
 }
 
+impl Followers {
+    /// How long the cluster runs without requests, in simulated time.
+    pub(crate) const OBSERVATION_TIME: Duration = Duration::from_secs(10);
+}
+
 impl Prober {
     /// Probes how the nodes fail over. `None` if the program cannot run on a simulated clock or fails; then the real
     /// runs will show why.
@@ -68,7 +70,7 @@ fn measure_failover<W: Workload>(
     client: &mut ProbeClient<'_, W>,
     cluster: &mut Cluster,
 ) -> Result<Option<Followers>, ProbeError> {
-    for _ in 0..OBSERVATION_TIME.as_secs() {
+    for _ in 0..Followers::OBSERVATION_TIME.as_secs() {
         cluster.run_for(Duration::from_secs(1))?;
         let senders = cluster
             .timer_activity()

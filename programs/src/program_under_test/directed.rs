@@ -1,0 +1,82 @@
+//! Runs the directed plans of a program.
+
+use sibcheck_campaign::{FirstFailure, Purpose, RunError, Subject as _};
+use sibcheck_simulator::{
+    plans::{Plan, Shape, directed},
+    simulation::Nanos,
+};
+
+use super::ProgramUnderTest;
+use crate::driver::MAX_IDLE_PERIOD;
+
+/// The length of the first idle period, which also shows what a longer one costs.
+const MIN_IDLE_PERIOD: Nanos = Nanos::from_millis(10_000);
+
+/// The number of timers and messages for which the second one may last.
+const MAX_IDLE_EVENTS: u64 = 10_000;
+
+/// The directed runs of one campaign.
+pub(super) struct DirectedRuns<'a> {
+    subject: &'a ProgramUnderTest,
+    seed: u64,
+    shape: &'a Shape,
+    failure: Option<FirstFailure>,
+}
+
+impl<'a> DirectedRuns<'a> {
+    pub(super) const fn new(subject: &'a ProgramUnderTest, seed: u64, shape: &'a Shape) -> Self {
+        Self {
+            subject,
+            seed,
+            shape,
+            failure: None,
+        }
+    }
+
+    /// Runs the plans that apply, until one fails.
+    pub(super) fn first_failure(mut self) -> Result<Option<FirstFailure>, RunError> {
+        let Self { seed, shape, .. } = self;
+        self.run(directed::unusual_values(shape, seed))?;
+        self.run(directed::isolated_reads(shape, seed))?;
+        if !self.subject.has_idle_periods {
+            return Ok(self.failure);
+        }
+        let events = self.run(directed::idle_period(shape, seed, MIN_IDLE_PERIOD))?;
+        if let Some(factor @ 2..) = MAX_IDLE_EVENTS.checked_div(events) {
+            let length = MIN_IDLE_PERIOD.times(factor).min(MAX_IDLE_PERIOD);
+            self.run(directed::idle_period(shape, seed, length))?;
+        }
+        Ok(self.failure)
+    }
+
+    /// Runs a plan unless an earlier one has failed. Returns the number of timers and messages that the nodes handled.
+    fn run(&mut self, plan: Option<Plan>) -> Result<u64, RunError> {
+        let Self {
+            subject,
+            seed,
+            shape,
+            ..
+        } = *self;
+        let Some(mut plan) = plan.filter(|_| self.failure.is_none()) else {
+            return Ok(0);
+        };
+        let command = subject.command_of_run(seed, shape);
+        plan.origin.clone_from(&command);
+        let mut stats = subject.known();
+        let observed = subject.run_once(&plan, Purpose::Search, subject.next_run(), &mut stats)?;
+        // Such a run is not repeated in real time, where its waits would take minutes.
+        let is_restless = observed
+            .failure
+            .as_ref()
+            .is_some_and(|failure| failure.why_restless().is_some());
+        if observed.is_finding() && !is_restless {
+            self.failure = Some(FirstFailure {
+                seed,
+                command,
+                plan,
+                observed,
+            });
+        }
+        Ok(stats.delivered + stats.timers_fired)
+    }
+}

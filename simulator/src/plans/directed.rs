@@ -1,0 +1,222 @@
+//! Directed plans: situations that a check of a program must reach, and that its few random plans often miss.
+
+use sibcheck_checkers_core::{Claim, calls::Call};
+
+use super::{
+    Conditions, Kind, Kinds, Plan, SeededChoices, Shape, Step, Table, Time,
+    generate::{LOCAL, generate_mix},
+    leaders::RECOVERIES_TO_START,
+};
+use crate::{
+    choices::narrow,
+    simulation::{Fault, FaultName, LeaderFault, Nanos},
+    workloads::{Act, Schema as _, WorkloadName, calls, registers, siblings, with_words},
+};
+
+/// The most operations around an idle period.
+const OPERATIONS_AROUND_IDLE: u32 = 12;
+
+/// For each round of isolations, the pause between the start of a partition and the first write, in half failovers. A late
+/// write is not redirected to the old leader; an early one comes before that can have stepped down.
+const WRITE_DELAYS: [u64; 3] = [4, 4, 1];
+
+/// The most nodes that a round isolates, and that get writes meanwhile.
+const MAX_NODES_PER_ROUND: u32 = 7;
+
+/// A plan on one key, with plain values, a fast network and no faults.
+fn plain_plan(shape: &Shape, seed: u64, operations: u32) -> Plan {
+    let shape = Shape {
+        faults: Vec::new(),
+        bursts: false,
+        left_out: Kinds::ALL.and_cas(),
+        conditions: Conditions {
+            topology: shape.conditions.topology,
+            ..Conditions::default()
+        },
+        operations,
+        clients: shape.clients.min(Shape::NODES).min(operations),
+        keys: 1,
+        groups: 1,
+        ..shape.clone()
+    };
+    let mut plan = generate_mix(&shape, true, &mut SeededChoices::new(seed), String::new());
+    plan.network.node_latency = LOCAL;
+    plan.network.links.clear();
+    plan
+}
+
+/// When the nodes have most likely elected a leader, if they need one.
+fn start_time(shape: &Shape) -> Nanos {
+    shape
+        .recovery
+        .unwrap_or_default()
+        .times(RECOVERIES_TO_START)
+}
+
+/// A plan in which the nodes get no request for about `length`, so that slow timers fire. `None` outside virtual time.
+pub fn idle_period(shape: &Shape, seed: u64, length: Nanos) -> Option<Plan> {
+    if shape.time != Time::Virtual {
+        return None;
+    }
+    let mut plan = plain_plan(shape, seed, shape.operations.min(OPERATIONS_AROUND_IDLE));
+    let read = plan
+        .clients
+        .iter()
+        .flatten()
+        .find(|step| step.act.alone().is_none())
+        .cloned();
+    let steps = plan.clients.first_mut()?;
+    let middle = steps.len() / 2;
+    // A read comes first afterwards, since a write would hide a loss.
+    steps.splice(middle..middle, read);
+    steps.get_mut(middle)?.think_ns = length;
+    Some(plan)
+}
+
+/// A plan that writes each unusual value to a key of its own, so that the final reads show which are lost. `None` if the
+/// bounds allow no such value.
+pub fn unusual_values(shape: &Shape, seed: u64) -> Option<Plan> {
+    let dialect = shape.program.as_ref()?;
+    let is_free = with_words!(dialect.words(), W, schema => schema.sends_anything());
+    let has_keys = with_words!(dialect.words(), W, schema => schema.has_keys());
+    let write: fn(u32) -> Act = match shape.workload() {
+        WorkloadName::Siblings => |value| {
+            let context = siblings::ContextChoice::Blind;
+            siblings::Act::Write { value, context }.into()
+        },
+        WorkloadName::Registers => |value| registers::Act::Write { value }.into(),
+        // Of these, only echoes carry such values.
+        WorkloadName::Calls => |value| calls::Act::of(Call::Echo, value).into(),
+    };
+    let kinds = shape.left_out.others_of(Table::Values).into_iter();
+    // To a register they are equal to integers.
+    let kinds = kinds
+        .filter(|kind| *kind != Kind::WholeFloats || shape.workload() != WorkloadName::Registers);
+    let values: Vec<_> = kinds
+        .flat_map(|kind| (0..kind.shapes()).filter_map(move |at| kind.member(at)))
+        .collect();
+    if !is_free || values.is_empty() {
+        return None;
+    }
+    let mut plan = plain_plan(shape, seed, 1);
+    let count = narrow(values.len() as u64);
+    if has_keys {
+        plan.keys = (0..values.len()).map(|at| plan.plain_key(at)).collect();
+    }
+    plan.values = values;
+    let writes_at = |node| {
+        let step = |value| Step {
+            think_ns: if value == 0 {
+                start_time(shape)
+            } else {
+                Nanos::ZERO
+            },
+            node,
+            key: if has_keys { value } else { 0 },
+            act: write(value),
+        };
+        (0..count).map(step).collect()
+    };
+    // Followers may refuse writes.
+    let has_followers = shape.has_leader() && shape.workload() == WorkloadName::Registers;
+    plan.clients = (0..if has_followers { plan.nodes } else { 1 })
+        .map(writes_at)
+        .collect();
+    if let Some(recovery) = shape.recovery.filter(|_| plan.time == Time::Virtual) {
+        // A refused request is retried after half the timeout, and heartbeats make that wait expensive.
+        plan.timeout_ns = recovery;
+    }
+    Some(plan)
+}
+
+/// A plan that isolates one node after the other, and sends it only reads while the others get writes. A deposed leader
+/// that reads locally may stop doing so at the first write that it cannot commit. `None` unless nodes follow a leader and
+/// may be partitioned.
+pub fn isolated_reads(shape: &Shape, seed: u64) -> Option<Plan> {
+    let recovery = shape.recovery?;
+    let applies = shape.faults.contains(&FaultName::Partition)
+        && shape.nodes > 2
+        && shape.time == Time::Virtual
+        && shape.claim != Claim::Eventual;
+    if !applies {
+        return None;
+    }
+    let round = shape.nodes.min(MAX_NODES_PER_ROUND);
+    // The generator supplies requests that the dialect can express, with unique values.
+    let mut plan = plain_plan(shape, seed, Shape::OPERATIONS * round);
+    let steps = std::mem::take(&mut plan.clients).concat();
+    let read = steps.iter().find(|step| step.act.alone().is_none())?;
+    let mut writes = steps.iter().filter_map(|step| step.act.alone());
+    let step = |act, node, think_ns| {
+        let mut step = Step {
+            think_ns,
+            node,
+            key: 0,
+            act,
+        };
+        step.map_keys(|_, _| 0);
+        step
+    };
+    let interval = Nanos(recovery.0 / 2);
+    let mut begin_ns = start_time(shape);
+    let delays = WRITE_DELAYS
+        .into_iter()
+        .flat_map(|delay| (0..round).map(move |_| delay));
+    for (delay, isolated) in delays.zip((0..shape.nodes).cycle()) {
+        let others = (1..round).map(|offset| (isolated + offset) % shape.nodes);
+        let pauses =
+            std::iter::once(begin_ns + interval.times(delay)).chain(std::iter::repeat(interval));
+        let client = others
+            .zip(pauses)
+            .zip(&mut writes)
+            .map(|((node, pause), act)| step(act, node, pause));
+        plan.clients.push(client.collect());
+        // Each write may take its timeout. Each read has its own client, since a correct node lets it time out.
+        let length = delay + 2 * u64::from(round);
+        let readers = (delay + 1..length)
+            .map(|at| vec![step(read.act, isolated, begin_ns + interval.times(at))]);
+        plan.clients.extend(readers);
+        let end_ns = begin_ns + interval.times(length);
+        plan.faults.push(Fault {
+            what: LeaderFault::Partition.of(isolated, shape.nodes),
+            begin_ns,
+            end_ns,
+        });
+        begin_ns = end_ns;
+    }
+    plan.timeout_ns = recovery;
+    plan.drop_unused_keys();
+    plan.drop_unused_values();
+    Some(plan)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workloads::Dialect;
+
+    #[test]
+    fn directed_plans_can_be_saved_in_every_dialect() {
+        let mut counts = [0; 3];
+        for (seed, dialect) in (0..).zip(Dialect::all()) {
+            let shape = Shape {
+                time: Time::Virtual,
+                recovery: Some(Nanos::from_millis(300)),
+                ..Shape::of_program(dialect.clone(), 5)
+            };
+            let idle = idle_period(&shape, seed, Nanos::from_millis(9_000));
+            let plans = [
+                idle,
+                unusual_values(&shape, seed),
+                isolated_reads(&shape, seed),
+            ];
+            for (count, plan) in counts.iter_mut().zip(plans) {
+                if let Some(plan) = plan {
+                    plan.validated().unwrap();
+                    *count += 1;
+                }
+            }
+        }
+        assert!(counts.iter().all(|count| *count > 3), "{counts:?}");
+    }
+}
