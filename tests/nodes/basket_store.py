@@ -30,7 +30,7 @@ def store(body, client, content):
 def look(basket):
     versions = baskets.get(basket, [])
     if "--show-deleted" in sys.argv:
-        shown = [[v["content"] or v["mark"], v["by"], v["content"] is None] for v in versions]
+        shown = [[v["mark"] if v["content"] is None else v["content"], v["by"], v["content"] is None] for v in versions]
     else:
         shown = [[v["content"], v["by"]] for v in versions if v["content"] is not None]
     answer = {"versions": shown, "receipt": receipt(v["id"] for v in versions)}

@@ -3,13 +3,17 @@
 //! For each kind, all its shapes are written one after the other, and read back. A kind counts as not
 //! accepted when one of them is refused, not answered, or returned as something else: tests for
 //! siblings need not care about such values, which would only hide real findings. Whether two keys or
-//! values are mistaken for one another is *not* tried here, since that is a violation.
+//! values are mistaken for one another is *not* tried here, since that is a violation. So is a value that is acknowledged
+//! and then lost: its kind stays in the runs, unless the program keeps no value of that JSON type.
 //!
 //! One cluster is used for all kinds as long as it runs, responds, and still accepts plain values, so the outcome is
 //! the same for every cluster of a deterministic program. All requests go to one node that accepts them. This costs two
 //! requests per shape, about two hundred in all, and a new cluster for each that was lost.
 
-use std::time::Duration;
+use std::{
+    mem::{Discriminant, discriminant},
+    time::Duration,
+};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
@@ -70,6 +74,9 @@ const TIME_LIMIT: Duration = Duration::from_secs(20);
 /// The description of kinds that are left when the time limit expires.
 const OUT_OF_TIME: &str = "not tried, as time ran out";
 
+/// The description of a value that a read lacks after its write was acknowledged.
+const LOST: &str = "was not returned";
+
 /// The number of attempts per node to write a plain value, for nodes that need consensus to respond.
 pub(super) const ROUNDS: usize = 4;
 
@@ -110,6 +117,7 @@ impl Prober {
         let mut vocabulary = Vocabulary::default();
         let mut client = None;
         let mut skip_reason = None;
+        let mut kept_types = vec![discriminant(&values[0])];
         for kind in Kind::ALL {
             if skip_reason.is_none() && (watch.elapsed() > TIME_LIMIT || !should_continue()) {
                 skip_reason = Some(OUT_OF_TIME.to_owned());
@@ -122,7 +130,8 @@ impl Prober {
             }
             let how = match (&skip_reason, &mut client) {
                 (None, Some(connected)) => {
-                    let result = self.with_cluster(|cluster| connected.try_kind(cluster, kind));
+                    let result = self
+                        .with_cluster(|cluster| connected.try_kind(cluster, kind, &mut kept_types));
                     let (how, is_usable) = match result {
                         Ok(result) => result,
                         Err(error) => (Some(describe_error(&error)), false),
@@ -146,6 +155,14 @@ impl Prober {
                 .not_taken
                 .extend(how.map(|how| UnsupportedKind { kind, how }));
         }
+        vocabulary
+            .not_taken
+            .retain(|UnsupportedKind { kind, how }| {
+                let keeps_type = kind
+                    .member(0)
+                    .is_some_and(|value| kept_types.contains(&discriminant(&value)));
+                !(how == LOST && kind.table() == Table::Values && keeps_type)
+            });
         vocabulary
     }
 
@@ -258,12 +275,14 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
     }
 
     /// Writes and reads all shapes of a kind. Returns what is wrong with it, if anything, and whether the
-    /// cluster is still usable.
+    /// cluster is still usable. Adds the JSON types of the values that were read back to `kept_types`.
     fn try_kind(
         &mut self,
         cluster: &mut Cluster,
         kind: Kind,
+        kept_types: &mut Vec<Discriminant<Json>>,
     ) -> Result<(Option<String>, bool), ProbeError> {
+        let mut first_problem = None;
         for (table, shape) in shapes(kind) {
             let key = match (table, &shape) {
                 (Table::Keys, Json::String(key)) => Some(Key::from(key.as_str())),
@@ -281,13 +300,18 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
             {
                 result = self.round_trip(cluster, key, position)?;
             }
-            if let Err(how) = result {
-                // A value that it does not accept may have broken the node for later ones.
-                let is_usable = self.round_trip_fresh_key(cluster, 0)?.is_ok();
-                return Ok((Some(how), is_usable));
+            let Err(how) = result else {
+                kept_types.push(discriminant(&self.values[position]));
+                continue;
+            };
+            // A value that it does not accept may have broken the node for later ones.
+            let is_usable = self.round_trip_fresh_key(cluster, 0)?.is_ok();
+            // After a loss, the other shapes show whether it keeps any value of the type.
+            if first_problem.get_or_insert(how) != LOST || !is_usable {
+                return Ok((first_problem, is_usable));
             }
         }
-        Ok((None, true))
+        Ok((first_problem, true))
     }
 
     /// Whether a node accepts a plain write.
@@ -423,7 +447,7 @@ impl<'p, W: Workload> ProbeClient<'p, W> {
 fn check_returned<W: Workload>(returned: &[Json], value: &Json) -> Result<(), String> {
     match returned {
         [one] if same::<W>(one, value) => Ok(()),
-        [] => Err("was not returned".to_owned()),
+        [] | [Json::Null] => Err(LOST.to_owned()),
         [one] => Err(format!(
             "returned {} as {}",
             shown::value(value),
