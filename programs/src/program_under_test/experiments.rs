@@ -234,22 +234,35 @@ fn survives(
             written + settle.times(delay(node).into()),
         );
     }
+    // A message that is still in flight could carry a write across the restart.
+    let longest_latency = plan.network.longest();
+    for fault in &mut plan.faults {
+        fault.end_ns = fault.end_ns + longest_latency;
+    }
     add_read(&mut plan, settle);
     let checked = run(subject, &plan)?;
-    let succeeded = || {
-        checked
-            .operations()
-            .map(|operation| operation.status == Status::Ok)
-    };
     if checked.violates(None) {
-        Ok(false)
-    } else if succeeded().take(plan.clients[0].len()).all(|ok| ok)
-        && succeeded().skip(checked.run.first_final_read).any(|ok| ok)
-    {
+        return Ok(false);
+    }
+    // The first run only suggested the time of the faults: this one may have gone differently.
+    let is_in_order = gap_before_faults(&checked).is_some_and(|gap| delay(0) > 0 || gap <= BRIEF);
+    let mut final_reads = checked.operations().skip(checked.run.first_final_read);
+    if is_in_order && final_reads.any(|read| read.status == Status::Ok) {
         Ok(true)
     } else {
         Err(Inconclusive::Unavailable)
     }
+}
+
+/// The time from the last acknowledgement of a write to the first fault. `None` unless all writes were acknowledged, and
+/// then all faults took place.
+fn gap_before_faults(checked: &CheckedRun) -> Option<Nanos> {
+    let mut written = 0;
+    for write in checked.operations().filter(|operation| operation.is_write) {
+        written = written.max(write.completed.filter(|_| write.status == Status::Ok)?);
+    }
+    let first_fault = checked.run.faults.iter().map(|fault| fault.began).min()??;
+    first_fault.0.checked_sub(written).map(Nanos)
 }
 
 fn syncs_files(subject: &ProgramUnderTest, shape: &Shape) -> Result<bool, Inconclusive> {
