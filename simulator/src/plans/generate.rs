@@ -164,6 +164,20 @@ fn add_faults<W: Workload>(
             (None, latency) => latency,
         };
     }
+    if let Some(period) = shape.period
+        && shape.store.is_none()
+        && shape.has_leader()
+        && shape.faults.contains(&FaultName::Reorder)
+        && shape.conditions.latency.is_none()
+        && (is_only_chance || choices.seed().is_some_and(|seed| seed % 3 == 0))
+    {
+        faults.push(leaders::reorder_heartbeats(
+            network,
+            shape.nodes,
+            period,
+            length,
+        ));
+    }
     last_writes::partition(shape, length, clients, &mut faults, choices);
     let patience = shape.recovery.map_or(Nanos::ZERO, |recovery| {
         leaders::replace_leaders(shape, (recovery, length), clients, &mut faults, choices)

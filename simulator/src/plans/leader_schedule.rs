@@ -6,7 +6,9 @@
 //! fails, the plan is merely another one with pauses and partitions.
 
 use super::{
-    Plan, Shape, Step, Time, faults::shuffled, leaders::RECOVERIES_TO_START, scenarios::hold,
+    Plan, Shape, Step, Time,
+    faults::shuffled,
+    leaders::{RECOVERIES_TO_START, hold},
 };
 use crate::{
     choices::{Choices, SeededChoices, narrow},
@@ -292,7 +294,8 @@ pub fn schedule_leaders(plan: &mut Plan, shape: &Shape, turn: u64, random: &mut 
         max_ns: script.latency,
     };
     if let (Some(FaultName::Reorder), Some((failovers, ppm))) = (extra, pattern.hold) {
-        hold(plan, recovery.times(failovers), ppm);
+        let late_ns = recovery.times(failovers);
+        hold(&mut plan.network, plan.nodes, late_ns, ppm);
     }
     let recurring = shuffled(plan.nodes, &mut script.choices)[0];
     let minority = (plan.nodes as usize - 1) / 2;

@@ -9,7 +9,10 @@ use strum::VariantArray;
 
 use crate::{
     choices::{Choices, narrow},
-    simulation::{Fault, FaultKind, FaultName, Latency, LeaderFault, Moment, Nanos, Purpose},
+    simulation::{
+        Fault, FaultKind, FaultName, Latency, LeaderFault, Link, Moment, Nanos, NetworkPlan,
+        Purpose,
+    },
 };
 
 use super::{Shape, Step, faults};
@@ -57,6 +60,39 @@ pub(super) fn latency(
             late_ns: recovery,
             late_ppm: LATE_PPM,
         }),
+    }
+}
+
+/// Delays this share of the messages between nodes by up to `late_ns`, while messages are reordered.
+pub(super) fn hold(network: &mut NetworkPlan, nodes: u32, late_ns: Nanos, late_ppm: u32) {
+    let latency = Latency::SeldomLate {
+        max_ns: network.node_latency.round_trip(),
+        late_ns,
+        late_ppm,
+    };
+    let pairs = (0..nodes).flat_map(|from| (0..nodes).map(move |to| (from, to)));
+    let links = pairs.filter(|(from, to)| from != to);
+    network.links = links.map(|(from, to)| Link { from, to, latency }).collect();
+}
+
+/// The most periods for which a heartbeat is held, and the share of the held ones in parts per million.
+const HELD_PERIODS: u64 = 3;
+const HELD_PPM: u32 = 200_000;
+
+/// Returns a fault under which heartbeats overtake each other during operations of about `length`. A leader that replicates
+/// only on heartbeats has one message on each link at a time, so latencies below a period reorder nothing.
+pub(super) fn reorder_heartbeats(
+    network: &mut NetworkPlan,
+    nodes: u32,
+    period: Nanos,
+    length: Nanos,
+) -> Fault {
+    hold(network, nodes, period.times(HELD_PERIODS), HELD_PPM);
+    Fault {
+        what: FaultKind::Reorder,
+        begin_ns: Nanos::ZERO,
+        // Each operation may wait for a heartbeat, which `length` does not include.
+        end_ns: length.times(4),
     }
 }
 

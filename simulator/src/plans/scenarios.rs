@@ -2,10 +2,13 @@
 //!
 //! Each scenario has only faults that the bounds allow, or that its caller has inferred.
 
-use super::{Plan, Shape, Step, Time, leaders::RECOVERIES_TO_START};
+use super::{
+    Plan, Shape, Step, Time,
+    leaders::{RECOVERIES_TO_START, hold},
+};
 use crate::{
     choices::narrow,
-    simulation::{Fault, FaultKind, FaultName, Latency, LeaderFault, Link, Nanos, Random},
+    simulation::{Fault, FaultKind, FaultName, LeaderFault, Nanos, Random},
     workloads::{Dialect, registers},
 };
 
@@ -48,24 +51,17 @@ pub fn hold_messages(plan: &mut Plan, shape: &Shape, random: &mut Random) {
         return;
     }
     let late_ns = recovery.times(pick(&HOLD_TIMES, random).copied().unwrap_or(1));
-    hold(plan, late_ns, pick(&HOLD_PPM, random).copied().unwrap_or(0));
+    hold(
+        &mut plan.network,
+        plan.nodes,
+        late_ns,
+        pick(&HOLD_PPM, random).copied().unwrap_or(0),
+    );
     plan.faults.push(Fault {
         what: FaultKind::Reorder,
         begin_ns: Nanos::ZERO,
         end_ns: length(plan).times(2),
     });
-}
-
-/// Delays this share of the messages between nodes by up to `late_ns`, while messages are reordered.
-pub(super) fn hold(plan: &mut Plan, late_ns: Nanos, late_ppm: u32) {
-    let latency = Latency::SeldomLate {
-        max_ns: plan.network.node_latency.round_trip(),
-        late_ns,
-        late_ppm,
-    };
-    let pairs = (0..plan.nodes).flat_map(|from| (0..plan.nodes).map(move |to| (from, to)));
-    let links = pairs.filter(|(from, to)| from != to);
-    plan.network.links = links.map(|(from, to)| Link { from, to, latency }).collect();
 }
 
 /// Removes the faults of a plan for transactions with a leader, and shortens the pauses that were to outlast elections. More
