@@ -1,6 +1,7 @@
 //! Caveats of a VALID verdict: too few runs, or important situations that never occurred.
 
 use crate::words::count;
+use sibcheck_campaign::LOST_COMMITS;
 use sibcheck_checkers::Outcome;
 use sibcheck_simulator::{
     plans::fewest_runs,
@@ -17,7 +18,14 @@ pub(super) fn caveats(checked: &Checked) -> Vec<String> {
     if tally.outcome() != Outcome::Valid {
         return Vec::new();
     }
-    let mut caveats = Vec::from_iter(few_runs(checked));
+    let mut caveats = Vec::new();
+    if tally.situations.count(LOST_COMMITS) > 0 {
+        caveats.push(
+            "a node lost a committed offset, which Maelstrom accepts and `sibcheck check` does not"
+                .to_owned(),
+        );
+    }
+    caveats.extend(few_runs(checked));
     caveats.extend(checked.basis.warnings.iter().cloned());
     if checked
         .program

@@ -105,7 +105,7 @@ fn random(seed: u64) -> History {
                 call,
                 asked: asked.into(),
                 answered: answered.into(),
-                last: call == Call::Poll && numbers.below(2) == 0,
+                last: !call.is_write() && numbers.below(2) == 0,
             },
         });
     }
@@ -125,6 +125,7 @@ fn previous_send<'a>(all: &'a [Plain<'a>], later: &Plain<'_>) -> Option<&'a Plai
         .last()
 }
 
+#[expect(clippy::too_many_lines, reason = "a paragraph for each definition")]
 fn by_definition(history: &History) -> BTreeSet<Invariant> {
     let all: Vec<Plain<'_>> = history.operations.iter().map(plain).collect();
     let of = |call: Call| {
@@ -213,6 +214,15 @@ fn by_definition(history: &History) -> BTreeSet<Invariant> {
                 && precedes(earlier, list)
                 && commits().all(|commit| precedes(commit, earlier))
         });
+        let lost = of(Call::CommitOffsets).any(|lost| {
+            lost.offset > list.offset
+                && precedes(lost, list)
+                && commits().all(|commit| precedes(commit, lost))
+        });
+        demand(
+            Invariant::CommittedOffsets,
+            !(lost && list.operation.action.last),
+        );
         let committed = list.offset == 0 || could;
         demand(Invariant::CommittedOffsets, committed && !went_back);
     }

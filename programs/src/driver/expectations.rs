@@ -16,11 +16,13 @@ const HOPS_PER_RESPONSE: u64 = 4;
 /// Whether the final reads of nodes that still lag can seem to violate an invariant.
 const fn needs_convergence(invariant: Invariant) -> bool {
     use Invariant::{
-        ContextCovers, Convergence, ExactSum, NoLostUpdate, NoResurrection, SiblingPreservation,
+        CommittedOffsets, ContextCovers, Convergence, ExactSum, NoLostUpdate, NoResurrection,
+        SiblingPreservation,
     };
     matches!(
         invariant,
-        ContextCovers
+        CommittedOffsets
+            | ContextCovers
             | Convergence
             | ExactSum
             | NoLostUpdate

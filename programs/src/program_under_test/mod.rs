@@ -18,6 +18,7 @@ pub use sibcheck_campaign::{
 pub use time::{NeedsVirtualTime, may_follow_leader, settle_time};
 
 use std::{
+    any::Any,
     collections::BTreeMap,
     fs, io,
     path::{Path, PathBuf},
@@ -31,8 +32,10 @@ use sibcheck_base::{
     files::{create_folder, remove_folder},
     outside,
 };
-use sibcheck_campaign::{CampaignOn, RunError, Subject, UNSEEN_TIMERS, add_counts, check_run};
-use sibcheck_checkers_core::Outcome;
+use sibcheck_campaign::{
+    CampaignOn, LOST_COMMITS, RunError, Subject, UNSEEN_TIMERS, add_counts, check_run,
+};
+use sibcheck_checkers_core::{Claim, Outcome, calls};
 use sibcheck_process::{self as process, CpuPin, Leaks};
 use sibcheck_simulator::{
     plans::{NetworkKind, Plan, PlanFile, Schedule, SeededChoices, Shape, Time},
@@ -355,6 +358,14 @@ impl ProgramUnderTest {
         nodes.check_final_reads(&history.operations, recorded.run.first_final_read);
         if nodes.has_unseen_timers() {
             recorded.run.situations.push((UNSEEN_TIMERS, 1));
+        }
+        // A steady schedule gets Maelstrom's verdict.
+        if self.schedule.steady_for.is_some()
+            && plan.claim == Claim::Eventual
+            && let Some(history) = (&mut recorded.history as &mut dyn Any).downcast_mut()
+            && calls::excuse_lost_commits(history)
+        {
+            recorded.run.situations.push((LOST_COMMITS, 1));
         }
         nodes.finish();
         drop(pin);

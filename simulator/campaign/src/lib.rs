@@ -46,4 +46,4 @@ pub use shard::{NoShard, Shard};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
 pub use subject::{FirstFailure, Observed, Purpose, Subject};
 pub use tally::{Answers, Counts, FaultCount, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS, Tally};
-pub use tally::{UNSEEN_TIMERS, add_counts};
+pub use tally::{LOST_COMMITS, UNSEEN_TIMERS, add_counts};

@@ -153,6 +153,10 @@ pub fn add_counts<K: Clone + Ord>(all: &mut BTreeMap<K, u64>, more: &BTreeMap<K,
     }
 }
 
+/// The situation in which a run is valid only by Maelstrom's rules.
+#[doc(hidden)]
+pub const LOST_COMMITS: &str = "runs that lost a committed offset";
+
 /// The situation in which no stable latency is measured.
 pub const UNSEEN_TIMERS: &str = "runs in lockstep whose nodes may have timers";
 

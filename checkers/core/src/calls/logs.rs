@@ -7,28 +7,21 @@
 //! - *No lost update*: the final polls of a node return everything that was acknowledged, or returned by another poll,
 //!   before they began. Each speaks for the offsets from where it was to begin up to the last one that it returned, and for
 //!   all later ones if it returned none.
-//! - *Committed offsets*: only offsets that somebody has committed are returned, or the next one to read after such an
-//!   offset, and they never go back.
+//! - *Committed offsets*: see [`commits`].
 //! - *Monotonic writes*: the messages that a client sends to a log through one node get ascending offsets.
 //! - *Regular reads* (by the claim `quorum`): of two messages the one that was sent after the other had been acknowledged
 //!   has the larger offset.
 //!
 //! O((operations + returned messages) · log operations).
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BinaryHeap},
-    ops::Bound,
-};
+use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
-use serde_json::Value as Json;
 
 use super::{
-    Call, Finding, History, Operation, Tested, field, fields, items,
+    Call, History, Operation, Tested, commits,
     log::{Coverage, FinalPolls, Log, Messages, Tests},
-    tries::Tries,
 };
 use crate::{
     history::{Data, OpId},
@@ -116,7 +109,7 @@ pub(super) fn judge(history: &History, tested: &mut Tested) {
             logs.find_map(|log| log.missing(&log.coverage(*node, *polls), (*node, *polls), history))
         });
     }
-    check_committed(history, tested);
+    commits::judge(history, tested);
     if let Some(write) = unread {
         tested.lacks_final_read(write);
     }
@@ -185,98 +178,5 @@ impl Gathered {
                 &mut self.messages,
             );
         }
-    }
-}
-
-/// The requests to commit each offset of each log.
-fn committed(history: &History) -> HashMap<(&str, u64), Tries, FxBuildHasher> {
-    let mut committed: HashMap<(&str, u64), Tries, _> = HashMap::default();
-    for (op, operation) in history.numbered() {
-        if operation.action.call == Call::CommitOffsets {
-            for (key, offset) in fields(&operation.action.asked) {
-                let offset = (key, offset.as_u64().unwrap_or(0));
-                committed.entry(offset).or_default().push(op, operation);
-            }
-        }
-    }
-    committed
-}
-
-/// Only committed offsets are returned, and they do not go back at a node: once it has returned an offset, it returns a
-/// smaller one only if somebody has committed that since.
-fn check_committed(history: &History, tested: &mut Tested) {
-    let committed = committed(history);
-    let mut listed: BTreeMap<(u32, &str), Listed> = BTreeMap::new();
-    for (op, operation) in history.numbered() {
-        let action = &operation.action;
-        let Some(completed) = operation.acknowledged() else {
-            continue;
-        };
-        if action.call != Call::ListCommittedOffsets {
-            continue;
-        }
-        let answered = fields(&action.answered);
-        let answered = answered.map(|(key, offset)| (key, offset.as_u64().unwrap_or(0)));
-        // A log that is left out has no committed offset. Maelstrom's clients then begin anew.
-        let asked = items(&action.asked).iter().filter_map(Json::as_str);
-        let asked = asked.filter(|_| tested.has_regular_reads());
-        let left_out = asked.filter(|asked| field(&action.answered, asked).is_none());
-        let left_out = left_out.filter(|key| listed.contains_key(&(operation.node, *key)));
-        let left_out: Vec<_> = left_out.map(|key| (key, 0)).collect();
-        for (key, offset) in answered.chain(left_out) {
-            // A node may list the committed offset, or the next one to read.
-            let sources = [Some(offset), offset.checked_sub(1)];
-            let commits = sources.map(|source| committed.get(&(key, source?)));
-            let commits = || commits.into_iter().flatten();
-            // Some programs have all offsets at 0 from the start.
-            let nowhere = offset > 0 && commits().all(|commits| commits.by(completed) == 0);
-            let mut broken = nowhere.then(|| (vec![op], Finding::NotCommitted { op, offset }));
-            let listed = listed.entry((operation.node, key)).or_default();
-            let over = commits().filter_map(Tries::over).max();
-            let greatest = listed.greatest(operation.invoked, over);
-            if let Some((_, earlier)) = greatest.filter(|(greatest, _)| *greatest > offset) {
-                let finding = Finding::Shrank { earlier, read: op };
-                broken = broken.or(Some((vec![earlier, op], finding)));
-            }
-            let began = operation.invoked;
-            listed
-                .under_way
-                .push(Reverse((completed, began, offset, op)));
-            tested.test(Invariant::CommittedOffsets, broken);
-        }
-    }
-}
-
-/// The committed offsets of a log that a node has returned.
-#[derive(Default)]
-struct Listed {
-    /// The requests that had not ended when the last one began: their end, beginning, offset and number.
-    under_way: BinaryHeap<Reverse<(u64, u64, u64, OpId)>>,
-    /// The others by their beginning, without those that another one exceeds which began later. So the offsets fall.
-    ended: BTreeMap<u64, (u64, OpId)>,
-}
-
-impl Listed {
-    /// The greatest offset that was returned before a moment to a request that began after another moment, if one is
-    /// given. The first moment must not run backwards. O(log requests), spread over all calls.
-    fn greatest(&mut self, before: u64, after: Option<u64>) -> Option<(u64, OpId)> {
-        while let Some(Reverse((ended, began, offset, op))) = self.under_way.peek().copied()
-            && ended < before
-        {
-            self.under_way.pop();
-            let mut later = self.ended.range(began..);
-            if later.next().is_some_and(|(_, (other, _))| *other >= offset) {
-                continue;
-            }
-            while let Some((&at, _)) = self.ended.range(..=began).next_back()
-                && self.ended[&at].0 <= offset
-            {
-                self.ended.remove(&at);
-            }
-            self.ended.insert(began, (offset, op));
-        }
-        let start = after.map_or(Bound::Unbounded, Bound::Excluded);
-        let mut since = self.ended.range((start, Bound::Unbounded));
-        since.next().map(|(_, found)| *found)
     }
 }

@@ -31,6 +31,7 @@
 //!   they were acknowledged;
 //! - with [`Promise::replica_monotonic`], nothing that a node has shown vanishes from it.
 
+mod commits;
 mod counters;
 mod echo;
 mod expected;
@@ -51,6 +52,8 @@ mod witness;
 
 use std::collections::BTreeMap;
 
+#[doc(hidden)]
+pub use commits::excuse_lost_commits;
 #[doc(hidden)]
 pub use explanation::{ANSWERED, ELSEWHERE, RETURNED};
 pub use finding::Finding;

@@ -51,6 +51,8 @@ pub struct Clients {
     next_offsets: BTreeMap<usize, BTreeMap<String, u64>>,
     /// For each log, the greatest offset that any client has committed.
     committed: BTreeMap<String, u64>,
+    /// Whether the dialect has a request that lists committed offsets.
+    lists_commits: bool,
     /// For each log, the greatest offset that any client has seen.
     max_offsets: BTreeMap<String, u64>,
     /// The maximum number of additional keys that a poll has named. Final polls name as many.
@@ -83,6 +85,7 @@ impl workloads::Clients<Calls> for Clients {
             keys: setup.keys.to_vec(),
             next_offsets: BTreeMap::new(),
             committed: BTreeMap::new(),
+            lists_commits: false,
             max_offsets: BTreeMap::new(),
             max_poll_extra_keys: 0,
             stalled_polls: BTreeMap::new(),
@@ -98,6 +101,9 @@ impl workloads::Clients<Calls> for Clients {
     }
 
     fn speak(&mut self, dialect: &Dialect) {
+        self.lists_commits = dialect
+            .lacks(Act::of(Call::ListCommittedOffsets, 0).into())
+            .is_none();
         self.messages = dialect
             .transactions()
             .map_or(self.messages, |options| options.messages);
@@ -158,6 +164,11 @@ impl workloads::Clients<Calls> for Clients {
             self.next_offsets.remove(&call.client);
             self.stalled_polls.remove(&call.client);
         }
+        let key = self.keys.get(call.key as usize);
+        if self.lists_commits && key.is_some_and(|key| self.committed.contains_key(key.as_str())) {
+            // The polls follow, since the last response for a key is the one on which nodes must agree.
+            return self.request(call, (Call::ListCommittedOffsets, 0), &Json::Null, true);
+        }
         let last = (spec(self.model).final_read, self.max_poll_extra_keys);
         self.request(call, last, &call.op.0.into(), true)
     }
@@ -167,7 +178,11 @@ impl workloads::Clients<Calls> for Clients {
             tables: self.tables(),
             ..history.clone()
         };
-        let lagging = [Invariant::NoLostUpdate, Invariant::ExactSum];
+        let lagging = [
+            Invariant::NoLostUpdate,
+            Invariant::ExactSum,
+            Invariant::CommittedOffsets,
+        ];
         violated(&history)
             .iter()
             .any(|invariant| lagging.contains(invariant))
@@ -246,6 +261,9 @@ impl workloads::Clients<Calls> for Clients {
             *retries += 1;
             return (*retries <= MAX_FINAL_RETRIES).then(|| self.final_transaction(call));
         }
+        if polled.last && polled.call == Call::ListCommittedOffsets {
+            return Some(self.final_poll(call));
+        }
         if !polled.last || status != Status::Ok {
             return None;
         }
@@ -275,14 +293,7 @@ impl workloads::Clients<Calls> for Clients {
         let stalled_polls = self.stalled_polls.entry(call.client).or_default();
         *stalled_polls += u32::from(behind && !advanced);
         let again = behind && (advanced || *stalled_polls < MAX_STALLED_POLLS);
-        again.then(|| {
-            self.request(
-                call,
-                (Call::Poll, self.max_poll_extra_keys),
-                &Json::Null,
-                true,
-            )
-        })
+        again.then(|| self.final_poll(call))
     }
 
     /// Works as in Jepsen: when the outcome of a write is unknown, its client is replaced by a new one.
@@ -337,6 +348,15 @@ fn ask(conversation: &Conversation) -> Ask {
 }
 
 impl Clients {
+    fn final_poll(&self, call: workloads::Call) -> Invocation<Calls> {
+        self.request(
+            call,
+            (Call::Poll, self.max_poll_extra_keys),
+            &Json::Null,
+            true,
+        )
+    }
+
     fn final_transaction(&mut self, call: workloads::Call) -> Invocation<Calls> {
         let read = u16::try_from(call.key).map(|key| (Verb::Read, key));
         self.transaction(
