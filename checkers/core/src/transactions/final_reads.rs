@@ -106,6 +106,35 @@ pub(super) fn check(index: &mut Index<'_>) -> Tested {
     tested
 }
 
+/// The transactions that wrote the first versions of a key in which two final reads differ.
+pub(super) fn diverging_writers(index: &Index<'_>, reads: [OpId; 2], key: u32) -> Vec<OpId> {
+    let tables = &index.history.tables;
+    let [one, other] = reads.map(|read| {
+        let mut steps = tables
+            .steps(&index.history.operations[read.at()].action)
+            .iter();
+        let versions = steps.find_map(|step| match step.effect {
+            Effect::Read { start, end } if step.key == key => Some(tables.observed(start, end)),
+            _ => None,
+        });
+        versions.unwrap_or_default()
+    });
+    let common = one
+        .iter()
+        .zip(other)
+        .take_while(|(one, other)| one == other)
+        .count();
+    let writers = one
+        .get(common)
+        .into_iter()
+        .chain(other.get(common))
+        .map(|version| index.origin(*version));
+    writers
+        .filter(|writer| status(index, *writer).is_some())
+        .map(OpId)
+        .collect()
+}
+
 /// Orders the successful writers of each register before the one whose value a final read returned.
 pub(super) fn add_overwrites(index: &Index<'_>, graph: &mut Graph) {
     let history = index.history;

@@ -90,6 +90,16 @@ impl<'h> Checker<'h> {
     fn find(&self, level: Level) -> Found {
         let index = &self.index;
         let mut violations = forbidden(&index.locals, level);
+        for violation in &mut violations {
+            if let (Invariant::Convergence, &[one, other]) =
+                (violation.invariant, &violation.evidence[..])
+            {
+                let writers = final_reads::diverging_writers(index, [one, other], violation.key);
+                violation.evidence.extend(writers);
+                violation.evidence.sort_unstable();
+                violation.evidence.dedup();
+            }
+        }
         if store_tasks::has_timestamps(index.history) {
             return Ok(violations);
         }

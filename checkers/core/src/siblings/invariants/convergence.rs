@@ -45,7 +45,18 @@ pub(super) fn convergence<'h>(subject: &Subject<'_, 'h>, found: &mut Findings) {
         let counts = |found: &Difference| !(view.hides_deletes() && *found == Difference::Contexts);
         if let Some(difference) = difference.filter(counts) {
             let reads = [first.id, read.id];
-            found.violated(|| (reads.to_vec(), Finding::Diverged { reads, difference }));
+            found.violated(|| {
+                let mut evidence: Vec<_> = match &difference {
+                    Difference::Siblings { only } => only
+                        .iter()
+                        .filter_map(|writes| writes.first().copied())
+                        .collect(),
+                    Difference::Version { write } => vec![*write],
+                    Difference::Contexts => Vec::new(),
+                };
+                evidence.extend(reads);
+                (evidence, Finding::Diverged { reads, difference })
+            });
         }
     }
 }
