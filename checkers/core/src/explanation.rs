@@ -238,16 +238,15 @@ impl<A: Object> Teller<'_, A> {
             clock: A::clock(self.0),
             invoked: op.invoked,
             completed: op.completed,
-            text: self.line(id, &|_| None),
+            text: self.line(id, &A::step(self.0, id, &|_| None)),
         }
     }
 
-    /// One line for an operation: time, client, node, request and answer. Other operations are
-    /// referred to by their numbers if they have any.
-    fn line(&self, id: OpId, numbers: Numbers<'_>) -> String {
+    /// One line for an operation: time, client, node, and the `step` with its request and answer.
+    fn line(&self, id: OpId, step: &str) -> String {
         let op = &self.0.operations[id.at()];
         let when = moment(A::clock(self.0), op.invoked);
-        format!("{when} {}: {}", self.who(id), A::step(self.0, id, numbers))
+        format!("{when} {}: {step}", self.who(id))
     }
 
     /// `c1 at n2`

@@ -136,6 +136,17 @@ pub trait Object: Judgeable {
     /// The request of an operation and its answer: `read → ok ["a"]`.
     fn step(history: &History<Self>, op: OpId, numbers: Numbers<'_>) -> String;
 
+    /// The same in the proof of a violation, where a long answer keeps the part that the violation names.
+    #[doc(hidden)]
+    fn step_of_proof(
+        history: &History<Self>,
+        _violation: &Violation<Self>,
+        op: OpId,
+        numbers: Numbers<'_>,
+    ) -> String {
+        Self::step(history, op, numbers)
+    }
+
     /// The request of an operation, and its answer: the two parts of [`Object::step`].
     fn exchange(history: &History<Self>, op: OpId, numbers: Numbers<'_>) -> [String; 2] {
         [Self::step(history, op, numbers), String::new()]

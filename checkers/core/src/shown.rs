@@ -19,6 +19,11 @@ pub fn value(value: &impl Display) -> String {
     cut(&escaped(&value.to_string()))
 }
 
+/// Whether a text is too long to be shown in full.
+pub(crate) fn is_long(text: &str) -> bool {
+    text.chars().nth(LONGEST).is_some()
+}
+
 /// A key: unchanged if it is a short word, else as JSON text. O(length).
 pub fn key(key: &str) -> Cow<'_, str> {
     let of_words = |letter: char| {

@@ -95,12 +95,19 @@ impl Object for Action {
     }
 
     fn step(history: &History, op: OpId, numbers: Numbers<'_>) -> String {
+        format_step(history, op, Self::exchange(history, op, numbers))
+    }
+
+    fn step_of_proof(
+        history: &History,
+        violation: &Violation,
+        op: OpId,
+        numbers: Numbers<'_>,
+    ) -> String {
         let [asked, returned] = Self::exchange(history, op, numbers);
-        let completed = history.operations[op.at()].completed;
-        let done = completed.map_or(String::new(), |completed| {
-            format!(" {}", moment(history.tables.clock, completed))
-        });
-        format!("{asked} → {returned}{done}")
+        let excerpt = super::excerpt::response(history, &violation.finding, op);
+        let returned = excerpt.map_or(returned, |excerpt| format!("ok {excerpt}"));
+        format_step(history, op, [asked, returned])
     }
 
     fn expected(history: &History, violation: &Violation) -> Vec<(OpId, String)> {
@@ -196,4 +203,13 @@ impl Object for Action {
     fn write_history(history: &History, writer: &mut dyn Write) -> io::Result<()> {
         crate::format::write_calls(history, writer)
     }
+}
+
+/// A request and its response, with the time of the latter.
+fn format_step(history: &History, op: OpId, [asked, returned]: [String; 2]) -> String {
+    let completed = history.operations[op.at()].completed;
+    let done = completed.map_or(String::new(), |completed| {
+        format!(" {}", moment(history.tables.clock, completed))
+    });
+    format!("{asked} → {returned}{done}")
 }

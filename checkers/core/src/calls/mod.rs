@@ -34,6 +34,7 @@
 mod commits;
 mod counters;
 mod echo;
+mod excerpt;
 mod expected;
 mod explanation;
 mod finding;

@@ -73,11 +73,11 @@ impl<A: Object> Violation<A> {
         for (place, op) in all.iter().enumerate().filter(|(_, op)| shown.contains(op)) {
             moments.extend(left_out(place - next, "operation"));
             next = place + 1;
+            let step = A::step_of_proof(history, self, *op, &|source| number(&shown, source));
             moments.push(Moment {
                 label: A::label(self, *op)
                     .unwrap_or_else(|| number(&shown, *op).unwrap_or(0).to_string()),
-                text: Teller(history, &[]).line(*op, &|source| number(&shown, source))
-                    + A::part(self, history, *op),
+                text: Teller(history, &[]).line(*op, &step) + A::part(self, history, *op),
                 what: What::Operation(*op),
             });
         }

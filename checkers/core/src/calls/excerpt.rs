@@ -1,0 +1,96 @@
+//! Shortens a long response around the part that a finding names. Cutting its text in the middle would often hide that part.
+
+use serde_json::Value as Json;
+
+use super::{Call, Finding, History};
+use crate::{history::OpId, shown};
+
+/// The most elements of a list that are shown because the finding names them.
+const MAX_NAMED: usize = 3;
+
+/// The response of an operation in the proof of a finding; `None` if the usual form will do.
+pub(super) fn response(history: &History, finding: &Finding, op: OpId) -> Option<String> {
+    let action = &history.operations[op.at()].action;
+    if !shown::is_long(&action.answered.text()) {
+        return None;
+    }
+    let (offset, element) = named(history, finding);
+    let excerpt = |list: &[Json]| {
+        let is_poll = action.call == Call::Poll;
+        let offset_at = |at: usize| list[at][0].as_u64();
+        let is_named = |at: &usize| match offset {
+            // A missing offset is shown by the messages around its place.
+            Some(_) => {
+                offset_at(*at) == offset
+                    || offset_at(*at) > offset && (*at == 0 || offset_at(at - 1) < offset)
+            }
+            None if is_poll => element.as_ref() == Some(&list[*at][1]),
+            None => element.as_ref() == Some(&list[*at]),
+        };
+        let named: Vec<_> = (0..list.len()).filter(is_named).take(MAX_NAMED).collect();
+        around(list, &named)
+    };
+    match action.answered.to_json() {
+        Json::Array(list)
+            if element
+                .as_ref()
+                .is_some_and(|element| list.contains(element)) =>
+        {
+            Some(excerpt(&list))
+        }
+        Json::Object(logs) if action.call == Call::Poll => {
+            let logs = logs.iter().filter_map(|(key, log)| {
+                Some(format!(
+                    "{}:{}",
+                    shown::value(&Json::from(key.as_str())),
+                    excerpt(log.as_array()?)
+                ))
+            });
+            Some(format!("{{{}}}", logs.collect::<Vec<_>>().join(",")))
+        }
+        _ => None,
+    }
+}
+
+/// The offset or the element that a finding is about.
+fn named(history: &History, finding: &Finding) -> (Option<u64>, Option<Json>) {
+    match finding {
+        Finding::TwoMessages { offset, .. }
+        | Finding::WentBack { offset, .. }
+        | Finding::Skipped { offset, .. } => (Some(*offset), None),
+        Finding::FromNowhere { element, .. } => (None, Some(element.to_json())),
+        Finding::Repeated { write, .. }
+        | Finding::Missing { write, .. }
+        | Finding::Vanished { write, .. } => {
+            let write = &history.operations[write.at()].action;
+            let mut request = write.asked.to_json();
+            match write.call {
+                Call::Send => {
+                    let is_missing = matches!(finding, Finding::Missing { .. });
+                    (
+                        write.answered.as_u64().filter(|_| is_missing),
+                        request.get_mut("msg").map(Json::take),
+                    )
+                }
+                _ => (None, Some(request)),
+            }
+        }
+        _ => (None, None),
+    }
+}
+
+/// A list with only the elements at these positions and their predecessors, or else its last one.
+fn around(list: &[Json], named: &[usize]) -> String {
+    let is_shown = |at: usize| {
+        named.contains(&at) || named.contains(&(at + 1)) || named.is_empty() && at + 1 == list.len()
+    };
+    let mut parts = Vec::new();
+    for (at, element) in list.iter().enumerate() {
+        if is_shown(at) {
+            parts.push(shown::value(element));
+        } else if at == 0 || is_shown(at - 1) {
+            parts.push("…".to_owned());
+        }
+    }
+    format!("[{}]", parts.join(","))
+}
