@@ -14,6 +14,9 @@ pub struct Basis {
     pub inferred_faults: Vec<FaultName>,
     /// The undeclared promises that the finding needs. With any, the finding is conditional and the result unknown.
     pub conditions: Vec<Condition>,
+    /// Whether a program ran in virtual time with random memory addresses.
+    #[serde(default)]
+    pub has_random_addresses: bool,
 }
 
 /// An undeclared promise that a finding needs.

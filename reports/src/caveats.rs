@@ -1,4 +1,4 @@
-//! Caveats of a VALID verdict: too few runs, or important situations that never occurred.
+//! Caveats of a verdict: too few runs, important situations that never occurred, or runs that may not repeat.
 
 use crate::words::count;
 use sibcheck_campaign::LOST_COMMITS;
@@ -12,8 +12,24 @@ use sibcheck_simulator::{
 
 use super::{Checked, ProgramFigures};
 
-/// Why a VALID verdict is weaker than it seems, in a few words each. Empty for other outcomes.
+/// The caveat for programs in virtual time whose memory addresses could not be fixed.
+pub(super) const RANDOM_ADDRESSES: &str = "runs that use Node.js's random numbers or order by address do not repeat here, since \
+    memory addresses stay random: allow personality(0x40000) in the container's seccomp profile";
+
+/// All caveats of a result.
 pub(super) fn caveats(checked: &Checked) -> Vec<String> {
+    let mut caveats = weaknesses(checked);
+    caveats.extend(
+        checked
+            .basis
+            .has_random_addresses
+            .then(|| RANDOM_ADDRESSES.to_owned()),
+    );
+    caveats
+}
+
+/// Why a VALID verdict is weaker than it seems, in a few words each. Empty for other outcomes.
+pub(super) fn weaknesses(checked: &Checked) -> Vec<String> {
     let (shape, tally) = (&checked.shape, &checked.tally);
     if tally.outcome() != Outcome::Valid {
         return Vec::new();

@@ -162,6 +162,7 @@ fn replay(replayed: &Replayed) -> Json {
     let mut object = json!({
         "schema_version": SCHEMA_VERSION,
         "cases": cases.map(case).collect::<Vec<_>>(),
+        "caveats": replayed.caveats(),
         "unreadable": unreadable.map(error).collect::<Vec<_>>(),
     });
     if replayed.shard != Shard::WHOLE {

@@ -432,6 +432,12 @@ fn library(report: &LibraryReport) -> TestSuite {
 
 fn replay(replayed: &Replayed) -> TestSuite {
     let mut suite = TestSuite::new("replay");
+    suite.add_properties(
+        replayed
+            .caveats()
+            .iter()
+            .map(|caveat| property("caveat", caveat)),
+    );
     for (case, judged) in &replayed.judged {
         let name = path(&case.path).to_string();
         let expected = judged.expected.as_ref();

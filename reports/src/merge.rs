@@ -130,6 +130,10 @@ fn replay(parts: &[Read]) -> (Json, Exit) {
     for name in ["cases", "unreadable"] {
         report[name] = all(name);
     }
+    report["caveats"] = all("caveats");
+    if let Some(caveats) = report["caveats"].as_array_mut() {
+        caveats.dedup();
+    }
     let is_empty = |name: &str| report[name].as_array().is_none_or(Vec::is_empty);
     let judged = if is_empty("cases") && is_empty("unreadable") {
         Exit::Inconclusive
@@ -195,6 +199,7 @@ fn store(parts: &[Read], position: usize, whole: &Report) -> (Json, Exit) {
         if at < end {
             checked.tally.add(&part.tally);
             checked.elapsed += part.elapsed;
+            checked.basis.has_random_addresses |= part.basis.has_random_addresses;
             for warning in &part.basis.warnings {
                 if !checked.basis.warnings.contains(warning) {
                     checked.basis.warnings.push(warning.clone());

@@ -7,6 +7,7 @@ use sibcheck_libraries::Finding;
 
 use crate::{
     cases::{CaseFile, Judged},
+    caveats::RANDOM_ADDRESSES,
     exit::{Exit, Failure},
 };
 
@@ -21,9 +22,20 @@ pub struct Replayed {
     pub scripts: BTreeMap<PathBuf, Finding>,
     /// Which part of the cases this is.
     pub shard: Shard,
+    /// Whether a program ran in virtual time with random memory addresses.
+    pub has_random_addresses: bool,
 }
 
 impl Replayed {
+    /// Why the verdicts may be weaker than they seem.
+    pub(super) fn caveats(&self) -> &'static [&'static str] {
+        if self.has_random_addresses {
+            &[RANDOM_ADDRESSES]
+        } else {
+            &[]
+        }
+    }
+
     /// The proof of a script that failed; empty for any other case.
     pub(super) fn script_proof(&self, case: &CaseFile) -> String {
         self.scripts

@@ -96,6 +96,14 @@ fn verdict(judged: &dyn AnyJudged) -> String {
     )
 }
 
+/// Caveats as the end of an item's line.
+fn warnings(caveats: &[impl AsRef<str>]) -> String {
+    caveats
+        .iter()
+        .flat_map(|caveat| ["; warning: ", caveat.as_ref()])
+        .collect()
+}
+
 fn first_line(text: &str) -> String {
     Outside(text.lines().next().unwrap_or_default()).to_string()
 }
@@ -160,9 +168,7 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
             let unchecked = Unchecked::of_runs(checked)
                 .summary()
                 .map(|names| format!("; not checked: {names}"));
-            let held = held + &unchecked.unwrap_or_default();
-            let warnings = caveats(checked).into_iter();
-            let line = warnings.fold(held, |line, warning| format!("{line}; warning: {warning}"));
+            let line = held + &unchecked.unwrap_or_default();
             (
                 End::Judged(report.outcome_of(checked)),
                 line,
@@ -184,6 +190,7 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
         details = format!("{details}replay with: {}\n", Outside(replay));
     }
     details += &repeat;
+    line += &warnings(&caveats(checked));
     Item {
         name,
         end,
@@ -316,7 +323,11 @@ fn replay(replayed: &Replayed) -> Vec<Item> {
         line: format!("{} as expected", thousands(kept.len() as u64)),
         details: String::new(),
     });
-    of_case.chain(unreadable).chain(kept).collect()
+    let mut items: Vec<_> = of_case.chain(unreadable).chain(kept).collect();
+    if let Some(last) = items.last_mut() {
+        last.line += &warnings(replayed.caveats());
+    }
+    items
 }
 
 fn conform(report: &conform::Report) -> Item {

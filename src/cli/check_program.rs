@@ -9,7 +9,7 @@ use sibcheck_programs::{
 };
 use sibcheck_reports::{Checked, Oddity, ProgramFigures, Report};
 use sibcheck_simulator::{
-    plans::{Guarantee, Shape},
+    plans::{Guarantee, Shape, Time},
     simulation::FaultName,
 };
 
@@ -283,6 +283,8 @@ pub(super) fn add_figures<'c>(
             .push("not all declared faults can occur in this cluster".to_owned());
     }
     checked.basis.inferred_faults = prepared.settings.inferred_faults();
+    checked.basis.has_random_addresses =
+        campaign.shape.time == Time::Virtual && sibcheck_process::addresses_stay_random();
     checked.program.insert(ProgramFigures {
         command_line: subject.command_line().to_owned(),
         names_flag: details.program.names.flag(),

@@ -219,10 +219,6 @@ pub fn main() -> Exit {
         Color::Never => anstream::ColorChoice::Never.write_global(),
     }
     let format = arguments.command.format();
-    let uses_seeds = matches!(
-        arguments.command,
-        Command::Check(_) | Command::Fuzz(_) | Command::Test(_) | Command::Replay(_)
-    );
     let done = match arguments.command {
         Command::Check(arguments) => check::check(&arguments),
         Command::Fuzz(arguments) => fuzz::fuzz(&arguments),
@@ -242,12 +238,6 @@ pub fn main() -> Exit {
         Command::Completions(arguments) => completions::completions(&arguments),
         Command::Man(arguments) => man::man(&arguments),
     };
-    if uses_seeds && done.is_ok() && sibcheck_process::has_traced_with_random_addresses() {
-        output::tell(
-            "warning: runs that use Node.js's random numbers or order by address do not repeat here, since memory \
-             addresses stay random; allow personality(0x40000) in the container's seccomp profile",
-        );
-    }
     done.unwrap_or_else(|failure| {
         if let Some(format) = format {
             // If stdout is closed, the failure is still written to stderr.

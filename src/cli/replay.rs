@@ -1,6 +1,7 @@
 //! `sibcheck replay`: judges saved cases.
 
 use std::{
+    cell::Cell,
     io,
     path::{Path, PathBuf},
 };
@@ -10,7 +11,7 @@ use sibcheck_base::files::{self, Temporary};
 use sibcheck_campaign::{Assumptions, FirstFailure, Purpose, RunError, Shard};
 use sibcheck_programs::{driver::NodeNames, program_under_test::ProgramUnderTest};
 use sibcheck_reports::{Replayed, ReportContent, cases::Kind};
-use sibcheck_simulator::plans::PlanFile;
+use sibcheck_simulator::plans::{PlanFile, Time};
 
 use super::{
     Exit, Failure,
@@ -251,6 +252,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
             Err(error) => replayed.unreadable.push((path.clone(), to_failure(error))),
         }
     }
+    let has_traced = Cell::new(false);
     let share = arguments.shard.share(cases.len() as u64);
     let here = |(number, case)| share.contains(&number).then_some(case);
     for (is_named, replayer, mut case) in (0..).zip(cases).filter_map(here) {
@@ -281,8 +283,12 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
                 verdict
             })
         } else {
-            case.judge_on(&|file| Some(replayer?.adapt(file)))
-                .map_err(to_failure)
+            case.judge_on(&|file| {
+                let program = replayer?.adapt(file);
+                has_traced.set(has_traced.get() || file.plan.time == Time::Virtual);
+                Some(program)
+            })
+            .map_err(to_failure)
         };
         // One bad file must not hide the verdicts of the others.
         match verdict {
@@ -290,6 +296,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
             Err(failure) => replayed.unreadable.push((case.path, failure)),
         }
     }
+    replayed.has_random_addresses = has_traced.get() && sibcheck_process::addresses_stay_random();
     let is_empty = replayed.judged.is_empty() && replayed.unreadable.is_empty();
     // There may be fewer cases than parts.
     if is_empty && arguments.shard == Shard::WHOLE {

@@ -114,6 +114,7 @@ impl Replayed {
         let cases = self.judged.iter().cloned();
         current::Replayed {
             scripts: [].into(),
+            has_random_addresses: false,
             judged: cases.map(|(case, judged)| (case.into(), judged)).collect(),
             unreadable: self.unreadable.clone(),
             shard: self.shard,

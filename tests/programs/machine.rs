@@ -10,6 +10,7 @@ use crate::support::{Said, empty_folder, have, path};
 const GOSSIP: &str =
     r#"--bin "python3 '$ROOT/tests/nodes/gossip_store.py' --gossip 0.25" --dialect vc"#;
 const BROADCAST: &str = r#"--bin "python3 '$ROOT/examples/nodes/python/broadcast.py'" --dialect broadcast --limits median=1s"#;
+const ECHO: &str = r#"--bin "python3 '$ROOT/examples/nodes/python/echo.py'" --dialect echo"#;
 const CONTAINER: &str = r#"python3 "$ROOT/tests/programs/container.py""#;
 
 fn check(test: &str, prefix: &str, options: &str) -> Said {
@@ -33,6 +34,35 @@ fn a_container_has_virtual_time() {
 }
 
 #[test]
+fn every_format_warns_of_random_addresses() {
+    if !have("python3") {
+        return;
+    }
+    let root = env!("CARGO_MANIFEST_DIR");
+    let bin =
+        format!("python3 '{root}/examples/nodes/python/gossip_store.py' --send-once --spread 0");
+    for format in ["human", "json", "junit", "html", "markdown", "github"] {
+        let options = format!("{ECHO} --time virtual --format {format}");
+        check("machine-addresses", CONTAINER, &options).expect(0, &["personality(0x40000)"]);
+        let mut replay = Command::new("python3");
+        replay
+            .args([
+                "tests/programs/container.py",
+                env!("CARGO_BIN_EXE_sibcheck"),
+                "replay",
+            ])
+            .args([
+                "examples/plans/lost-gossip.json",
+                "--bin",
+                &bin,
+                "--format",
+                format,
+            ]);
+        Said::by(replay.env("PATH", path()).current_dir(root)).expect(1, &["personality(0x40000)"]);
+    }
+}
+
+#[test]
 fn without_ptrace_timers_run_in_real_time() {
     if !have("python3") {
         return;
@@ -46,8 +76,7 @@ fn without_ptrace_timers_run_in_real_time() {
     };
     let why = "it needs ptrace and seccomp";
     check(GOSSIP).expect(0, &["chose --time real", "Operation not permitted", why]);
-    check(r#"--bin "python3 '$ROOT/examples/nodes/python/echo.py'" --dialect echo"#)
-        .expect(0, &["chose --time lockstep"]);
+    check(ECHO).expect(0, &["chose --time lockstep"]);
     check(&format!("{GOSSIP} --time virtual")).expect(5, &[why]);
     check(&format!("{BROADCAST} --time lockstep")).expect(3, &["latency limits"]);
 }

@@ -186,7 +186,7 @@ fn the_same_seed_gives_the_same_run_with_timers_and_randomness() {
                 let said = Said::by(&mut check(&folder, &bin, "3", &flags));
                 assert_eq!(said.code, Some(0), "{said:?}");
                 assert_eq!(
-                    said.stderr.contains("Node.js's"),
+                    said.stdout.contains("Node.js's"),
                     has_random_addresses,
                     "{said:?}"
                 );

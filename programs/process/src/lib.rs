@@ -41,6 +41,8 @@ pub use lines::{
 };
 pub use namespaces::{NAMESPACE_COMMAND, Namespaces, run_namespace_helper};
 pub use running::{Ended, Process, await_any, await_startup};
+#[doc(hidden)]
+pub use tracer::addresses_stay_random;
 pub use tracer::{Leaks, Tracing};
 
 use std::{
@@ -67,14 +69,6 @@ pub const GUARD_COMMAND: &str = "__exec-guarded";
 /// How long a program may take to become idle before [`Idle::Never`] is returned, unless [`Process::set_patience`] sets
 /// another timeout. It usually takes 20 to 100 microseconds.
 pub const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_millis(500);
-
-static RANDOM_ADDRESSES: std::sync::Once = std::sync::Once::new();
-
-/// Whether a program was traced with random memory addresses, because this machine refused to fix them.
-#[doc(hidden)]
-pub fn has_traced_with_random_addresses() -> bool {
-    RANDOM_ADDRESSES.is_completed()
-}
 
 /// The configuration for starting a program.
 #[derive(Clone, Debug)]

@@ -11,7 +11,10 @@ use super::{
     text::{count, first_lines, height, row},
 };
 use crate::{
-    Checked, ProgramFigures, Report, caveats::caveats, levels::Levels, unchecked::Unchecked,
+    Checked, ProgramFigures, Report,
+    caveats::{RANDOM_ADDRESSES, weaknesses},
+    levels::Levels,
+    unchecked::Unchecked,
 };
 
 /// The lines that the report should fit in. Only requested results, warnings and unchecked invariants may add more.
@@ -62,7 +65,7 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
                 .filter(|_| nodes == 1)
                 .map(|because| format!("nodes: {because}")),
         );
-        warnings.extend(caveats(checked));
+        warnings.extend(weaknesses(checked));
         if !warnings.is_empty() {
             let room = MAX_LINES.saturating_sub(height(&text, width) + 1).max(2);
             writeln!(
@@ -75,6 +78,13 @@ pub(super) fn write_passed(out: &mut String, report: &Report, width: usize) -> f
             writeln!(text, "{}", row("not checked", &unchecked, width))?;
         }
         out.push_str(&text);
+    }
+    if report
+        .checked
+        .iter()
+        .any(|checked| checked.basis.has_random_addresses)
+    {
+        writeln!(out, "{}", row("warning", RANDOM_ADDRESSES, width))?;
     }
     writeln!(out, "for details: {} --verbose", Outside(&report.command))
 }

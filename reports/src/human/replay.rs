@@ -16,7 +16,7 @@ use crate::{
 use super::{
     diagram::write_picture,
     judged::{Others, write_unknown, write_violations},
-    text::{color, count},
+    text::{color, count, row},
 };
 
 /// Writes a table of judged cases, and how many got the expected verdict. The evidence is shown for
@@ -61,6 +61,9 @@ pub(super) fn write_replay(
             write_violations(out, &**evidence, Others::Sentences, width)?;
             write_unknown(out, &**evidence, width)?;
         }
+    }
+    for caveat in replayed.caveats() {
+        writeln!(out, "{}", row("warning", caveat, width))?;
     }
     let good = cases
         .iter()

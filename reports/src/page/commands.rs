@@ -38,6 +38,7 @@ impl Writer for HtmlReport {
                         continue;
                     }
                     let content = html! {
+                        @for caveat in replayed.caveats() { p { "Warning: " (caveat) } }
                         @if let Some(evidence) = &judged.evidence {
                             (proof::judged(&**evidence, &judged.trace, self.parts.len()))
                         }

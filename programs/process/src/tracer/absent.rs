@@ -22,6 +22,11 @@ pub(crate) const fn blocks_indefinitely(_: u32, _: [u64; 6]) -> bool {
 
 pub(crate) use blocks_indefinitely as awaits_event;
 
+/// Always false: no program is traced here.
+pub const fn addresses_stay_random() -> bool {
+    false
+}
+
 /// Only traced programs need it.
 pub(crate) const fn cpu_time(_: u32) -> Option<std::time::Duration> {
     None

@@ -30,6 +30,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Deserializer, Serialize};
 use sibcheck_base::node_clock::NodeClock;
 
+pub use engine::addresses_stay_random;
 pub(super) use engine::{Tracer, awaits_event, blocks_indefinitely, command, cpu_time};
 
 /// The sources of a program's time and randomness.

@@ -14,7 +14,10 @@ use std::{ffi::OsStr, io, path::Path, process::Command};
 
 use nix::{
     errno::Errno,
-    sys::ptrace::{self, Options},
+    sys::{
+        personality::{self, Persona},
+        ptrace::{self, Options},
+    },
     unistd::Pid,
 };
 use rustix::{
@@ -59,6 +62,14 @@ pub(crate) fn command(program: &Path) -> Command {
         command.env(GOMAXPROCS, "1");
     }
     command
+}
+
+/// Whether this machine refuses to fix the memory addresses of traced programs, as Docker's seccomp profile does.
+pub fn addresses_stay_random() -> bool {
+    // The setting belongs to the calling thread, and is restored at once.
+    personality::set(Persona::ADDR_NO_RANDOMIZE)
+        .and_then(personality::set)
+        .is_err()
 }
 
 /// Seizes the shell once it has stopped, prepares it, and resumes it. With `file_operations` it will stop before each
@@ -129,9 +140,6 @@ fn prepare(root: Pid, file_operations: bool, syncs: bool) -> io::Result<()> {
         else {
             return Err(io::ErrorKind::UnexpectedEof.into());
         };
-        if result < 0 && syscall == syscalls::PERSONALITY {
-            crate::RANDOM_ADDRESSES.call_once(|| ());
-        }
         // Docker refuses this personality, and some virtual machines have no accessible counter. Time is virtual without them.
         let is_optional = syscall == syscalls::PERSONALITY
             || (syscall, arguments[0]) == (syscalls::PRCTL, set_tsc);

@@ -38,6 +38,7 @@ use super::{
 };
 pub(crate) use cpu::cpu_time;
 use cpu::{FaultHandler, VISIBLE_CPU_MASK};
+pub use launch::addresses_stay_random;
 pub(crate) use launch::command;
 use memory::Memory;
 use polling::Polling;
