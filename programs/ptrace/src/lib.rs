@@ -2,14 +2,14 @@
 //!
 //! The safe wrappers of ptrace support only signals with names, so they cannot pass on the real-time
 //! signals that thread libraries use. They also lack `PTRACE_LISTEN` and signals that carry a timer's
-//! data. This crate adds that and shared memory, and holds all the `unsafe` code of this repository.
+//! data. This crate adds that, time slices and shared memory, and holds all the `unsafe` code of this repository.
 #![cfg(target_os = "linux")]
 //!
 //! This crate is internal: users depend on `sibcheck`.
 
 mod shared;
 
-use std::io;
+use std::{io, time::Duration};
 
 pub use shared::SharedWords;
 
@@ -42,6 +42,36 @@ pub fn resume(thread: i32, how: Resume, signal: i32) -> io::Result<()> {
     // never as a pointer (ptrace(2)), so no memory of this process is read or written. For any thread
     // that the caller does not trace, the kernel returns an error.
     let result = unsafe { libc::ptrace(request, thread, nowhere, data) };
+    check(result)
+}
+
+/// Sets the niceness and the time slice of a thread and its future children; 0 is the calling thread. Kernels before 6.12
+/// ignore the slice.
+///
+/// # Errors
+///
+/// `ESRCH` when the thread is gone, `EPERM` when this would raise its priority.
+pub fn set_time_slice(thread: i32, nice: i32, slice: Duration) -> io::Result<()> {
+    let attributes = libc::sched_attr {
+        // Zero stands for the first version of the struct, which this is.
+        size: 0,
+        sched_policy: 0,
+        sched_flags: libc::SCHED_FLAG_KEEP_POLICY as u64,
+        sched_nice: nice,
+        sched_priority: 0,
+        sched_runtime: u64::try_from(slice.as_nanos()).unwrap_or(u64::MAX),
+        sched_deadline: 0,
+        sched_period: 0,
+    };
+    // SAFETY: the kernel reads the 48 bytes of the struct, which lives until the call has returned. It writes to it only if
+    // the size is invalid (sched_setattr(2)). The other arguments are numbers.
+    let result =
+        unsafe { libc::syscall(libc::SYS_sched_setattr, thread, &raw const attributes, 0) };
+    check(result)
+}
+
+/// Turns the result of a syscall into its error, if it has one.
+fn check(result: libc::c_long) -> io::Result<()> {
     if result == -1 {
         Err(io::Error::last_os_error())
     } else {
@@ -103,11 +133,7 @@ pub fn signal_of_timer(
             }
         }
     };
-    if result == -1 {
-        Err(io::Error::last_os_error())
-    } else {
-        Ok(())
-    }
+    check(result)
 }
 
 #[cfg(test)]

@@ -29,6 +29,7 @@ impl Process {
             match self.detector.as_mut().and_then(IdleDetector::check_traced) {
                 Some(Activity::Busy) => give_way(now() - last_stop),
                 _ if self.handle_stops()? => last_stop = now(),
+                Some(Activity::Idle) if self.run_next_thread()? => last_stop = now(),
                 Some(Activity::Idle) => {
                     let (lines, count) = (
                         out.len(),

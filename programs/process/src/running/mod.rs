@@ -851,9 +851,26 @@ impl Process {
             .detector
             .as_mut()
             .map(|detector| detector.check(&is_suspended));
-        activity
+        let activity = activity
             .transpose()
-            .map_err(|source| self.system_error("read /proc", source))
+            .map_err(|source| self.system_error("read /proc", source))?;
+        if activity == Some(Activity::Idle) && self.run_next_thread()? {
+            return Ok(Some(Activity::Busy));
+        }
+        Ok(activity)
+    }
+
+    /// Resumes a thread of the tracer's run queue, once all others have blocked. Returns false if there is none.
+    fn run_next_thread(&mut self) -> Result<bool, ExternalError> {
+        let resumed = self
+            .tracer
+            .as_mut()
+            .map_or(Ok(false), Tracer::run_next_thread);
+        let resumed = resumed.map_err(|source| self.system_error(Self::TRACE, source))?;
+        if resumed && let Some(detector) = &mut self.detector {
+            detector.invalidate();
+        }
+        Ok(resumed)
     }
 
     /// Advances virtual time for a program that computes without reading the clock, by the CPU time it has used.

@@ -108,6 +108,10 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn run_next_thread(&mut self) -> io::Result<bool> {
+        match *self {}
+    }
+
     pub(crate) fn fire(&mut self) -> io::Result<bool> {
         match *self {}
     }

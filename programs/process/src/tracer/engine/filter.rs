@@ -12,8 +12,8 @@ use super::{
     memory::Memory,
     syncs::SYNCS,
     x86_64::{
-        ARCHITECTURE, Condition, DUPS, FILE_OPERATIONS, FUTEX_WAITS, READS, SYNC_ONLY, TRACED,
-        VECTOR_READS,
+        ARCHITECTURE, Condition, DUPS, FILE_OPERATIONS, FUTEX, FUTEX_WAITS, FUTEX_WAKES, READS,
+        SCHED_YIELD, SENDTO, SYNC_ONLY, TRACED, VECTOR_READS, WRITE,
     },
 };
 
@@ -117,6 +117,14 @@ fn condition_block(condition: Condition) -> Vec<Instruction> {
     block
 }
 
+/// Returns the instructions that decide on one syscall, and go on for any other.
+fn rule((number, condition): (u32, Condition)) -> Vec<Instruction> {
+    let mut block = condition_block(condition);
+    let length = u8::try_from(block.len()).unwrap_or(u8::MAX);
+    block.insert(0, jump(JUMP_EQUAL, number, 0, length));
+    block
+}
+
 /// Returns the first instructions of a filter, which load the syscall number.
 fn prologue() -> Vec<Instruction> {
     vec![
@@ -139,12 +147,13 @@ pub(super) fn for_program(file_operations: bool, syncs: bool) -> Filter {
     let syncs = SYNCS
         .into_iter()
         .filter(|(number, _)| syncs || always(*number));
-    for (number, condition) in TRACED.into_iter().chain(file_operations).chain(syncs) {
-        let block = condition_block(condition);
-        let length = u8::try_from(block.len()).unwrap_or(u8::MAX);
-        program.push(jump(JUMP_EQUAL, number, 0, length));
-        program.extend(block);
-    }
+    program.extend(
+        TRACED
+            .into_iter()
+            .chain(file_operations)
+            .chain(syncs)
+            .flat_map(rule),
+    );
     program.push(statement(RETURN, ALLOW));
     Filter(program)
 }
@@ -156,6 +165,26 @@ pub(super) fn for_descriptor(descriptor: u32) -> Filter {
         &[&READS[..], &VECTOR_READS, &DUPS].concat(),
     ));
     program.extend(condition_block(Condition::First(descriptor)));
+    Filter(program)
+}
+
+/// A further filter, which stops a thread when it yields, and when it may wake another if the node `is_preemptive`, or else
+/// when it waits for another.
+pub(super) fn for_scheduling(is_preemptive: bool) -> Filter {
+    let mut program = prologue();
+    program.extend(rule((SCHED_YIELD, Condition::Always)));
+    if is_preemptive {
+        program.extend(rule((WRITE, Condition::NonStdioFd(0))));
+        program.extend(rule((SENDTO, Condition::Always)));
+    }
+    program.extend(allow_unless_among(&[FUTEX]));
+    program.extend([load_low_half(1), statement(AND, 0x7f)]);
+    program.extend(allow_unless_among(if is_preemptive {
+        &FUTEX_WAKES
+    } else {
+        &FUTEX_WAITS
+    }));
+    program.push(statement(RETURN, TRACE));
     Filter(program)
 }
 

@@ -1,14 +1,12 @@
 //! Puts a program under the tracer before it runs.
 //!
 //! A shell is started in place of the program. It stops itself, and later executes the program. While it is stopped it
-//! is seized, and four syscalls are injected through the instruction in which it stopped: they disable address
+//! is seized, and syscalls are injected through the instruction in which it stopped: they disable address
 //! randomisation, make reads of the time stamp counter trap, disallow new privileges (which the kernel requires), and
-//! install the seccomp filter. All four settings are inherited, also across `exec`, so they need not be repeated for
+//! install the seccomp filters. All these settings are inherited, also across `exec`, so they need not be repeated for
 //! child processes. With a shell, users of this library need no code of their own in the child process.
 //!
-//! The program is also pinned to one CPU, although several are reported to it. Then only one of its threads runs at a
-//! time. Go is configured to use one, which makes its programs repeatable; its scheduler does not starve a task for
-//! that.
+//! Go is configured to use one CPU, which makes its programs repeatable; its scheduler does not starve a task for that.
 
 use std::{ffi::OsStr, io, path::Path, process::Command};
 
@@ -20,16 +18,14 @@ use nix::{
     },
     unistd::Pid,
 };
-use rustix::{
-    process::{Pid as ProcessId, Signal, WaitId, WaitIdOptions, kill_process, waitid},
-    thread::{CpuSet, sched_getcpu, sched_setaffinity},
-};
+use rustix::process::{Pid as ProcessId, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 use sibcheck_ptrace::{Resume, resume};
 
 use super::{
-    Stop, filter,
+    Stop,
+    filter::Filter,
     memory::Memory,
-    wait_for_stop,
+    scheduling, wait_for_stop,
     x86_64::{self as syscalls, Registers, SYSCALL_INSTRUCTION},
 };
 
@@ -72,9 +68,8 @@ pub fn addresses_stay_random() -> bool {
         .is_err()
 }
 
-/// Seizes the shell once it has stopped, prepares it, and resumes it. With `file_operations` it will stop before each
-/// change of a file, with `syncs` also in all other syscalls that affect storage.
-pub(super) fn seize(root: Pid, file_operations: bool, syncs: bool) -> io::Result<()> {
+/// Seizes the shell once it has stopped, installs the filters, and resumes it.
+pub(super) fn seize(root: Pid, filters: &[Filter]) -> io::Result<()> {
     let Some(process) = ProcessId::from_raw(root.as_raw()) else {
         return Err(io::ErrorKind::InvalidInput.into());
     };
@@ -94,7 +89,7 @@ pub(super) fn seize(root: Pid, file_operations: bool, syncs: bool) -> io::Result
         | Options::PTRACE_O_TRACESYSGOOD
         | Options::PTRACE_O_EXITKILL;
     ptrace::seize(root, options)?;
-    pin_to_current_cpu(process);
+    scheduling::configure(process);
     loop {
         match wait_for_stop(root)? {
             Stop::Group(_) => break,
@@ -103,38 +98,34 @@ pub(super) fn seize(root: Pid, file_operations: bool, syncs: bool) -> io::Result
         }
     }
     kill_process(process, Signal::CONT)?;
-    prepare(root, file_operations, syncs)?;
+    prepare(root, filters)?;
     resume(root.as_raw(), Resume::Run, 0)
 }
 
-/// Pins the program and all its children to our current CPU: then only one thread runs at a time, and stops are handled
-/// without cross-CPU latency. If this is not allowed, it is skipped.
-fn pin_to_current_cpu(process: ProcessId) {
-    let mut cpu_set = CpuSet::new();
-    cpu_set.set(sched_getcpu());
-    let _ = sched_setaffinity(Some(process), &cpu_set);
-}
-
-/// Injects the four syscalls, and restores the registers.
-fn prepare(root: Pid, file_operations: bool, syncs: bool) -> io::Result<()> {
+/// Injects the syscalls, and restores the registers.
+fn prepare(root: Pid, filters: &[Filter]) -> io::Result<()> {
     let saved = Registers(ptrace::getregs(root)?);
     let memory = Memory(root);
     if memory.read(saved.syscall_address())? != SYSCALL_INSTRUCTION {
         return Err(io::Error::other("the shell did not stop in a system call"));
     }
-    let header = (saved.stack_pointer() - SCRATCH_OFFSET) & !15;
-    filter::for_program(file_operations, syncs).write(memory, header)?;
     let [set_tsc, sigsegv] = TRAP_TSC_READS;
     let [no_new_privs, enable] = SET_NO_NEW_PRIVILEGES;
-    for (syscall, arguments) in [
+    let mut calls = vec![
         (syscalls::PERSONALITY, [ADDR_NO_RANDOMIZE, 0, 0, 0, 0, 0]),
         (syscalls::PRCTL, [set_tsc, sigsegv, 0, 0, 0, 0]),
         (syscalls::PRCTL, [no_new_privs, enable, 0, 0, 0, 0]),
-        (
+    ];
+    let mut address = (saved.stack_pointer() - SCRATCH_OFFSET) & !15;
+    for filter in filters {
+        filter.write(memory, address)?;
+        calls.push((
             syscalls::SECCOMP,
-            [SECCOMP_SET_MODE_FILTER, 0, header, 0, 0, 0],
-        ),
-    ] {
+            [SECCOMP_SET_MODE_FILTER, 0, address, 0, 0, 0],
+        ));
+        address += filter.size() as u64;
+    }
+    for (syscall, arguments) in calls {
         let InjectionOutcome::Result(result) =
             inject_syscall(root, saved, saved.syscall_address(), (syscall, arguments))?.0
         else {

@@ -9,6 +9,7 @@ mod memory;
 mod polling;
 mod random_device;
 mod randomness;
+mod scheduling;
 mod storage;
 mod syncs;
 mod timers;
@@ -44,6 +45,7 @@ use memory::Memory;
 use polling::Polling;
 use random_device::RandomDevices;
 use randomness::Randomness;
+use scheduling::{RunQueue, Switch};
 use storage::Storage;
 use timers::{SigEvent, TimerId, Timers};
 use vdso::ClockPage;
@@ -143,6 +145,8 @@ pub(super) fn wait_for_stop(thread: Pid) -> io::Result<Stop> {
 /// The state of a thread, as far as the tracer is concerned.
 #[derive(Debug)]
 enum ThreadState {
+    /// It has not run yet.
+    New,
     /// No wait or fixup is pending.
     Other,
     /// It is in a timed wait.
@@ -162,6 +166,8 @@ enum ExitFixup {
     Timer(u64, SigEvent),
     /// Record that this file was synced.
     Synced(File),
+    /// Let another thread run first.
+    Switch(Switch),
     /// Trace the new descriptor of a random device.
     RandomDescriptor,
     /// Replace the bytes that were read from a random device.
@@ -212,6 +218,7 @@ pub(crate) struct Tracer {
     /// The durable state of its files, if its machine can lose power.
     storage: Option<Storage>,
     threads: BTreeMap<i32, Thread>,
+    run_queue: RunQueue,
     /// The last position assigned in the creation order.
     order: u64,
     timers: Timers,
@@ -252,16 +259,18 @@ impl Tracer {
             Storage::begin(folder, copies.into())
         };
         let storage = tracing.storage.then(begin).transpose()?;
-        launch::seize(
-            Pid::from_raw(root),
-            tracing.file_operations,
-            tracing.storage,
-        )?;
+        let run_queue = RunQueue::new(tracing);
+        let filters = [
+            filter::for_program(tracing.file_operations, tracing.storage),
+            filter::for_scheduling(run_queue.is_preemptive),
+        ];
+        launch::seize(Pid::from_raw(root), &filters)?;
         let mut tracer = Self {
             root,
             tracing_file_operations: tracing.file_operations || tracing.storage,
             storage,
             threads: BTreeMap::new(),
+            run_queue,
             order: 0,
             timers: Timers::default(),
             clock: tracing.clock,
@@ -362,17 +371,19 @@ impl Tracer {
         std::mem::take(&mut self.spawned)
     }
 
-    /// Whether a thread counts as idle although it is not sleeping: it is in a group-stop, or waits for a `vfork`
-    /// child.
+    /// Whether a thread counts as idle although it is not sleeping: it is queued, is in a group-stop, or waits for
+    /// a `vfork` child.
     pub(crate) fn is_suspended(&self, thread: u32) -> bool {
-        let thread = i32::try_from(thread).ok();
-        let thread = thread.and_then(|thread| self.threads.get(&thread));
+        let tid = thread.cast_signed();
+        let thread = self.threads.get(&tid);
         thread.is_some_and(|thread| thread.group_stopped || thread.in_vfork)
+            || self.run_queue.contains(tid)
     }
 
     /// Called when the program is idle: resets the limits on clock reads and polls. `awaits_output` means that it has
     /// written nothing since its last input.
     pub(crate) fn on_idle(&mut self, awaits_output: bool) {
+        self.run_queue.on_idle();
         for thread in self.threads.values_mut() {
             thread.clock_reads.clear();
             let wait = match &thread.state {
@@ -388,6 +399,10 @@ impl Tracer {
 
     /// Advances the time because a thread is CPU-bound.
     pub(crate) fn advance_for_cpu_time(&mut self, by: Run) -> io::Result<()> {
+        // It may be spinning until a queued thread goes on.
+        if self.run_next_thread()? {
+            return Ok(());
+        }
         self.leaks.crept += by;
         self.advance_and_fire(by)
     }
@@ -537,6 +552,9 @@ impl Tracer {
 
     fn handle_stop(&mut self, tid: i32, stop: Stop) -> io::Result<()> {
         let pid = Pid::from_raw(tid);
+        if self.run_queue.on_stop(tid) {
+            self.run_next_thread()?;
+        }
         match stop {
             Stop::Exited(status) => {
                 self.threads.remove(&tid);
@@ -560,7 +578,8 @@ impl Tracer {
                 if let Some(thread) = self.threads.get_mut(&tid) {
                     thread.in_vfork = vfork;
                 }
-                resume_thread(tid, Resume::Run, 0)
+                let switch = self.run_queue.next_wakeup();
+                self.switch(tid, switch)
             }
             Stop::VforkDone => {
                 if let Some(thread) = self.threads.get_mut(&tid) {
@@ -584,6 +603,10 @@ impl Tracer {
             Stop::Interrupt => {
                 if let Some(thread) = self.threads.get_mut(&tid) {
                     thread.group_stopped = false;
+                    if matches!(thread.state, ThreadState::New) {
+                        thread.state = ThreadState::Other;
+                        return self.switch(tid, Switch::Woken);
+                    }
                 }
                 resume_thread(tid, Resume::Run, 0)
             }
@@ -627,9 +650,10 @@ impl Tracer {
         else {
             return;
         };
-        self.threads
-            .entry(child)
-            .and_modify(|thread| thread.affinity = affinity);
+        self.threads.entry(child).and_modify(|thread| {
+            thread.affinity = affinity;
+            thread.state = ThreadState::New;
+        });
         if process == child {
             self.pages.extend(
                 self.pages
@@ -694,6 +718,9 @@ impl Tracer {
         let interrupted_wait = thread.interrupted_wait.take();
         if let Some(fixup) = random_device::fixup_for(tid, &registers) {
             return self.run_with_fixup(tid, fixup);
+        }
+        if let Some(switch) = self.run_queue.switch_after(tid, &registers) {
+            return self.run_with_fixup(tid, ExitFixup::Switch(switch));
         }
         let [first, second, ..] = registers.arguments();
         let result = match registers.syscall() {
@@ -934,13 +961,14 @@ impl Tracer {
 
     /// Advances the time for a thread that reads the clock in a loop.
     fn advance_for_busy_wait(&mut self) {
+        // It may be waiting for a queued thread. Errors only concern threads that are gone.
+        let _ = self.run_next_thread();
         // The kernel decides at which of these steps any other thread runs.
         if self.threads.len() > 1 {
             self.leaks
                 .calls
                 .insert("the order of threads while one reads the clock in a loop");
         }
-        // Errors only concern threads that are gone.
         let _ = self.advance_and_fire(CLOCK_READ_STEP);
     }
 
@@ -965,7 +993,7 @@ impl Tracer {
         let mut registers = Registers(ptrace::getregs(pid)?);
         let memory = Memory(pid);
         match state {
-            ThreadState::Other => {}
+            ThreadState::New | ThreadState::Other => {}
             ThreadState::Waiting(ref wait) | ThreadState::TimedOut(ref wait) => {
                 let timed_out = matches!(state, ThreadState::TimedOut(_));
                 if wait.is_poll {
@@ -974,6 +1002,9 @@ impl Tracer {
                 let (clock, now) = (&self.clock, self.now);
                 thread.interrupted_wait = wait.end(&mut registers, memory, clock, now, timed_out);
                 ptrace::setregs(pid, registers.0)?;
+                if !timed_out {
+                    return with_errno(self.switch(tid, Switch::Woken));
+                }
             }
             ThreadState::InSyscall(ExitFixup::Uptime(address)) => {
                 let uptime = self.read_clock(tid, &registers, ClockKind::Steady) / SECOND;
@@ -990,6 +1021,13 @@ impl Tracer {
             ThreadState::InSyscall(ExitFixup::Synced(file)) => {
                 if registers.result() >= 0 {
                     self.with_storage(|storage| storage.sync(file));
+                }
+            }
+            ThreadState::InSyscall(ExitFixup::Switch(switch)) => {
+                let has_woken_nobody =
+                    matches!(switch, Switch::Preempted(_)) && registers.result() <= 0;
+                if !has_woken_nobody {
+                    return with_errno(self.switch(tid, switch));
                 }
             }
             ThreadState::InSyscall(ExitFixup::RandomDescriptor) => {

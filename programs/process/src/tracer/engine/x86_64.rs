@@ -142,6 +142,14 @@ pub(super) const NOT_SIMULATED: [(u32, &str); 6] = [
 /// Operations of `futex` that wait: `WAIT`, `WAIT_BITSET`, `LOCK_PI`, `WAIT_REQUEUE_PI`, `LOCK_PI2`.
 pub(super) const FUTEX_WAITS: [u32; 5] = [0, 9, 6, 11, 13];
 
+/// Those that wake: `WAKE`, `WAKE_BITSET`, `WAKE_OP`.
+pub(super) const FUTEX_WAKES: [u32; 3] = [1, 10, 5];
+
+/// The other syscalls after which threads may be switched.
+pub(super) const WRITE: u32 = 1;
+pub(super) const SCHED_YIELD: u32 = 24;
+pub(super) const SENDTO: u32 = 44;
+
 /// Syscalls that block on input, children or other threads. Those that are among [`TRACED`] may have a timeout.
 const BLOCKING: [u32; 12] = [
     0,   // read
