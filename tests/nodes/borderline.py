@@ -57,6 +57,18 @@ class ForgetsTransactions(Crashes):
         self.reply(request, txn=request["txn"])
 
 
+class KeepsTransactionsLocal(Node):
+    def __init__(self):
+        self.values = {}
+
+    def on_txn(self, request):
+        for step in request["txn"]:
+            if step[0] == "w":
+                self.values[step[1]] = step[2]
+            step[2] = self.values.get(step[1])
+        self.reply(request, txn=request["txn"])
+
+
 class LateCounter(Node):
     """Correct on one node: the counter exists 10 ms after init."""
 
@@ -110,6 +122,25 @@ class ReusesClock(Node):
 
     def on_mv_read(self, request):
         self.reply(request, values=self.keys.get(request["key"], []))
+
+
+class DropsCommits(Node):
+    def __init__(self):
+        self.logs = {}
+
+    def on_send(self, request):
+        log = self.logs.setdefault(request["key"], [])
+        self.reply(request, offset=len(log))
+        log.append([len(log), request["msg"]])
+
+    def on_poll(self, request):
+        self.reply(request, msgs={key: self.logs.get(key, [])[at:] for key, at in request["offsets"].items()})
+
+    def on_commit_offsets(self, request):
+        self.reply(request)
+
+    def on_list_committed_offsets(self, request):
+        self.reply(request, offsets={})
 
 
 globals()[sys.argv[1]]().run()

@@ -36,6 +36,52 @@ class KeepsFirstValue(Memory):
         self.data.setdefault(key, value)
 
 
+class LosesZero(Memory):
+    def store(self, key, value):
+        if json.dumps(value) != "0":
+            super().store(key, value)
+
+
+class LosesFalse(Memory):
+    def store(self, key, value):
+        if value is not False:
+            super().store(key, value)
+
+
+class LosesAllArrays(Memory):
+    def store(self, key, value):
+        if not isinstance(value, list):
+            super().store(key, value)
+
+
+class RefusesEmptyText(Memory):
+    def on_write(self, request):
+        if request["value"] == "":
+            return self.reply(request, code=12)
+        return super().on_write(request)
+
+
+class DiesAfterAMinute(Memory):
+    period = 60
+
+    def tick(self):
+        sys.exit("compaction failed")
+
+
+class ExpiresAfterFiveMinutes(Memory):
+    period = 300
+
+    def tick(self):
+        self.data.clear()
+
+
+class HasNoLeaderInSecondStart(Memory):
+    def on_write(self, request):
+        if len(Path(sys.argv[2]).read_text().splitlines()) == 2:
+            return self.reply(request, code=11, text="not leader")
+        return super().on_write(request)
+
+
 class SavesOnStop(Memory):
     def run(self):
         signal.signal(signal.SIGTERM, signal.SIG_IGN)

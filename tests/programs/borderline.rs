@@ -2,7 +2,7 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
-use crate::support::{Said, check_test_node, empty_folder, have};
+use crate::support::{Said, check_test_node, empty_folder, have, run_line};
 
 fn check(class: &str, options: &str) -> Said {
     let folder = empty_folder(&format!("borderline-{class}"));
@@ -70,4 +70,26 @@ fn a_run_in_real_time_ends_once_it_is_violated() {
         .expect(1, &["Reused version", "and 0 final reads"])
         .unwrapped();
     assert!(!text.contains("900 operations"), "{text}");
+}
+
+#[test]
+fn a_lost_commit_fails_a_check_but_not_a_maelstrom_test() {
+    if !have("python3") {
+        return;
+    }
+    check("DropsCommits", "--dialect kafka --nodes 1 --runs 4")
+        .expect(1, &["the final list_committed_offsets at n0 lacks it"]);
+    let node = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes/borderline.py");
+    let test = format!(
+        "test -w kafka --node-count 1 --rate 30 --time-limit 10 --seed 1 --bin python3 -- -B '{node}' DropsCommits"
+    );
+    run_line(&empty_folder("borderline-test"), &test).expect(0, &["lost a committed offset"]);
+}
+
+#[test]
+fn a_proof_of_divergence_lists_both_writes() {
+    if have("python3") {
+        let options = "--dialect txn-rw-register --claim read-uncommitted --nodes 2 --runs 1 --keys 1 --clients 8 --max-txn-length 1 --ops 12 --faults none";
+        check("KeepsTransactionsLocal", options).expect(1, &["Divergence", "T4"]);
+    }
 }

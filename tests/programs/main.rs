@@ -13,6 +13,7 @@ mod conditional;
 mod conform;
 mod conventions;
 mod dialects;
+mod directed;
 mod evidence;
 mod files;
 mod first_hour;

@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 use sibcheck_checkers::{
-    Invariant,
-    calls::{Action, Call, History, Model, Operation},
+    Claim, Invariant, Outcome,
+    calls::{Action, Call, History, Model, Operation, judge},
     history::{Data, Status},
 };
 
-use super::calls::{BOTH, Numbers, of, violated};
+use super::calls::{BOTH, Numbers, history, of, violated};
 
 /// An operation on the only log, with plain numbers.
 struct Plain<'h> {
@@ -259,4 +259,51 @@ fn random_logs_agree_with_the_definitions() {
     println!("{histories} histories, {held} of them right");
     assert!(held > histories / 100, "{held}");
     assert_eq!(seen.len(), Model::Kafka.invariants().len(), "{seen:?}");
+}
+
+#[test]
+fn a_final_list_has_the_commits_of_its_node_or_of_all() {
+    use Outcome::{Unknown, Valid, Violated};
+    for (list, expected) in [
+        (
+            r#"n1 final list_committed_offsets ["k"] = {"k":3}"#,
+            [Valid, Valid],
+        ),
+        (
+            r#"n1 final list_committed_offsets ["k"] = {"k":1}"#,
+            [Violated, Violated],
+        ),
+        (
+            r#"n2 final list_committed_offsets ["k"] = {"k":1}"#,
+            [Valid, Violated],
+        ),
+        (
+            r#"n1 final failed list_committed_offsets ["k"]"#,
+            [Unknown, Unknown],
+        ),
+    ] {
+        let before = r#"1-2 n1 commit_offsets {"k":1}
+            3-4 n1 commit_offsets {"k":3}
+            5-6 n1 list_committed_offsets ["k"] = {"k":1}"#;
+        let history = history(Model::Kafka, &format!("{before}\n7-8 {list}"));
+        let found = [Claim::Eventual, Claim::Quorum]
+            .map(|claim| judge(&history, claim.into()).unwrap().outcome);
+        assert_eq!(found, expected, "{list}");
+    }
+}
+
+#[test]
+fn a_proof_shows_a_long_poll_around_the_named_offset() {
+    let mut lines: Vec<_> = (0..40)
+        .map(|at| format!(r#"1-2 n1 send {{"key":"k","msg":{at}}} = {at}"#))
+        .collect();
+    let polled: Vec<_> = (0..40).filter(|at| *at != 20).map(|at| [at, at]).collect();
+    lines.push(format!(
+        r#"3-4 n1 poll {{"k":0}} = {}"#,
+        json!({"k": polled})
+    ));
+    let history = history(Model::Kafka, &lines.join("\n"));
+    let verdict = judge(&history, Claim::Eventual.into()).unwrap();
+    let poll = &verdict.violations[0].timeline(&history).moments[1].text;
+    assert!(poll.contains(r#"{"k":[…,[19,19],[21,21],…]}"#), "{poll}");
 }
