@@ -690,6 +690,10 @@ fn unusual_calls_behave_as_on_linux_or_are_reported() {
     });
     assert_eq!((first.len(), &first), (6, &same_seed));
     assert!(first.iter().all(|word| !other_seed.contains(word)));
+    for seed in [0, u64::MAX] {
+        let left = Traced::start("linux-yield", &[program, "yielding-thread"], seed).leave();
+        assert_eq!(left.lasted.as_millis(), 2);
+    }
     for case in [
         "expirations",
         "without-main-thread",

@@ -46,6 +46,14 @@ static void *tick_alone(void *main_thread) {
     exit(read(ticker(), &count, 8) != 8);
 }
 
+static volatile int is_done;
+
+static void *finish_later(void *result) {
+    usleep(2000);
+    is_done = 1;
+    return result;
+}
+
 int main(int argc, char **argv) {
     assert(argc == 2);
     struct epoll_event event = {.events = EPOLLIN};
@@ -83,6 +91,11 @@ int main(int argc, char **argv) {
     CASE("spinning-thread") {
         pthread_t thread;
         assert(!pthread_create(&thread, NULL, spin, NULL) && !pthread_join(thread, NULL));
+    }
+    CASE("yielding-thread") {
+        pthread_t thread;
+        assert(!pthread_create(&thread, NULL, finish_later, NULL));
+        while (!is_done) sched_yield();
     }
     CASE("random") {
         static char bytes[3 << 20];
