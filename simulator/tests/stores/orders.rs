@@ -13,7 +13,7 @@ use std::{collections::BTreeMap, fmt::Write as _, path::Path, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
-use sibcheck_checkers::{Invariant, Outcome, Verdict, format::read_history, judge};
+use sibcheck_checkers::{Claim, Invariant, Outcome, Verdict, format::read_history, judge};
 use sibcheck_oracles::SplitMix64;
 
 use crate::{answers_of, next_message, recovered, search};
@@ -80,6 +80,7 @@ struct World {
     copies: Vec<Option<Disk<Place, Record<Value>>>>,
     /// How many more nodes may be removed by force or get an old copy of their disk.
     spare: u32,
+    claim: Claim,
     /// The number of the last start, if nodes are told these numbers.
     starts: Option<u64>,
     clients: Vec<Client>,
@@ -94,6 +95,7 @@ impl World {
         let store: StoreName = store.parse().unwrap();
         let mut world = Self {
             spare: store.spare_disks(nodes),
+            claim: store.claim(nodes),
             starts: None,
             store,
             names: (1..=nodes).map(|n| format!("n{n}").into()).collect(),
@@ -284,6 +286,8 @@ impl World {
         if let Some(copy) = self.copies[node].take() {
             self.spare -= 1;
             self.disks[node] = copy;
+            // Two quorums may have shared only this disk.
+            self.claim = Claim::Eventual;
         }
     }
 
@@ -360,11 +364,10 @@ impl World {
 
     /// The clients' history in sibcheck's own format.
     fn history(&self) -> String {
-        let claim = self.store.claim(self.nodes.len() as u32);
         let header = json!({
             "sibcheck_history": 2,
             "origin": "simulator/tests/stores/orders.rs",
-            "claim": claim.name(),
+            "claim": self.claim.name(),
             "tombstones": "reaped",
             "operations": self.operations.len(),
         });
