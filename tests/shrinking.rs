@@ -90,6 +90,16 @@ fn mistakes_of_leaders_end_in_ten_operations_in_the_median() {
     });
 }
 
+#[test]
+fn shrinking_does_not_retime_a_plan_for_ever() {
+    let (shrunk, _) = shrunk(Flaw::TermWithoutEntry, 3, 25_955_881_090_023, 600);
+    assert!(
+        shrunk.plan.operations() < 12,
+        "{:?}",
+        shape_of(&shrunk.plan)
+    );
+}
+
 /// Earlier versions ended with 22 operations, because removing one moved the others away from the
 /// crash.
 #[test]

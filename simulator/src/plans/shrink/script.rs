@@ -89,6 +89,15 @@ impl Script {
                     let at = free + step.think_ns;
                     (at, at + leg.times(legs(step.act)))
                 });
+                // A client that retries is busy beyond its timeout. If that time were taken for a pause,
+                // each edit would lengthen the plan.
+                let next = sighting
+                    .times
+                    .get(&(client, position + 1))
+                    .zip(steps.get(position + 1));
+                let until = next.map_or(until, |((began, _), next)| {
+                    until.max(began.since(next.think_ns))
+                });
                 free = until;
                 lines.push(Line {
                     at,
