@@ -12,7 +12,7 @@ fn check(node: &str, options: &str) -> Said {
         &empty_folder(&format!("runtimes-{}", node.replace(' ', "-"))),
         &format!("demanding.py {node}"),
         &format!(
-            "--dialect echo --time virtual --period none --recovery none --nodes 1 --faults none --shrink-for 0s {options}"
+            "--dialect echo --time virtual --period none --recovery none --nodes 1 --faults none --leave-out all --shrink-for 0s {options}"
         ),
     )
 }

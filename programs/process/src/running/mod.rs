@@ -106,8 +106,8 @@ pub struct Process {
     started: Instant,
     contention: Contention,
     paused: bool,
-    /// The program has written no line since its last input.
-    awaits_output: bool,
+    /// The number of lines that were sent since the program was last idle.
+    new_inputs: usize,
     /// The process has exited and was reaped, so its pid may have been reused.
     reaped: bool,
     status: Option<ExitStatus>,
@@ -223,7 +223,7 @@ impl Process {
             started: now(),
             contention: Contention::default(),
             paused: false,
-            awaits_output: false,
+            new_inputs: 0,
             reaped: false,
             status: None,
             interrupt: launch.interrupt.clone(),
@@ -477,7 +477,7 @@ impl Process {
     pub fn send(&mut self, line: &str, out: &mut Vec<Line>) -> Result<(), ExternalError> {
         self.check_alive()?;
         self.lines.begin_burst();
-        self.awaits_output = true;
+        self.new_inputs += 1;
         let mut bytes = std::mem::take(&mut self.line);
         bytes.clear();
         bytes.extend_from_slice(line.as_bytes());
@@ -709,11 +709,13 @@ impl Process {
     ) -> Result<Idle, ExternalError> {
         let lines_before = out.len();
         let idle = self.await_idle(deadline, out)?;
-        self.awaits_output &= out.len() == lines_before;
         if idle == Idle::Reached
             && let Some(tracer) = &mut self.tracer
         {
-            tracer.on_idle(self.awaits_output);
+            tracer.on_idle(
+                std::mem::take(&mut self.new_inputs),
+                out.len() - lines_before,
+            );
         }
         Ok(idle)
     }

@@ -88,7 +88,7 @@ impl Tracer {
         match *self {}
     }
 
-    pub(crate) fn on_idle(&mut self, _: bool) {
+    pub(crate) fn on_idle(&mut self, _: usize, _: usize) {
         match *self {}
     }
 

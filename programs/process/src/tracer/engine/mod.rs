@@ -42,7 +42,7 @@ use cpu::{FaultHandler, VISIBLE_CPU_MASK};
 pub use launch::addresses_stay_random;
 pub(crate) use launch::command;
 use memory::Memory;
-use polling::Polling;
+use polling::{Backlog, Polling};
 use random_device::RandomDevices;
 use randomness::Randomness;
 use scheduling::{RunQueue, Switch};
@@ -222,6 +222,7 @@ pub(crate) struct Tracer {
     /// The last position assigned in the creation order.
     order: u64,
     timers: Timers,
+    backlog: Backlog,
     clock: NodeClock,
     now: Run,
     /// A thread has used the clock since the last query, apart from reads through the clock pages.
@@ -273,6 +274,7 @@ impl Tracer {
             run_queue,
             order: 0,
             timers: Timers::default(),
+            backlog: Backlog::default(),
             clock: tracing.clock,
             now: 0,
             clock_used: false,
@@ -380,17 +382,21 @@ impl Tracer {
             || self.run_queue.contains(tid)
     }
 
-    /// Called when the program is idle: resets the limits on clock reads and polls. `awaits_output` means that it has
-    /// written nothing since its last input.
-    pub(crate) fn on_idle(&mut self, awaits_output: bool) {
+    /// Called when the program is idle: resets the limits on clock reads and polls. The arguments count its lines
+    /// since it was last idle.
+    pub(crate) fn on_idle(&mut self, inputs: usize, outputs: usize) {
         self.run_queue.on_idle();
+        self.backlog.update(inputs, outputs);
         for thread in self.threads.values_mut() {
             thread.clock_reads.clear();
             let wait = match &thread.state {
                 ThreadState::Waiting(wait) => Some(wait),
                 _ => None,
             };
-            thread.polling.on_idle(wait, &self.clock, awaits_output);
+            thread.polling.on_idle(wait, &self.clock, self.backlog);
+        }
+        if !self.is_busy_polling() {
+            self.backlog = Backlog::default();
         }
         if std::mem::take(&mut self.vdso_budget_exhausted) {
             self.update_pages(VDSO_READ_BUDGET);

@@ -21,13 +21,29 @@ const PAUSE: Run = 1_000_000;
 /// After this many, the loop is busy-polling.
 const MAX_EVENT_POLLS: u32 = 25_000;
 
-/// The same while the program has written nothing since its last input, so that it may be working on a response.
+/// The same while the program has a [`Backlog`], so that it may be working on a response.
 const MAX_EVENT_POLLS_BEFORE_OUTPUT: u32 = 1_000_000;
 
 /// How long a poll of a busy-polling thread blocks, unless there is input. The thread may have work to do after the first
 /// one; each further empty poll blocks twice as long, up to [`MAX_BACKOFF_DOUBLINGS`] doublings.
 const INITIAL_BACKOFF: Run = 2_000_000;
 const MAX_BACKOFF_DOUBLINGS: u32 = 4;
+
+/// The input lines that a program with a polling thread has not followed by an output line yet.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Backlog {
+    lines: usize,
+    /// Whether the latest output came while earlier input was waiting. An endless loop responds at once instead.
+    has_progressed: bool,
+}
+
+impl Backlog {
+    /// Counts the lines since the program was last idle.
+    pub(super) fn update(&mut self, inputs: usize, outputs: usize) {
+        self.has_progressed = self.lines > 0 && outputs > 0;
+        self.lines = (self.lines + inputs).saturating_sub(outputs);
+    }
+}
 
 /// The recent polls of a thread.
 #[derive(Debug, Default)]
@@ -70,12 +86,15 @@ impl Polling {
     }
 
     /// Notes that the program is idle, with the thread's timed wait if it is in one.
-    pub(super) fn on_idle(&mut self, wait: Option<&Wait>, clock: &NodeClock, awaits_output: bool) {
+    pub(super) fn on_idle(&mut self, wait: Option<&Wait>, clock: &NodeClock, backlog: Backlog) {
         // A loop that sleeps briefly between its polls is still busy-polling.
         if !wait.is_some_and(|wait| wait.is_short_sleep(clock)) {
             self.selects = 0;
         }
-        let limit = if awaits_output {
+        if backlog.has_progressed && self.empty_polls.is_none() {
+            self.event_polls = self.event_polls.min(FREE_EVENT_POLLS);
+        }
+        let limit = if backlog.lines > 0 {
             MAX_EVENT_POLLS_BEFORE_OUTPUT
         } else {
             MAX_EVENT_POLLS
