@@ -148,8 +148,8 @@ const CRATES: [(&str, &[&str]); 17] = [
     ("programs/process", &["base", "programs/ptrace"]),
     ("programs", &["programs/process", "simulator/campaign"]),
     ("reports", &["checkers", "libraries", "programs"]),
-    ("stores/demo", &["reports"]),
-    (".", &["oracles", "stores/demo", "stores/server"]),
+    ("demo", &["reports"]),
+    (".", &["oracles", "demo", "stores/server"]),
 ];
 
 /// The source folder of every crate.
