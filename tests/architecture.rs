@@ -143,13 +143,13 @@ const CRATES: [(&str, &[&str]); 17] = [
     ("simulator", &["checkers/core", "stores"]),
     ("simulator/built-in", &["simulator"]),
     ("simulator/campaign", &["simulator/built-in"]),
-    ("stores/server", &["simulator"]),
+    ("server", &["simulator"]),
     ("programs/ptrace", &[]),
     ("programs/process", &["base", "programs/ptrace"]),
     ("programs", &["programs/process", "simulator/campaign"]),
     ("reports", &["checkers", "libraries", "programs"]),
     ("demo", &["reports"]),
-    (".", &["oracles", "demo", "stores/server"]),
+    (".", &["oracles", "demo", "server"]),
 ];
 
 /// The source folder of every crate.
