@@ -14,7 +14,7 @@ use sibcheck_simulator::{
     simulation::Purpose,
 };
 
-use super::{Exit, Failure};
+use crate::cli::{Exit, Failure};
 
 /// A map of registers
 #[derive(Debug, Args)]

@@ -13,7 +13,7 @@ use sibcheck_checkers::{
 };
 use sibcheck_oracles::siblings::generate::{Shape, SiblingHistory, Versions};
 
-use super::{Exit, Failure};
+use crate::cli::{Exit, Failure};
 
 /// A history of a sibling store: overlapping clients, replicas that lag, lost answers, final reads
 #[derive(Debug, Args)]

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use sibcheck_oracles::transactions::write_list_append;
 
-use super::{Exit, Failure, generate_register::save};
+use super::register::save;
+use crate::cli::{Exit, Failure};
 
 /// Strictly serializable transactions on lists, in Elle's EDN
 #[derive(Debug, Args)]

@@ -1,0 +1,31 @@
+//! `sibcheck generate`: writes histories with a known verdict, for benchmarks.
+
+mod register;
+mod siblings;
+mod transactions;
+
+use clap::Subcommand;
+
+use super::{Exit, Failure};
+
+/// Write a big history with a known verdict
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    #[command(subcommand)]
+    kind: Kind,
+}
+
+#[derive(Debug, Subcommand)]
+enum Kind {
+    Register(register::Arguments),
+    Siblings(siblings::Arguments),
+    ListAppend(transactions::Arguments),
+}
+
+pub(super) fn generate(arguments: &Arguments) -> Result<Exit, Failure> {
+    match &arguments.kind {
+        Kind::Register(arguments) => register::generate(arguments),
+        Kind::Siblings(arguments) => siblings::generate(arguments),
+        Kind::ListAppend(arguments) => transactions::generate(arguments),
+    }
+}
