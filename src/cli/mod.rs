@@ -21,7 +21,6 @@ mod lists;
 mod maelstrom;
 mod man;
 mod merge;
-mod merge_fuzz;
 mod node;
 mod output;
 mod profile_flags;

@@ -15,8 +15,10 @@ use sibcheck_checkers::{
 };
 use sibcheck_reports::json;
 
-use super::{Exit, Failure, format::given, output};
-use crate::corpus::SCRIPT_FILE;
+use crate::{
+    cli::{Exit, Failure, format::given, output},
+    corpus::SCRIPT_FILE,
+};
 
 /// A finding of one shard.
 struct Finding<'r> {

@@ -1,5 +1,7 @@
 //! `sibcheck merge`: combines the reports of shards.
 
+mod fuzz;
+
 use std::path::PathBuf;
 
 use clap::Args;
@@ -8,7 +10,7 @@ use sibcheck_base::files::Kind;
 use sibcheck_checkers::outside;
 use sibcheck_reports as reports;
 
-use super::{Exit, Failure, merge_fuzz, output};
+use super::{Exit, Failure, output};
 
 /// Combine the JSON reports of a sharded check, replay or fuzz
 #[derive(Debug, Args)]
@@ -52,11 +54,8 @@ pub(super) fn merge(arguments: &Arguments) -> Result<Exit, Failure> {
     };
     let reports = arguments.reports.iter().map(read);
     let reports = reports.collect::<Result<Vec<_>, Failure>>()?;
-    let (report, exit) = if reports
-        .iter()
-        .any(|(_, report)| merge_fuzz::is_of_fuzz(report))
-    {
-        merge_fuzz::merge(&reports, &arguments.results)?
+    let (report, exit) = if reports.iter().any(|(_, report)| fuzz::is_of_fuzz(report)) {
+        fuzz::merge(&reports, &arguments.results)?
     } else {
         let merged = reports::merge(reports).map_err(Failure::usage)?;
         (merged.report, merged.exit)
