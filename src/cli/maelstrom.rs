@@ -18,8 +18,13 @@ use sibcheck_programs::program_under_test::Logging;
 use sibcheck_simulator::{simulation::Distribution, workloads::Topology};
 
 use super::{
-    Exit, Failure, check_flags, check_program::check_programs, format::GivenFormat, output,
-    results::print_report, runs::fresh_seed, selection::no_profile_flag,
+    Exit, Failure,
+    check::{flags, program::check_programs},
+    format::GivenFormat,
+    output,
+    results::print_report,
+    runs::fresh_seed,
+    selection::no_profile_flag,
 };
 use crate::profile::values::MAX_OPERATIONS;
 
@@ -434,10 +439,10 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
         output::tell(&line);
     }
     let command =
-        check_flags::Arguments::augment_args(Command::new("sibcheck check").no_binary_name(true));
+        flags::Arguments::augment_args(Command::new("sibcheck check").no_binary_name(true));
     let check = command
         .try_get_matches_from(words)
-        .and_then(|matches| check_flags::Arguments::from_arg_matches(&matches))
+        .and_then(|matches| flags::Arguments::from_arg_matches(&matches))
         .map_err(|error| Failure::usage(outside::OutsideLines(error.render()).to_string()))?;
     let report = check_programs(&check.programs()?, &check.budget, arguments.logging())?;
     let exit = print_report(&report, &arguments.format, arguments.verbose)?;

@@ -2,9 +2,6 @@
 
 mod bin;
 mod check;
-mod check_flags;
-mod check_help;
-mod check_program;
 mod completions;
 mod conduct;
 mod conform;
@@ -26,7 +23,6 @@ mod output;
 mod profile_flags;
 mod programs;
 mod prompt;
-mod repeat;
 mod replay;
 mod results;
 mod ring;
@@ -56,9 +52,9 @@ pub use sibcheck_reports::exit::{Exit, Failure};
 /// Checks replicated stores: siblings, clocks, sessions, linearizability, transactions, sets, counters, queues and logs.
 #[derive(Debug, Parser)]
 #[command(version, propagate_version = true, max_term_width = 100)]
-#[command(mut_subcommand("check", check_help::arrange))]
-#[command(mut_subcommand("fuzz", |command| fuzz::adapt(check_help::arrange(command))))]
-#[command(mut_subcommand("init", |command| check_help::shorten(command, &["profile", "force", "library", "model"])))]
+#[command(mut_subcommand("check", check::help::arrange))]
+#[command(mut_subcommand("fuzz", |command| fuzz::adapt(check::help::arrange(command))))]
+#[command(mut_subcommand("init", |command| check::help::shorten(command, &["profile", "force", "library", "model"])))]
 #[command(mut_subcommands(library::restrict))]
 #[command(after_help = "\
 Examples:
@@ -92,7 +88,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    Check(Box<check_flags::Arguments>),
+    Check(Box<check::flags::Arguments>),
     Fuzz(Box<fuzz::Arguments>),
     Init(Box<init::Arguments>),
     Test(Box<maelstrom::Arguments>),

@@ -15,9 +15,11 @@ use sibcheck_stores::Store;
 
 use super::{
     Exit, Failure, bin,
-    check::store_settings,
-    check_flags,
-    check_program::{add_figures, list_unchecked},
+    check::{
+        flags,
+        program::{add_figures, list_unchecked},
+        store_settings,
+    },
     conduct::inference,
     library::search::{Mode, search},
     output,
@@ -45,7 +47,7 @@ const SEEDS_PER_DIALECT: u64 = 1_000_000_000;
 #[group(id = "fuzz")]
 pub(super) struct Arguments {
     #[command(flatten)]
-    pub(super) check: check_flags::Arguments,
+    pub(super) check: flags::Arguments,
 
     /// Stop at the first finding that needs no guess; without a limit, at any
     #[arg(long)]

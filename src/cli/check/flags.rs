@@ -8,7 +8,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use super::{
+use crate::cli::{
     Failure,
     format::GivenFormat,
     library::LibraryFlags,
@@ -40,23 +40,23 @@ Examples:
     clippy::struct_excessive_bools,
     reason = "each is a flag of the command line"
 )]
-pub(super) struct Arguments {
+pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "NAME", conflicts_with_all = ["bin", "profile", "program_name"], value_hint = ValueHint::Other, help = format!(
         "A built-in store; may be repeated: {} [default: versioned, dotted, dynamo and raft; the last two only if the other options suit them]", lists::stores(|_| true)
     ))]
-    pub(super) store: Vec<Store>,
+    pub(in crate::cli) store: Vec<Store>,
 
     #[command(flatten)]
-    pub(super) selection: Selection,
+    pub(in crate::cli) selection: Selection,
 
     #[command(flatten)]
-    pub(super) library: LibraryFlags,
+    pub(in crate::cli) library: LibraryFlags,
 
     #[command(flatten)]
     declared: ProfileFlags,
 
     #[command(flatten)]
-    pub(super) budget: Budget,
+    pub(in crate::cli) budget: Budget,
 
     /// The neighbours in the topology message: grid, line, total, tree2, tree3 or tree4
     #[arg(long, group = "program", default_value_t)]
@@ -115,15 +115,15 @@ pub(super) struct Arguments {
 
     /// Show all statistics, every violation, and proofs in full
     #[arg(long)]
-    pub(super) verbose: bool,
+    pub(in crate::cli) verbose: bool,
 
     #[command(flatten)]
-    pub(super) format: GivenFormat,
+    pub(in crate::cli) format: GivenFormat,
 }
 
 impl Arguments {
     /// The options that the flags give.
-    pub(super) fn options(&self) -> Result<Options, Failure> {
+    pub(in crate::cli) fn options(&self) -> Result<Options, Failure> {
         let mut options = Options {
             conditions: Conditions {
                 topology: self.topology,
@@ -160,14 +160,14 @@ impl Arguments {
     }
 
     /// The programs to check, with the flags applied. If there are none, built-in stores are meant.
-    pub(super) fn programs(&self) -> Result<Vec<Selected>, Failure> {
+    pub(in crate::cli) fn programs(&self) -> Result<Vec<Selected>, Failure> {
         if !self.store.is_empty() {
             return Ok(Vec::new());
         }
         let programs =
             self.selection
                 .programs(&self.options()?, self.declared.dialect.as_ref(), &[])?;
-        match super::program_flag().filter(|_| programs.is_empty()) {
+        match crate::cli::program_flag().filter(|_| programs.is_empty()) {
             Some(flag) => Err(Selection::missing(&flag)),
             None => Ok(programs),
         }

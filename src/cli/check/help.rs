@@ -78,7 +78,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
 ];
 
 /// Sorts the options of a command that has those of `check`.
-pub(super) fn arrange(mut command: Command) -> Command {
+pub(in crate::cli) fn arrange(mut command: Command) -> Command {
     for id in ["network", "start_patience"] {
         command = command.mut_arg(id, |arg| arg.group("program"));
     }
@@ -98,7 +98,7 @@ pub(super) fn arrange(mut command: Command) -> Command {
 }
 
 /// Shortens `-h` of a command that has some options of `check`, and its `own`.
-pub(super) fn shorten(command: Command, own: &[&str]) -> Command {
+pub(in crate::cli) fn shorten(command: Command, own: &[&str]) -> Command {
     command.mut_args(
         |arg| match COMMON.iter().find(|(id, _)| arg.get_id() == id) {
             _ if own.contains(&arg.get_id().as_str()) => arg,

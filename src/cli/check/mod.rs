@@ -1,5 +1,10 @@
 //! `sibcheck check`: generates plans, runs them, judges the histories and reports.
 
+pub(super) mod flags;
+pub(super) mod help;
+pub(super) mod program;
+mod repeat;
+
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::{CampaignOn, Effort, TimeBudget};
 use sibcheck_reports::Report;
@@ -8,8 +13,6 @@ use sibcheck_stores::{Store, StoreName};
 
 use super::{
     Exit, Failure,
-    check_flags::Arguments,
-    check_program::check_programs,
     conduct::Conductor,
     library::search::{Mode, search},
     results::{can_save, print_report},
@@ -18,6 +21,8 @@ use super::{
     signals::listen,
 };
 use crate::settings::{Options, Settings, store_bounds};
+use flags::Arguments;
+use program::check_programs;
 
 /// The number of runs for each store, unless the command line gives one.
 const RUNS: u64 = 2_000;

@@ -13,10 +13,10 @@ use sibcheck_simulator::{
     simulation::FaultName,
 };
 
-use super::{
+use super::repeat::{Repeat, disclaimers};
+use crate::cli::{
     Failure, bin,
     conduct::Conductor,
-    repeat::{Repeat, disclaimers},
     results::can_save,
     runs::{self, Budget},
     selection::Selected,
@@ -28,7 +28,7 @@ use crate::{
 };
 
 /// Checks each program in each of its dialects, up to its first violation or failure. The dialects share the time.
-pub(super) fn check_programs(
+pub(in crate::cli) fn check_programs(
     programs: &[Selected],
     budget: &Budget,
     logging: Option<Logging>,
@@ -206,7 +206,11 @@ fn set_effort(
 }
 
 /// Adds to a program's last result what none of them covers: dialects that it speaks, and faults that it declares.
-pub(super) fn list_unchecked(results: &mut [Checked], program: &Selected, spoken: &[NamedDialect]) {
+pub(in crate::cli) fn list_unchecked(
+    results: &mut [Checked],
+    program: &Selected,
+    spoken: &[NamedDialect],
+) {
     let mut dialects: Vec<_> = spoken.iter().map(|named| &named.dialect).collect();
     let mut faults = match program.profile.options(None).survives {
         Some(WantedFaults::Named(faults)) => faults,
@@ -248,7 +252,7 @@ pub(super) fn list_unchecked(results: &mut [Checked], program: &Selected, spoken
 }
 
 /// Adds what the probes and the runs have shown of a program to a result.
-pub(super) fn add_figures<'c>(
+pub(in crate::cli) fn add_figures<'c>(
     checked: &'c mut Checked,
     program: &Selected,
     prepared: &Prepared,

@@ -6,7 +6,7 @@ use sibcheck_simulator::{
     workloads::WorkloadName,
 };
 
-use super::{
+use crate::cli::{
     runs,
     selection::{flag, no_profile_flag},
 };
@@ -38,7 +38,7 @@ const SELECTING: [&str; 4] = ["bin", "profile", "program", "dialect"];
 /// The flags on this process's command line, each after a space, without those that are `omitted` or replaced.
 fn typed_flags(omitted: &[&str]) -> String {
     let (mut flags, mut is_kept) = (String::new(), false);
-    for word in super::command_line() {
+    for word in crate::cli::command_line() {
         if let Some(name) = word
             .strip_prefix("--")
             .and_then(|flag| flag.split('=').next())
