@@ -132,17 +132,18 @@ fn what_must_not_be_there_is_not_there() {
 }
 
 /// Every crate by its folder, with the crates that it may use, directly or through those.
-const CRATES: [(&str, &[&str]); 17] = [
+const CRATES: [(&str, &[&str]); 18] = [
     ("base", &[]),
+    ("search", &["base"]),
     ("checkers/core", &["base"]),
     ("checkers", &["checkers/core"]),
     ("oracles", &["checkers/core"]),
     ("stores/clocks", &["base"]),
-    ("libraries", &["stores/clocks"]),
+    ("libraries", &["search", "stores/clocks"]),
     ("stores", &["stores/clocks"]),
     ("simulator", &["checkers/core", "stores"]),
     ("simulator/built-in", &["simulator"]),
-    ("simulator/campaign", &["simulator/built-in"]),
+    ("simulator/campaign", &["search", "simulator/built-in"]),
     ("server", &["simulator"]),
     ("programs/ptrace", &[]),
     ("programs/process", &["base", "programs/ptrace"]),

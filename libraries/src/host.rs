@@ -6,6 +6,8 @@ use std::{
     os::unix::process::CommandExt,
     path::{Path, PathBuf},
     process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, Stdio},
+    sync::mpsc,
+    thread,
     time::Duration,
 };
 
@@ -107,6 +109,8 @@ enum Silence {
 #[derive(Debug)]
 struct Process {
     child: Child,
+    /// Keeps the thread alive that started the child.
+    _parent: mpsc::Receiver<io::Result<Child>>,
     requests: ChildStdin,
     responses: ChildStdout,
     stderr: Option<ChildStderr>,
@@ -143,11 +147,18 @@ impl Process {
         command
             .arg(std::path::absolute(&adapter.path)?)
             .process_group(0);
-        let mut child = command
+        command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()?;
+            .stderr(Stdio::piped());
+        // A guarded process dies with the thread that started it, and a worker's thread ends with each batch.
+        let (sender, parent) = mpsc::sync_channel(0);
+        thread::Builder::new().spawn(move || {
+            let _ = sender.send(command.spawn());
+            // Nobody receives this, so it blocks until the receiver is dropped.
+            let _ = sender.send(Err(io::ErrorKind::Other.into()));
+        })?;
+        let mut child = parent.recv().map_err(io::Error::other)??;
         let pipes = child
             .stdin
             .take()
@@ -159,6 +170,7 @@ impl Process {
             .and(ioctl_fionbio(&stderr, true))?;
         Ok(Self {
             child,
+            _parent: parent,
             requests,
             responses,
             stderr: Some(stderr),

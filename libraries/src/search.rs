@@ -1,12 +1,12 @@
 //! Runs the scripts of consecutive seeds in parallel. They are counted in order, so the number of threads changes no result.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, VecDeque},
     ops::Range,
-    sync::{Mutex, PoisonError},
 };
 
 use serde::{Deserialize, Serialize};
+use sibcheck_search::pool::{self, Schedule};
 
 use crate::{
     contract::Contract,
@@ -104,6 +104,8 @@ pub struct Search {
     seed: u64,
     /// The runs that are not counted yet. Run `k` has the seed `seed + k`.
     runs: Range<u64>,
+    /// The results of the first of them, which were finished after a finding.
+    ahead: VecDeque<Trial>,
     /// The number of failed scripts for each kind of finding.
     failures: BTreeMap<&'static str, u64>,
     /// The totals of the counted runs.
@@ -119,6 +121,7 @@ impl Search {
         Self {
             seed,
             runs,
+            ahead: VecDeque::new(),
             failures: BTreeMap::new(),
             statistics: Statistics::default(),
         }
@@ -134,48 +137,30 @@ impl Search {
         machines: &mut [M],
         should_stop: &(dyn Fn(&Statistics) -> bool + Sync),
     ) -> Result<Option<Finding>, LibraryError> {
-        let (seed, mut queue, mut finished, mut end) =
-            (self.seed, self.runs.clone(), BTreeMap::new(), None);
-        // Takes the result of a thread's run, and returns its next one.
-        let exchange = Mutex::new(|result: Option<(u64, Trial)>| {
-            finished.extend(result);
-            while end.is_none()
-                && let Some(trial) = finished.remove(&self.runs.start)
-            {
-                end = self.count(trial).transpose();
-            }
-            queue
-                .next()
-                .filter(|_| end.is_none() && !should_stop(&self.statistics))
-        });
-        let work = |machine: &mut M| {
-            let (contract, mut result) = (machine.contract().clone(), None);
-            let next = |result| exchange.lock().unwrap_or_else(PoisonError::into_inner)(result);
-            while let Some(run) = next(result) {
-                let choose = &mut seeded(seed.wrapping_add(run));
-                result = Some((
-                    run,
-                    run_script(machine, &contract, choose, run >= SMALL_RUNS),
-                ));
-            }
-        };
         machines
             .iter()
             .try_for_each(|machine| machine.contract().validate())
             .map_err(LibraryError::Adapter)?;
-        std::thread::scope(|scope| {
-            let mut machines = machines.iter_mut();
-            let first = machines.next();
-            for machine in machines {
-                scope.spawn(|| {
-                    work(machine);
-                    // A host dies with the thread that started it.
-                    machine.restart();
-                });
+        while let Some(trial) = self.ahead.pop_front() {
+            if let Some(finding) = self.count(trial)? {
+                return Ok(Some(finding));
             }
-            first.map(work);
+        }
+        let (seed, queue) = (self.seed, self.runs.clone());
+        let mut schedule = UntilFinding {
+            search: self,
+            queue,
+            should_stop,
+            end: None,
+        };
+        pool::run(&mut schedule, machines, |machine, run| {
+            let (contract, choose) = (
+                machine.contract().clone(),
+                &mut seeded(seed.wrapping_add(run)),
+            );
+            run_script(machine, &contract, choose, run >= SMALL_RUNS)
         });
-        end.transpose()
+        schedule.end.transpose()
     }
 
     fn count(&mut self, trial: Trial) -> Result<Option<Finding>, LibraryError> {
@@ -188,5 +173,34 @@ impl Search {
             *failures <= MAX_FINDINGS_PER_KIND
         });
         Ok(finding)
+    }
+}
+
+/// The schedule of [`Search::next_finding`].
+struct UntilFinding<'s> {
+    search: &'s mut Search,
+    /// The runs that have not started.
+    queue: Range<u64>,
+    should_stop: &'s (dyn Fn(&Statistics) -> bool + Sync),
+    end: Option<Result<Finding, LibraryError>>,
+}
+
+impl Schedule for UntilFinding<'_> {
+    type Task = u64;
+    type Trial = Trial;
+
+    fn next_task(&mut self) -> Option<u64> {
+        if self.end.is_some() || (self.should_stop)(&self.search.statistics) {
+            return None;
+        }
+        self.queue.next()
+    }
+
+    fn observe(&mut self, trial: Trial) {
+        if self.end.is_some() {
+            self.search.ahead.push_back(trial);
+        } else {
+            self.end = self.search.count(trial).transpose();
+        }
     }
 }

@@ -24,7 +24,6 @@ mod reproduce;
 mod rounds;
 mod scheduler;
 mod search;
-mod shard;
 mod shrink_limit;
 mod subject;
 mod tally;
@@ -42,8 +41,8 @@ pub use levels::{FaultLevel, WantedFaults, fault_levels, had_no_effect, single_l
 pub use reproduce::{Repeats, Reproduction, reproduce_and_shrink};
 pub use rounds::{CampaignOn, Effort};
 pub use search::{Batch, Search};
-pub use shard::{NoShard, Shard};
 pub use shrink_limit::{MAX_SHRINK_TIME, ShrinkLimit};
+pub use sibcheck_search::{NoShard, Shard};
 pub use subject::{FirstFailure, Observed, Purpose, Subject};
 pub use tally::{Answers, Counts, FaultCount, SERVICE_REQUESTS, SLOW_RUNS, THROTTLED_RUNS, Tally};
 pub use tally::{LOST_COMMITS, UNSEEN_TIMERS, add_counts};

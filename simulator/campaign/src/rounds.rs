@@ -6,15 +6,12 @@
 //! result does not depend on the number of threads; only the number of runs may depend on their speed.
 
 use std::{
-    ops::Range,
-    sync::{
-        Mutex, PoisonError,
-        atomic::{AtomicUsize, Ordering},
-    },
+    ops::{ControlFlow, Range},
     time::Duration,
 };
 
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
+use sibcheck_search::pool;
 use sibcheck_simulator::plans::{Plan, Shape, Time, fewest_runs};
 
 use super::{
@@ -101,9 +98,6 @@ struct TaskResult<S: Subject> {
     found: Option<FirstFailure>,
     interrupted: bool,
 }
-
-/// The result of a task, or `None` if it was skipped because of an earlier finding or an interrupt.
-type TaskSlot<S> = Option<Result<TaskResult<S>, RunError>>;
 
 impl<'a, S: Subject> CampaignOn<'a, S> {
     /// Creates a sequential campaign with the default number of runs.
@@ -224,10 +218,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
             }
             let results = interrupt.cancellable(|| self.run_batch(&tasks, interrupt));
             for (task, result) in tasks.iter().zip(results) {
-                let Some(partial) = result else {
-                    return Ok(None);
-                };
-                let partial = partial?;
+                let partial = result?;
                 let interrupted = partial.interrupted;
                 let found = self.merge(task.level, partial);
                 done += task.seeds.end - task.seeds.start;
@@ -361,48 +352,23 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     }
 
     /// Executes tasks in parallel. Runs after a finding are skipped or cancelled.
-    fn run_batch(&self, tasks: &[Task], interrupt: &Interrupt) -> Vec<TaskSlot<S>> {
+    fn run_batch(
+        &self,
+        tasks: &[Task],
+        interrupt: &Interrupt,
+    ) -> Vec<Result<TaskResult<S>, RunError>> {
         let known = self.subject.known();
-        let threads = self.threads(tasks.len(), &known);
-        let (next, first_finding) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
-        let results: Mutex<Vec<TaskSlot<S>>> = Mutex::new(tasks.iter().map(|_| None).collect());
-        let work = || {
-            loop {
-                let position = next.fetch_add(1, Ordering::Relaxed);
-                let Some(task) = tasks.get(position) else {
-                    return;
-                };
-                if interrupt.is_raised() || position > first_finding.load(Ordering::Relaxed) {
-                    return;
-                }
-                let result = self.run_task(task, &known, interrupt);
-                if result
-                    .as_ref()
-                    .map_or(true, |partial| partial.found.is_some())
-                {
-                    first_finding.fetch_min(position, Ordering::Relaxed);
-                }
-                let mut results = results.lock().unwrap_or_else(PoisonError::into_inner);
-                results[position] = Some(result);
-                let up_to_finding =
-                    results.get(..=first_finding.load(Ordering::Relaxed).min(tasks.len()));
-                if !S::IS_DETERMINISTIC
-                    && up_to_finding.is_some_and(|results| results.iter().all(Option::is_some))
-                {
-                    interrupt.cancel();
-                }
+        let workers = &mut vec![(); self.threads(tasks.len(), &known)];
+        let execute = |(): &mut (), task| self.run_task(task, &known, interrupt);
+        pool::map(tasks.iter(), workers, execute, |result| {
+            if result.as_ref().is_ok_and(|partial| partial.found.is_none()) {
+                return ControlFlow::Continue(());
             }
-        };
-        if threads == 1 {
-            work();
-        } else {
-            std::thread::scope(|scope| {
-                for _ in 0..threads {
-                    scope.spawn(work);
-                }
-            });
-        }
-        results.into_inner().unwrap_or_else(PoisonError::into_inner)
+            if !S::IS_DETERMINISTIC {
+                interrupt.cancel();
+            }
+            ControlFlow::Break(())
+        })
     }
 
     /// Executes the runs of a task until one has a finding.

@@ -4,10 +4,11 @@
 //! faster nor on where a batch ended, and a slow run does not hold up the other threads. Memory is flat: behaviours have a
 //! fixed range, and the pool of kept plans is bounded.
 
-use std::{collections::VecDeque, sync::Mutex};
+use std::collections::VecDeque;
 
 use sibcheck_base::random::{mixed, stable_hash};
 use sibcheck_checkers_core::history::Action;
+use sibcheck_search::pool::{self, Schedule};
 use sibcheck_simulator::{
     plans::{Plan, Time, mutate},
     runner::Behaviours,
@@ -43,9 +44,7 @@ pub struct Search<'a, S: Subject> {
     /// The number of runs that showed each behaviour.
     counts: Vec<u32>,
     pool: Vec<Kept>,
-    /// The runs that have started and are not evaluated yet, in order; `None` while one executes.
-    started: VecDeque<Option<(Candidate<S>, Explored<S>)>>,
-    /// The runs after those.
+    /// The runs that are drawn and have not started.
     queued: VecDeque<Candidate<S>>,
 }
 
@@ -85,14 +84,12 @@ impl<'a, S: Subject> Search<'a, S> {
             runs: 0,
             counts: vec![0; Behaviours::RANGE],
             pool: Vec::new(),
-            started: VecDeque::new(),
             queued: VecDeque::new(),
         }
     }
 
     /// Discards the plans that were drawn or kept, after the bounds have changed.
     pub fn discard_plans(&mut self) {
-        self.started.clear();
         self.queued.clear();
         self.pool.clear();
     }
@@ -119,43 +116,24 @@ impl<'a, S: Subject> Search<'a, S> {
         limit: u64,
         should_stop: &(dyn Fn() -> bool + Sync),
     ) -> Result<Batch, RunError> {
-        let (subject, time) = (self.campaign.subject, self.campaign.shape.time);
-        let window = self.window();
-        let threads = self.campaign.threads(window, &subject.known());
-        let mut batch = Batch::default();
-        let (mut error, mut is_over) = (None, false);
-        // Takes the result of a thread's run, and returns its next one.
-        let exchange = Mutex::new(|finished: Option<(u64, _)>| {
-            if let Some((run, result)) = finished {
-                self.started[usize::try_from(run - self.runs).ok()?] = Some(result);
-            }
-            if error.is_none() {
-                error = self.advance(saved, limit, &mut batch).err();
-            }
-            let needs_other_threads = (self.window(), self.campaign.shape.time) != (window, time);
-            is_over |= error.is_some() || !batch.failures.is_empty() || self.queued.is_empty();
-            let run = self.runs + self.started.len() as u64;
-            // However short the search is, there must be something to report.
-            if is_over || needs_other_threads || run > 0 && should_stop() {
-                return None;
-            }
-            self.started.push_back(None);
-            Some((run, self.queued.pop_front()?))
-        });
-        let next = |finished| exchange.lock().ok()?(finished);
-        let work = || {
-            let mut finished = None;
-            while let Some((run, candidate)) = next(finished) {
-                let result = subject.explore(&candidate.plan, candidate.number, &candidate.known);
-                finished = Some((run, (candidate, result)));
-            }
+        let (subject, window) = (self.campaign.subject, self.window());
+        let workers = &mut vec![(); self.campaign.threads(window, &subject.known())];
+        let mut schedule = OpenBatch {
+            began_with: (window, self.campaign.shape.time),
+            search: self,
+            saved,
+            limit,
+            should_stop,
+            started: 0,
+            batch: Batch::default(),
+            error: None,
+            is_over: false,
         };
-        std::thread::scope(|scope| {
-            for _ in 1..threads {
-                scope.spawn(work);
-            }
-            work();
+        pool::run(&mut schedule, workers, |(), candidate| {
+            let result = subject.explore(&candidate.plan, candidate.number, &candidate.known);
+            (candidate, result)
         });
+        let OpenBatch { batch, error, .. } = schedule;
         match error {
             None | Some(RunError::Interrupted) => Ok(batch),
             // The finding comes first. An error that lasts will recur in the next batch.
@@ -182,35 +160,6 @@ impl<'a, S: Subject> Search<'a, S> {
             0 if shape.time == Time::Virtual => (*jobs).max(1),
             0 => 1,
             _ => MIN_WINDOW.max(4 * jobs),
-        }
-    }
-
-    /// Evaluates finished runs in order, and refills the window after each.
-    fn advance(
-        &mut self,
-        saved: &mut dyn Iterator<Item = Plan>,
-        limit: u64,
-        batch: &mut Batch,
-    ) -> Result<(), RunError> {
-        loop {
-            let drawn = self.runs + (self.started.len() + self.queued.len()) as u64;
-            for run in drawn..limit.min(self.runs + self.window() as u64) {
-                self.queued.push_back(self.candidate(run, saved.next()));
-            }
-            let Some((candidate, result)) = self.started.front_mut().and_then(Option::take) else {
-                return Ok(());
-            };
-            let (observed, learned, behaviours) = result?;
-            if S::was_in_real_time(&learned) {
-                if self.campaign.shape.time != Time::Real {
-                    // These plans were drawn for virtual time.
-                    self.queued.clear();
-                }
-                self.campaign.shape = in_real_time(self.campaign.shape.clone());
-            }
-            self.campaign.subject.learn(learned);
-            self.started.pop_front();
-            self.evaluate(candidate, observed, behaviours, batch);
         }
     }
 
@@ -306,6 +255,79 @@ impl<'a, S: Subject> Search<'a, S> {
         }
         batch.kept.push(plan.clone());
         self.pool.push(Kept { plan, behaviour });
+    }
+}
+
+/// The schedule of [`Search::run_batch`].
+struct OpenBatch<'b, 'a, S: Subject> {
+    search: &'b mut Search<'a, S>,
+    saved: &'b mut (dyn Iterator<Item = Plan> + Send),
+    limit: u64,
+    should_stop: &'b (dyn Fn() -> bool + Sync),
+    /// The window and the kind of time for which the number of threads was chosen.
+    began_with: (usize, Time),
+    /// The number of runs that have started and are not evaluated yet.
+    started: u64,
+    batch: Batch,
+    error: Option<RunError>,
+    is_over: bool,
+}
+
+impl<S: Subject> OpenBatch<'_, '_, S> {
+    /// Draws plans until the window is full.
+    fn refill(&mut self) {
+        let search = &mut *self.search;
+        let drawn = search.runs + self.started + search.queued.len() as u64;
+        for run in drawn..self.limit.min(search.runs + search.window() as u64) {
+            search
+                .queued
+                .push_back(search.candidate(run, self.saved.next()));
+        }
+    }
+}
+
+impl<S: Subject> Schedule for OpenBatch<'_, '_, S> {
+    type Task = Candidate<S>;
+    type Trial = (Candidate<S>, Explored<S>);
+
+    fn next_task(&mut self) -> Option<Candidate<S>> {
+        if self.error.is_some() {
+            return None;
+        }
+        self.refill();
+        let search = &mut *self.search;
+        self.is_over |= !self.batch.failures.is_empty() || search.queued.is_empty();
+        let needs_other_threads = (search.window(), search.campaign.shape.time) != self.began_with;
+        // However short the search is, there must be something to report.
+        let has_begun = search.runs + self.started > 0;
+        if self.is_over || needs_other_threads || has_begun && (self.should_stop)() {
+            return None;
+        }
+        self.started += 1;
+        search.queued.pop_front()
+    }
+
+    fn observe(&mut self, (candidate, result): Self::Trial) {
+        let (observed, learned, behaviours) = match result {
+            Ok(explored) if self.error.is_none() => explored,
+            Ok(_) => return,
+            Err(error) => {
+                self.error.get_or_insert(error);
+                return;
+            }
+        };
+        let search = &mut *self.search;
+        if S::was_in_real_time(&learned) {
+            if search.campaign.shape.time != Time::Real {
+                // These plans were drawn for virtual time.
+                search.queued.clear();
+            }
+            search.campaign.shape = in_real_time(search.campaign.shape.clone());
+        }
+        search.campaign.subject.learn(learned);
+        search.evaluate(candidate, observed, behaviours, &mut self.batch);
+        self.started -= 1;
+        self.refill();
     }
 }
 
