@@ -8,6 +8,8 @@ use sibcheck_base::{
     stopwatch::Stopwatch,
 };
 
+use sibcheck_search::{FailureClass, Identity};
+
 use crate::{
     assertion::{Mismatch, Test, check_distinct, normalize},
     contract::{Contract, MAX_REPLICAS, Model},
@@ -299,6 +301,18 @@ impl Finding {
     /// Whether the library returned a wrong result, as opposed to none.
     pub const fn is_violation(&self) -> bool {
         self.values.is_some()
+    }
+
+    /// What tells it from the findings of other bugs.
+    pub fn identity(&self) -> Identity {
+        Identity {
+            class: if self.is_violation() {
+                FailureClass::Violation
+            } else {
+                FailureClass::Breakdown
+            },
+            causes: vec![self.kind.to_owned()],
+        }
     }
 
     /// Whether a call did not return in time.

@@ -6,7 +6,10 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
-use sibcheck_search::pool::{self, Schedule};
+use sibcheck_search::{
+    Progress, ShouldStop,
+    pool::{self, Schedule},
+};
 
 use crate::{
     contract::Contract,
@@ -127,6 +130,16 @@ impl Search {
         }
     }
 
+    /// How far it has come.
+    pub fn progress(&self) -> Progress {
+        Progress {
+            runs: self.statistics.scripts,
+            is_covered: self.statistics.gap().is_none() || self.statistics.scripts >= SMALL_RUNS,
+            is_finished: self.runs.is_empty(),
+            ..Progress::default()
+        }
+    }
+
     /// Runs scripts, with a thread for each machine, until one fails or `should_stop` is true.
     ///
     /// # Errors
@@ -135,7 +148,7 @@ impl Search {
     pub fn next_finding<M: Machine + Send>(
         &mut self,
         machines: &mut [M],
-        should_stop: &(dyn Fn(&Statistics) -> bool + Sync),
+        should_stop: ShouldStop<'_>,
     ) -> Result<Option<Finding>, LibraryError> {
         machines
             .iter()
@@ -181,7 +194,7 @@ struct UntilFinding<'s> {
     search: &'s mut Search,
     /// The runs that have not started.
     queue: Range<u64>,
-    should_stop: &'s (dyn Fn(&Statistics) -> bool + Sync),
+    should_stop: ShouldStop<'s>,
     end: Option<Result<Finding, LibraryError>>,
 }
 
@@ -190,7 +203,7 @@ impl Schedule for UntilFinding<'_> {
     type Trial = Trial;
 
     fn next_task(&mut self) -> Option<u64> {
-        if self.end.is_some() || (self.should_stop)(&self.search.statistics) {
+        if self.end.is_some() || (self.should_stop)() {
             return None;
         }
         self.queue.next()

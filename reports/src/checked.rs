@@ -14,6 +14,7 @@ use sibcheck_programs::{
     driver::{Deviation, FailureKind, NodeFailure, UnknownRequest, UnsupportedKind},
     program_under_test::{FaultLevel, Repeats},
 };
+use sibcheck_search::Job;
 use sibcheck_simulator::{
     plans::{Shape, Shrunk, Time},
     simulation::FaultName,
@@ -22,22 +23,26 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use crate::{Basis, exit::Exit};
+use crate::{Basis, CheckedLibrary, exit::Exit};
 
 /// The version of the JSON reports' schema.
 pub const SCHEMA_VERSION: u32 = 2;
 
 /// The results of `sibcheck check`.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Report {
+    /// What was asked for; `None` in merged reports of releases that did not record it.
+    pub job: Option<Job>,
     /// The seed of the first run.
     pub seed: u64,
     /// The command line that repeats all runs.
     pub command: String,
     /// How many threads there were.
     pub threads: usize,
-    /// The results for each store.
+    /// The results for each store and program.
     pub checked: Vec<Checked>,
+    /// The results for each library.
+    pub libraries: Vec<CheckedLibrary>,
     /// The signal that interrupted the command, if any.
     pub interrupted: Option<EndSignal>,
     /// Which part of the campaign this is.
@@ -51,6 +56,7 @@ impl Report {
         self.checked
             .iter()
             .map(Checked::exit)
+            .chain(self.libraries.iter().map(CheckedLibrary::exit))
             .chain(interrupted)
             .fold(Exit::Holds, Exit::and)
     }

@@ -20,7 +20,8 @@ use crate::{
 use crate::levels::Levels;
 
 use super::{
-    Checked, Found, Judgement, ProgramFigures, Proof, Replayed, Report, SCHEMA_VERSION, Verified,
+    Checked, CheckedLibrary, Found, Judgement, ProgramFigures, Proof, Replayed, Report,
+    SCHEMA_VERSION, Verified,
     caveats::caveats,
     conform::{self, CaseResult, Conformed, silence},
     part, situations,
@@ -38,7 +39,6 @@ impl Writer for JsonReport {
     fn add(&mut self, content: ReportContent<'_>) -> String {
         line(&match content {
             ReportContent::Check(report) => check(report),
-            ReportContent::Library(report) => report.to_json(),
             ReportContent::Conform(report) => conform(report),
             ReportContent::Replay(replayed) => replay(replayed),
             ReportContent::Failure(failed) => failure(failed),
@@ -77,25 +77,44 @@ fn failure(failure: &Failure) -> Json {
 fn check(report: &Report) -> Json {
     let stores = report.checked.iter();
     let stores: Vec<Json> = stores.map(|checked| store(checked, report)).collect();
-    let mut object = check_of(report, report.exit(), &stores);
+    let libraries: Vec<Json> = report
+        .libraries
+        .iter()
+        .map(CheckedLibrary::to_json)
+        .collect();
+    let mut object = check_of(report, report.exit(), &stores, &libraries);
     if report.shard != Shard::WHOLE {
         object["part"] = part::of_check(report);
     }
     object
 }
 
-/// The report on a check with these objects for its stores.
-pub(super) fn check_of(report: &Report, exit: Exit, stores: &[Json]) -> Json {
-    json!({
-        "schema_version": SCHEMA_VERSION,
-        "command": report.command,
-        "seed": report.seed,
-        "threads": report.threads,
-        "interrupted": report.interrupted.is_some(),
-        "signal": report.interrupted.map(EndSignal::name),
-        "exit_code": exit.code(),
-        "stores": stores,
-    })
+/// The report on a check with these objects for its stores and libraries. The fields of a single library are those
+/// of the report itself.
+pub(super) fn check_of(report: &Report, exit: Exit, stores: &[Json], libraries: &[Json]) -> Json {
+    let mut object = match (stores, libraries) {
+        ([], [library]) => library.clone(),
+        _ => json!({"seed": report.seed, "threads": report.threads, "stores": stores}),
+    };
+    if !libraries.is_empty() && stores.len() + libraries.len() > 1 {
+        object["libraries"] = libraries.into();
+    }
+    object["schema_version"] = SCHEMA_VERSION.into();
+    object["job"] = json!(report.job);
+    object["command"] = report.command.as_str().into();
+    object["interrupted"] = report.interrupted.is_some().into();
+    object["signal"] = report.interrupted.map(EndSignal::name).into();
+    object["exit_code"] = exit.code().into();
+    object
+}
+
+/// The objects of the libraries in a report on a check.
+pub fn libraries(report: &Json) -> &[Json] {
+    match report["libraries"].as_array() {
+        Some(libraries) => libraries,
+        None if report["library"].is_string() => std::slice::from_ref(report),
+        None => &[],
+    }
 }
 
 fn verify(verified: &Verified, remarks: &[Remark]) -> Json {

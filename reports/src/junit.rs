@@ -23,7 +23,7 @@ use quick_junit::{
 use crate::exit::Failure;
 
 use super::{
-    Checked, Found, Judgement, LibraryReport, Proof, Replayed, Report, Verified,
+    Checked, CheckedLibrary, Found, Judgement, Proof, Replayed, Report, Verified,
     caveats::caveats,
     conform::{self, CaseResult},
     levels::Levels,
@@ -54,6 +54,12 @@ impl Writer for JunitReport {
             ReportContent::Check(report) => {
                 let suites = report.checked.iter().map(|checked| check(checked, report));
                 self.suites.extend(suites);
+                self.suites.extend(
+                    report
+                        .libraries
+                        .iter()
+                        .map(|checked| library(checked, report)),
+                );
                 if let Some(signal) = report.interrupted {
                     let why = format!("interrupted by {}", signal.name());
                     let mut suite = TestSuite::new("interrupted");
@@ -61,7 +67,6 @@ impl Writer for JunitReport {
                     self.suites.push(suite);
                 }
             }
-            ReportContent::Library(report) => self.suites.push(library(report)),
             ReportContent::Conform(report) => self.suites.push(conform(report)),
             ReportContent::Replay(replayed) => self.suites.push(replay(replayed)),
             ReportContent::Verify(verified, remarks) => self.suites.push(verify(verified, remarks)),
@@ -402,21 +407,27 @@ fn claims<A: Object>(history: &Arc<History<A>>, verdicts: &ByClaim<A>) -> Vec<Te
     verdicts.verdicts().iter().map(case).collect()
 }
 
-fn library(report: &LibraryReport) -> TestSuite {
-    let mut suite = TestSuite::new(Outside(&report.adapter).to_string());
-    suite.add_property(property("model", &report.contract.model));
+fn library(checked: &CheckedLibrary, report: &Report) -> TestSuite {
+    let mut suite = of_items(&checked.adapter, summary::library(checked, report));
+    suite.add_property(property("model", &checked.contract.model));
     suite.add_properties(
-        report
+        checked
             .rows()
             .iter()
             .map(|(label, text)| property(label, text)),
     );
+    suite
+}
+
+/// A suite with a test case for each item.
+fn of_items(name: &str, items: Vec<Item>) -> TestSuite {
+    let mut suite = TestSuite::new(Outside(name).to_string());
     for Item {
         name,
         end,
         line,
         details,
-    } in summary::library(report)
+    } in items
     {
         let all = format!("{line}\n{details}");
         suite.add_test_case(match end {

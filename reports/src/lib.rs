@@ -21,6 +21,8 @@ mod caveats;
 #[cfg(feature = "command-line")]
 mod checked;
 #[cfg(feature = "command-line")]
+mod compat;
+#[cfg(feature = "command-line")]
 pub mod conform;
 #[cfg(feature = "command-line")]
 pub mod exit;
@@ -48,6 +50,8 @@ pub mod picture;
 #[cfg(feature = "command-line")]
 mod replayed;
 #[cfg(feature = "command-line")]
+mod shards;
+#[cfg(feature = "command-line")]
 mod summary;
 mod unchecked;
 #[cfg(feature = "command-line")]
@@ -68,9 +72,10 @@ pub use {
     basis::{Basis, Condition, Setting},
     checked::{Checked, Oddity, ProgramFigures, Proof, Report, SCHEMA_VERSION},
     format::{FORMATS, Format},
-    library::{LibraryFinding, LibraryReport},
+    library::{CheckedLibrary, LibraryFinding},
     merge::{Merged, merge},
     replayed::Replayed,
+    shards::Shards,
     verified::{Found, Judgement, Source, Verified},
     writer::{Canvas, Page, ReportContent, Writer},
 };

@@ -6,11 +6,17 @@
 
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
+use serde::Deserialize;
 use serde_json::Value as Json;
 use sibcheck_campaign::{Shard, Tally, add_counts};
 use sibcheck_checkers::{outside, sorting::Order};
 
-use crate::exit::Exit;
+use sibcheck_search::Job;
+
+use crate::{
+    exit::Exit,
+    shards::{Shards, mismatch},
+};
 
 use super::{Checked, Oddity, ProgramFigures, Report, json, library, part::Part};
 
@@ -36,6 +42,7 @@ struct Read {
 ///
 /// When a report is not one on a part, or they do not make up one whole.
 pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
+    let shards = Shards::of(&reports);
     let read = reports.into_iter().map(|(path, mut report)| {
         let part = report.get_mut("part").map(Json::take);
         let part = part.ok_or("it has no \"part\"".to_owned());
@@ -57,17 +64,14 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
     });
     let mut parts: Vec<Read> = read.collect::<Result<_, _>>()?;
     parts.order_by_key(|read| read.part.shard.number());
-    are_complete(&parts)?;
+    are_alike(&parts)?;
+    if let Some(missing) = shards?.missing.first() {
+        return Err(format!("shard {missing} is missing"));
+    }
     let Some(first) = parts.first() else {
         return Err("there is no report".to_owned());
     };
     let (report, exit) = match &first.part.command {
-        Some(command) if first.report.get("library").is_some() => library::merge(
-            parts
-                .iter()
-                .map(|read| (&read.report, exit(read.part.exit))),
-            command,
-        ),
         Some(command) => check(&parts, command),
         None => replay(&parts),
     };
@@ -77,41 +81,20 @@ pub fn merge(reports: Vec<(PathBuf, Json)>) -> Result<Merged, String> {
     })
 }
 
-/// Refuses parts of different wholes, and parts that are missing or there twice.
-fn are_complete(parts: &[Read]) -> Result<(), String> {
-    let told = |read: &Read| {
-        let command = read.part.command.as_deref().unwrap_or("a replay");
-        format!(
-            "{}: shard {} of {command}",
-            outside::path(&read.path),
-            read.part.shard
-        )
-    };
-    let alike = |one: &Read, other: &Read| {
-        let shapes = one.part.checked.iter().zip(&other.part.checked);
-        one.part.shard.of() == other.part.shard.of()
-            && one.part.command == other.part.command
-            && shapes
-                .into_iter()
-                .all(|(one, other)| one.shape == other.shape)
-    };
-    for pair in parts.windows(2) {
-        if let [one, other] = pair
-            && (!alike(one, other) || one.part.shard == other.part.shard)
+/// Refuses parts whose runs are not those of one whole.
+fn are_alike(parts: &[Read]) -> Result<(), String> {
+    for [one, other] in parts.array_windows() {
+        let mut results = one.part.checked.iter().zip(&other.part.checked);
+        if one.part.command != other.part.command
+            || results.any(|(one, other)| one.shape != other.shape)
         {
-            let [one, other] = [one, other].map(told);
-            return Err(format!(
-                "these two do not belong together:\n  {one}\n  {other}\n  run each shard once, with the same \
-                 command except for --shard"
+            return Err(mismatch(
+                "their runs differ",
+                [(&one.path, &one.report), (&other.path, &other.report)],
             ));
         }
     }
-    let has = |number: u32| parts.iter().any(|read| read.part.shard.number() == number);
-    let all = parts.first().map_or(0, |read| read.part.shard.of());
-    match (1..=all).find(|number| !has(*number)) {
-        Some(missing) => Err(format!("shard {missing}/{all} is missing")),
-        None => Ok(()),
-    }
+    Ok(())
 }
 
 fn exit(code: u8) -> Exit {
@@ -146,20 +129,31 @@ fn replay(parts: &[Read]) -> (Json, Exit) {
 
 fn check(parts: &[Read], command: &str) -> (Json, Exit) {
     let report = &parts[0].report;
+    let job = Job::deserialize(&report["job"]).ok();
     let whole = Report {
+        job: job.map(|job| Job {
+            shard: Shard::WHOLE,
+            ..job
+        }),
         seed: report["seed"].as_u64().unwrap_or(0),
         command: command.to_owned(),
         threads: report["threads"]
             .as_u64()
             .map_or(1, |threads| usize::try_from(threads).unwrap_or(1)),
-        checked: Vec::new(),
-        interrupted: None,
-        shard: Shard::WHOLE,
+        ..Report::default()
     };
     let stores = (0..parts[0].part.checked.len()).map(|position| store(parts, position, &whole));
     let (stores, exits): (Vec<Json>, Vec<Exit>) = stores.unzip();
-    let exit = exits.into_iter().fold(Exit::Holds, Exit::and);
-    (json::check_of(&whole, exit, &stores), exit)
+    let libraries = (0..json::libraries(report).len()).map(|at| {
+        library::merge(
+            parts
+                .iter()
+                .filter_map(|read| json::libraries(&read.report).get(at)),
+        )
+    });
+    let (libraries, more): (Vec<Json>, Vec<Exit>) = libraries.unzip();
+    let exit = exits.into_iter().chain(more).fold(Exit::Holds, Exit::and);
+    (json::check_of(&whole, exit, &stores, &libraries), exit)
 }
 
 /// The object of a store in the report on the whole.

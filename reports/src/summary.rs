@@ -10,7 +10,7 @@ use sibcheck_checkers::{
 use crate::exit::Exit;
 
 use super::{
-    Checked, Found, LibraryFinding, LibraryReport, Replayed, Report, Verified, caveats::caveats,
+    Checked, CheckedLibrary, Found, LibraryFinding, Replayed, Report, Verified, caveats::caveats,
     conform, human, levels::Levels, unchecked::Unchecked, writer::ReportContent,
 };
 
@@ -60,6 +60,12 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
                 .iter()
                 .map(|checked| check(checked, report))
                 .collect();
+            items.extend(
+                report
+                    .libraries
+                    .iter()
+                    .flat_map(|checked| library(checked, report)),
+            );
             items.extend(report.interrupted.map(|signal| Item {
                 name: "all that was asked for".to_owned(),
                 end: End::Judged(Outcome::Unknown),
@@ -68,7 +74,6 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
             }));
             items
         }
-        ReportContent::Library(report) => library(report),
         ReportContent::Conform(report) => vec![conform(report)],
         ReportContent::Replay(replayed) => replay(replayed),
         ReportContent::Verify(verified, _) => vec![verify(verified)],
@@ -200,10 +205,10 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
 }
 
 /// An item for each finding, or one if there is none.
-pub(super) fn library(report: &LibraryReport) -> Vec<Item> {
+pub(super) fn library(checked: &CheckedLibrary, report: &Report) -> Vec<Item> {
     let (name, repeat) = (
-        Outside(&report.adapter),
-        format!("repeat with: {}", Outside(report.repeat())),
+        Outside(&checked.adapter),
+        format!("repeat with: {}", Outside(&report.command)),
     );
     let item = |found: &LibraryFinding| Item {
         name: format!("{name} ({})", found.finding.kind),
@@ -215,17 +220,17 @@ pub(super) fn library(report: &LibraryReport) -> Vec<Item> {
         line: found.finding.headline(),
         details: found.details() + &repeat,
     };
-    if !report.findings.is_empty() {
-        return report.findings.iter().map(item).collect();
+    if !checked.findings.is_empty() {
+        return checked.findings.iter().map(item).collect();
     }
-    let rows: Vec<_> = report
+    let rows: Vec<_> = checked
         .rows()
         .iter()
         .map(|(label, text)| format!("{label}: {text}"))
         .collect();
     vec![Item {
         name: name.to_string(),
-        end: report.outcome().map_or(End::Failed, End::Judged),
+        end: checked.outcome(report).map_or(End::Failed, End::Judged),
         line: rows.join("; "),
         details: repeat,
     }]

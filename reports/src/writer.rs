@@ -4,15 +4,13 @@ use sibcheck_checkers::import::Remark;
 
 use crate::exit::Failure;
 
-use super::{LibraryReport, Replayed, Report, Verified, conform};
+use super::{Replayed, Report, Verified, conform};
 
 /// The content of a report: the result of a command.
 #[derive(Clone, Copy, Debug)]
 pub enum ReportContent<'a> {
-    /// The results of `sibcheck check`.
+    /// The results of `sibcheck check` and `sibcheck fuzz`.
     Check(&'a Report),
-    /// The results of checking a library.
-    Library(&'a LibraryReport),
     /// The results of `sibcheck conform`.
     Conform(&'a conform::Report),
     /// The results of `sibcheck replay`.

@@ -1,8 +1,24 @@
 //! The search engine, which knows neither plans nor scripts.
 //!
+//! ```text
+//! Job ──▶ Engine ──▶ Target: cases, run on the pool ──▶ failures ──▶ findings
+//! ```
+//!
+//! An [`Engine`] searches one [`Target`]. `check` runs each engine to its end, and `fuzz` lets them [`take_turns`].
+//!
 //! This crate is internal: users depend on `sibcheck`.
 
+mod engine;
+mod findings;
+mod job;
 pub mod pool;
 mod shard;
+mod stop_rule;
+mod turns;
 
+pub use engine::{Engine, Progress, ShouldStop, Target};
+pub use findings::{FailureClass, Group, Identity};
+pub use job::{Job, Mode};
 pub use shard::{NoShard, Shard};
+pub use stop_rule::StopRule;
+pub use turns::{Slot, Turns, take_turns};

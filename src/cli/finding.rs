@@ -25,7 +25,7 @@ pub(super) struct Handling<'a> {
 }
 
 /// A shrunk failure, and the undeclared guarantees that it needs.
-pub(super) struct Finding {
+pub(super) struct PlanFinding {
     pub(super) proof: Proof,
     pub(super) needs: Assumptions,
 }
@@ -37,7 +37,7 @@ impl Handling<'_> {
         subject: &S,
         failure: FirstFailure,
         mut needs: Assumptions,
-    ) -> Finding {
+    ) -> PlanFinding {
         let first_needs = needs.guarantees.clone();
         let first = (&failure.plan, &failure.observed, &first_needs[..]);
         let saved = |smallest| {
@@ -99,7 +99,7 @@ impl Handling<'_> {
             repeats: reproduction.repeats,
             notes,
         };
-        Finding { proof, needs }
+        PlanFinding { proof, needs }
     }
 
     /// Prints a line as soon as something is found. `how` tells how to see it again.

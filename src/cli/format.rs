@@ -137,7 +137,7 @@ impl Reporter<'_> {
 }
 
 /// The value of an option on a command line that could not be parsed.
-pub(super) fn given<'w>(words: &'w [String], option: &str) -> Option<&'w str> {
+fn given<'w>(words: &'w [String], option: &str) -> Option<&'w str> {
     let mut pairs = words.windows(2);
     let after = pairs
         .find(|pair| pair[0] == option)

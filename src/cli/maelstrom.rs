@@ -18,13 +18,8 @@ use sibcheck_programs::program_under_test::Logging;
 use sibcheck_simulator::{simulation::Distribution, workloads::Topology};
 
 use super::{
-    Exit, Failure,
-    check::{flags, program::check_programs},
-    format::GivenFormat,
-    output,
-    results::print_report,
-    runs::fresh_seed,
-    selection::no_profile_flag,
+    Exit, Failure, check::flags, format::GivenFormat, output, results::print_report,
+    runs::fresh_seed, selection::no_profile_flag,
 };
 use crate::profile::values::MAX_OPERATIONS;
 
@@ -444,7 +439,7 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
         .try_get_matches_from(words)
         .and_then(|matches| flags::Arguments::from_arg_matches(&matches))
         .map_err(|error| Failure::usage(outside::OutsideLines(error.render()).to_string()))?;
-    let report = check_programs(&check.programs()?, &check.budget, arguments.logging())?;
+    let report = super::check::run(&check, arguments.logging())?;
     let exit = print_report(&report, &arguments.format, arguments.verbose)?;
     if let Some(checked) = report
         .checked

@@ -9,7 +9,6 @@ use std::{
 
 use clap::Args;
 use sibcheck_campaign::{Limits, Shard};
-use sibcheck_reports::Report;
 
 use super::Failure;
 
@@ -72,24 +71,6 @@ impl Budget {
         self.jobs.map_or_else(processors, usize::from)
     }
 
-    /// A report without results, with the given seed or a fresh one.
-    pub(super) fn new_report(&self) -> Report {
-        Report {
-            seed: self.seed.unwrap_or_else(fresh_seed),
-            command: String::new(),
-            threads: self.jobs(),
-            checked: Vec::new(),
-            interrupted: None,
-            shard: self.shard,
-        }
-    }
-
-    /// The flags for the limits and the shard, each after a space.
-    pub(super) fn flags(&self) -> String {
-        let limits = self.limits.map(|limits| format!(" --limits {limits}"));
-        limits.unwrap_or_default() + &self.shard.flag()
-    }
-
     /// The folder with those of the nodes, which stays if something in it is worth a look.
     pub(super) fn nodes_folder(&self) -> PathBuf {
         self.results.join(format!("nodes-{}", std::process::id()))
@@ -134,34 +115,4 @@ pub(super) fn check<T: ToString>(
          for each",
         names.join(", ")
     )))
-}
-
-/// The value of `--runs` that repeats these numbers of runs. It ends before the first 0, and repeated numbers
-/// at its end are written once.
-pub(super) fn flag(runs: impl IntoIterator<Item = u64>) -> String {
-    let reached = runs.into_iter().take_while(|runs| *runs > 0);
-    let mut runs: Vec<u64> = reached.collect();
-    while let [.., last, again] = runs[..]
-        && last == again
-    {
-        runs.pop();
-    }
-    let runs: Vec<String> = runs.iter().map(ToString::to_string).collect();
-    runs.join(",")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn runs_are_told_up_to_the_last_that_was_reached() {
-        assert_eq!(flag([30, 20, 20]), "30,20");
-        assert_eq!(flag([3, 3, 3]), "3");
-        assert_eq!(flag([30, 0, 0]), "30");
-        assert_eq!(flag([4, 5, 4]), "4,5,4");
-        for (position, runs) in [30, 20, 20].into_iter().enumerate() {
-            assert_eq!(requested(&[30, 20], position), Some(runs));
-        }
-    }
 }

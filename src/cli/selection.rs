@@ -68,6 +68,25 @@ pub(super) fn no_profile_flag() -> &'static str {
 }
 
 impl Selection {
+    /// The flags as they were given, each after a space.
+    pub(super) fn flags(&self) -> String {
+        let profile = self
+            .profile
+            .as_ref()
+            .map(|path| path.to_string_lossy().into_owned());
+        let given = [
+            ("bin", &self.bin),
+            ("profile", &profile),
+            ("program", &self.program_name),
+        ];
+        let flags = given
+            .iter()
+            .filter_map(|(name, value)| Some(flag(name, value.as_ref()?)));
+        flags
+            .chain(self.no_profile.then(|| " --no-profile".to_owned()))
+            .collect()
+    }
+
     /// The error for something that needs a program.
     pub(super) fn missing(what: &str) -> Failure {
         Failure::usage(format!(

@@ -40,6 +40,7 @@ impl Report {
             checked: self.checked.iter().map(Checked::current).collect(),
             interrupted: self.interrupted,
             shard: self.shard,
+            ..current::Report::default()
         }
     }
 

@@ -68,6 +68,8 @@ pub(crate) struct Draft {
     is_restless: bool,
     /// Why its clock could not be virtualized, if that was tried.
     pub(crate) clock_refused: Option<String>,
+    /// Whether it is checked on one node by default, although its nodes talk to each other if there are more.
+    pub(crate) replicates: bool,
 }
 
 /// A program that is ready to be checked in one dialect.
@@ -219,6 +221,7 @@ impl Probes {
             vocabulary: Vocabulary::default(),
             is_restless: false,
             clock_refused: None,
+            replicates: false,
         };
         draft.declared.configure(&mut draft.program);
         self.prober.speak(dialect.clone());
@@ -240,6 +243,12 @@ impl Probes {
         {
             self.with_leader.get_or_insert_with(|| draft.shape.clone());
         }
+        draft.replicates = matches!(self.depth, Depth::Check | Depth::Measure)
+            && draft.declared.nodes.is_none()
+            && draft.declared.claim.is_none()
+            && draft.shape.nodes == 1
+            && dialect.has_shared_state()
+            && Prober::new(&draft.program, Shape::NODES).talk_to_each_other();
         let command = self.profile.command_line().to_owned();
         let mut subject = ProgramUnderTest::named(
             draft.program.clone(),

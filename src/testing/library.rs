@@ -36,7 +36,7 @@ impl Check {
             .unwrap_or(Search::DEFAULT_SCRIPTS);
         let seed = given(SEED)?.or(self.seed).unwrap_or(1);
         let mut search = Search::new(seed, 0..runs);
-        let found = search.next_finding(std::slice::from_mut(&mut library), &|_| false);
+        let found = search.next_finding(std::slice::from_mut(&mut library), &|| false);
         if let Some(finding) = found.map_err(Problem::unknown)? {
             let watch = Stopwatch::start();
             let finding = finding.shrunk(&mut library, &|| watch.elapsed() > Finding::SHRINK_TIME);

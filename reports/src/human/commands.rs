@@ -1,8 +1,10 @@
 //! The results of commands as text.
 
+use std::fmt;
+
 use super::{check, conform, library, passed, replay, verify};
-use crate::exit::Exit;
 use crate::writer::{Canvas, Page, ReportContent, Writer};
+use crate::{Report, exit::Exit};
 
 /// The writer of reports as text.
 pub(crate) struct Human {
@@ -21,13 +23,9 @@ impl Writer for Human {
         let mut text = String::new();
         // Writing to a string cannot fail.
         let _ = match content {
-            ReportContent::Check(report) if !verbose && report.exit() == Exit::Holds => {
-                passed::write_passed(&mut text, report, width)
-            }
             ReportContent::Check(report) => {
-                check::write_check(&mut text, report, verbose, (canvas, width))
+                write_search(&mut text, report, verbose, (canvas, width))
             }
-            ReportContent::Library(report) => library::write_library(&mut text, report, width),
             ReportContent::Conform(report) => {
                 conform::write_conform(&mut text, report, width.max(20))
             }
@@ -45,5 +43,22 @@ impl Writer for Human {
 
     fn end(&mut self) -> String {
         String::new()
+    }
+}
+
+/// Writes the report of `check` or `fuzz`, in short if all has passed.
+fn write_search(
+    out: &mut String,
+    report: &Report,
+    verbose: bool,
+    (canvas, width): (Option<Canvas>, usize),
+) -> fmt::Result {
+    library::write_libraries(out, report, width)?;
+    if report.checked.is_empty() && !report.libraries.is_empty() {
+        Ok(())
+    } else if !verbose && report.exit() == Exit::Holds {
+        passed::write_passed(out, report, width)
+    } else {
+        check::write_check(out, report, verbose, (canvas, width))
     }
 }

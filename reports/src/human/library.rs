@@ -5,23 +5,46 @@ use std::fmt::{self, Write};
 use sibcheck_checkers::{Outcome, outside::Outside};
 
 use super::text::{BOLD, color, row, verdict_word, wrapped};
-use crate::LibraryReport;
+use crate::{CheckedLibrary, Report};
 
-pub(super) fn write_library(out: &mut String, report: &LibraryReport, width: usize) -> fmt::Result {
+/// Writes the results of all libraries, and the end of the report if it has no others.
+pub(super) fn write_libraries(out: &mut String, report: &Report, width: usize) -> fmt::Result {
+    for checked in &report.libraries {
+        write_library(out, checked, report, width)?;
+    }
+    if report.libraries.is_empty() || !report.checked.is_empty() {
+        return Ok(());
+    }
+    if let Some(signal) = report.interrupted {
+        writeln!(
+            out,
+            "{}",
+            row("interrupted", &format!("by {}", signal.name()), width)
+        )?;
+    }
+    writeln!(out, "repeat with: {}", Outside(&report.command))
+}
+
+fn write_library(
+    out: &mut String,
+    checked: &CheckedLibrary,
+    report: &Report,
+    width: usize,
+) -> fmt::Result {
     let red = color(Outcome::Violated);
-    let verdict = report
-        .outcome()
+    let verdict = checked
+        .outcome(report)
         .map_or_else(|| format!("{red}FAILED{red:#}"), verdict_word);
     writeln!(
         out,
         "{BOLD}{}{BOLD:#}: {verdict} (model {})",
-        Outside(&report.adapter),
-        report.contract.model
+        Outside(&checked.adapter),
+        checked.contract.model
     )?;
-    for (label, text) in report.rows() {
+    for (label, text) in checked.rows() {
         writeln!(out, "{}", row(label, &text, width))?;
     }
-    for found in &report.findings {
+    for found in &checked.findings {
         write!(
             out,
             "\n{}\n{}",
@@ -29,5 +52,5 @@ pub(super) fn write_library(out: &mut String, report: &LibraryReport, width: usi
             found.details()
         )?;
     }
-    writeln!(out, "repeat with: {}", Outside(report.repeat()))
+    Ok(())
 }

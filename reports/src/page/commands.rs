@@ -10,7 +10,7 @@ use sibcheck_checkers::{
 
 use super::{Part, check, document, library, proof, text, title};
 use crate::{
-    Found, LibraryReport, Report, Verified,
+    CheckedLibrary, Found, Report, Verified,
     conform::{self, CaseResult},
     writer::{ReportContent, Writer},
 };
@@ -25,7 +25,6 @@ impl Writer for HtmlReport {
     fn add(&mut self, content: ReportContent<'_>) -> String {
         match content {
             ReportContent::Check(report) => self.parts.extend(of_report(report)),
-            ReportContent::Library(report) => self.parts.extend(of_library(report)),
             ReportContent::Conform(report) => self.parts.push(of_conformance(report)),
             ReportContent::Replay(replayed) => {
                 for (case, judged) in &replayed.judged {
@@ -109,6 +108,9 @@ fn of_report(report: &Report) -> Vec<Part> {
     let mut parts: Vec<Part> = parts
         .map(|(at, checked)| check::checked(checked, report.outcome_of(checked), at))
         .collect();
+    for library in &report.libraries {
+        add_library(&mut parts, library, report);
+    }
     if let Some(last) = parts.last_mut() {
         let content = html! {
             (last.content)
@@ -122,19 +124,18 @@ fn of_report(report: &Report) -> Vec<Part> {
     parts
 }
 
-fn of_library(report: &LibraryReport) -> impl Iterator<Item = Part> {
-    let findings = report.findings.iter().enumerate();
-    findings
-        .map(|(at, found)| library::part(&report.adapter, &found.finding, at))
-        .chain([Part {
-            subject: Outside(&report.adapter).to_string(),
-            title: format!("A library of the model {}", report.contract.model),
-            outcome: report.outcome(),
-            content: html! {
-                ul { @for (label, text) in report.rows() { li { (label) ": " (text) } } }
-                p.command { "Repeat it with " code { (Outside(report.repeat())) } }
-            },
-        }])
+fn add_library(parts: &mut Vec<Part>, checked: &CheckedLibrary, report: &Report) {
+    for found in &checked.findings {
+        parts.push(library::part(&checked.adapter, &found.finding, parts.len()));
+    }
+    parts.push(Part {
+        subject: Outside(&checked.adapter).to_string(),
+        title: format!("A library of the model {}", checked.contract.model),
+        outcome: checked.outcome(report),
+        content: html! {
+            ul { @for (label, text) in checked.rows() { li { (label) ": " (text) } } }
+        },
+    });
 }
 
 fn of_file(verified: &Verified, remarks: &[Remark], at: usize) -> Part {

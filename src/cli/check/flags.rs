@@ -11,11 +11,11 @@ use sibcheck_stores::Store;
 use crate::cli::{
     Failure,
     format::GivenFormat,
-    library::LibraryFlags,
+    library::{LibraryFlags, library_flag},
     lists,
     profile_flags::ProfileFlags,
     runs::Budget,
-    selection::{Selected, Selection},
+    selection::{Selected, Selection, flag},
 };
 use crate::{
     profile::values::{self, MAX_OPERATIONS},
@@ -157,6 +157,22 @@ impl Arguments {
             options.ops = Some(operations);
         }
         Ok(options)
+    }
+
+    /// The flags that select the subjects, each after a space.
+    pub(in crate::cli) fn subject_flags(&self) -> String {
+        let stores = self
+            .store
+            .iter()
+            .map(|store| flag("store", &store.to_string()));
+        let library = self
+            .library
+            .adapter()
+            .map(|adapter| library_flag(&adapter.path));
+        stores
+            .chain(library)
+            .chain([self.selection.flags()])
+            .collect()
     }
 
     /// The programs to check, with the flags applied. If there are none, built-in stores are meant.

@@ -1,26 +1,22 @@
 //! `sibcheck check` of programs: a campaign over the fault levels for each dialect.
 
-use sibcheck_base::{files::IfEmpty, stopwatch::Stopwatch};
+use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::{Effort, Shard, TimeBudget, WantedFaults};
 use sibcheck_checkers::outside::Outside;
-use sibcheck_programs::{
-    driver::Prober,
-    program_under_test::{Logging, ProgramCampaign},
-};
+use sibcheck_programs::program_under_test::{Logging, ProgramCampaign};
 use sibcheck_reports::{Checked, Oddity, ProgramFigures, Report};
+use sibcheck_search::Job;
 use sibcheck_simulator::{
-    plans::{Guarantee, Shape, Time},
+    plans::{Guarantee, Time},
     simulation::FaultName,
 };
 
-use super::repeat::{Repeat, disclaimers};
+use super::{repeat, schedule::Rounds};
 use crate::cli::{
     Failure, bin,
-    conduct::Conductor,
-    results::can_save,
     runs::{self, Budget},
     selection::Selected,
-    signals::listen,
+    session::Session,
 };
 use crate::{
     profile::values::fault_names,
@@ -28,15 +24,14 @@ use crate::{
 };
 
 /// Checks each program in each of its dialects, up to its first violation or failure. The dialects share the time.
-pub(in crate::cli) fn check_programs(
+/// Returns the jobs that repeat it.
+pub(super) fn check_programs(
+    session: &Session<'_>,
     programs: &[Selected],
-    budget: &Budget,
     logging: Option<Logging>,
-) -> Result<Report, Failure> {
-    can_save(&budget.results)?;
-    let _results = IfEmpty::goes(&budget.results);
-    let _nodes = IfEmpty::goes(&budget.nodes_folder());
-    let (listening, mut report) = (&listen()?, budget.new_report());
+    report: &mut Report,
+) -> Result<Vec<Job>, Failure> {
+    let (budget, listening) = (session.budget, &session.listening);
     let depth = budget.limits.map_or(Depth::Check, |_| Depth::Measure);
     let (mut repeats, mut is_sized) = (Vec::new(), true);
     for program in programs {
@@ -56,18 +51,13 @@ pub(in crate::cli) fn check_programs(
                 .filter(|named| named.dialect.has_shared_state());
             // Programs share `--for`, but each has the default time.
             let sharing = dialects.len() * budget.duration.map_or(1, |_| programs.len());
-            let conductor = Conductor {
-                name: &Outside(program.profile.command_line()).to_string(),
-                budget,
-                time: TimeBudget::of_check(began, sharing, remaining.count()),
-                has_deadline: prepared.facts.options.schedule.steady_for.is_some(),
-                listening,
-            };
+            let time = TimeBudget::of_check(began, sharing, remaining.count());
             repeats.push(check_dialect(
+                session,
                 (program, dialect, &prepared),
-                &conductor,
+                time,
                 &mut refuted,
-                &mut report,
+                report,
             )?);
             // The parts of a check have to list the same dialects.
             let has_failed = report
@@ -84,30 +74,30 @@ pub(in crate::cli) fn check_programs(
         }
     }
     if is_sized && programs.iter().all(|program| program.has_file) {
-        let runs = if let [(_, runs)] = &repeats[..] {
-            runs
-        } else {
-            &budget.runs
-        };
-        repeats = vec![(Repeat::as_typed(), runs.clone())];
+        let mut typed = session.job.clone();
+        if let [only] = &repeats[..] {
+            typed.runs.clone_from(&only.runs);
+        }
+        return Ok(vec![typed]);
     }
-    let lines = repeats
-        .iter()
-        .map(|(repeat, runs)| repeat.line(report.seed, runs) + &budget.flags());
-    report.command = lines.collect::<Vec<_>>().join(" && ");
-    report.interrupted = listening.interrupt.signal();
-    Ok(report)
+    for repeat in &mut repeats {
+        repeat
+            .options
+            .extend(budget.limits.map(|limits| format!(" --limits {limits}")));
+    }
+    Ok(repeats)
 }
 
 /// Runs the campaign of one dialect, and again without each guess that a finding refutes, since that finding may hide a
-/// violation. Returns the command and the numbers of runs that repeat it.
+/// violation. Returns the job that repeats it.
 fn check_dialect(
+    session: &Session<'_>,
     (program, dialect, prepared): (&Selected, &NamedDialect, &Prepared),
-    conductor: &Conductor<'_>,
+    time: TimeBudget,
     refuted: &mut Vec<Guarantee>,
     report: &mut Report,
-) -> Result<(Repeat, Vec<u64>), Failure> {
-    let (budget, declared) = (conductor.budget, &prepared.details.declared);
+) -> Result<Job, Failure> {
+    let budget = session.budget;
     runs::check(
         &budget.runs,
         "fault levels",
@@ -120,32 +110,32 @@ fn check_dialect(
             &prepared.subject,
             settings.shape.clone(),
             settings.levels(),
-            report.seed,
+            session.job.seed,
         );
-        set_effort(&mut campaign, budget, conductor.time)?;
-        let result = conductor.run(&mut campaign, &settings);
+        set_effort(&mut campaign, budget, time)?;
+        let name = Outside(program.profile.command_line()).to_string();
+        let mut rounds = Rounds::new(session, campaign, name, time);
+        rounds.has_deadline = prepared.facts.options.schedule.steady_for.is_some();
+        let (mut checked, result) = rounds.check(&settings)?;
+        let campaign = &result.campaign;
         let repeat = match program.flags.as_ref().filter(|_| program.has_file) {
-            Some(selection) => Repeat::with_profile(selection, &dialect.name, prepared),
-            None => Repeat::with_flags(prepared, &campaign.shape),
+            Some(selection) => {
+                repeat::with_profile(&session.job, selection, &dialect.name, prepared)
+            }
+            None => repeat::with_flags(&session.job, &dialect.name, prepared, &campaign.shape),
         };
-        let mut checked = result.checked;
         match &mut checked.proof {
             Some(proof) if program.has_file || !prepared.settings.guesses().is_empty() => {
-                proof.command = repeat.line(proof.seed, &[1]);
+                proof.command = repeat.single_run(proof.seed).to_string();
             }
-            Some(proof) => proof.command += &disclaimers(prepared),
+            Some(proof) => proof.command += &repeat::disclaimers(prepared),
             None => {}
         }
-        let is_interrupted = conductor.listening.interrupt.is_raised();
+        let is_interrupted = session.listening.interrupt.is_raised();
         let has_passed = checked.proof.is_none() && result.error.is_none() && !is_interrupted;
-        let is_single_by_default =
-            declared.nodes.is_none() && declared.claim.is_none() && campaign.shape.nodes == 1;
-        let figures = add_figures(&mut checked, program, prepared, &campaign);
-        figures.refused = result.error;
-        figures.replicates = has_passed
-            && is_single_by_default
-            && dialect.dialect.has_shared_state()
-            && Prober::new(&prepared.details.program, Shape::NODES).talk_to_each_other();
+        let figures = add_figures(&mut checked, program, prepared, campaign);
+        figures.refused.clone_from(&result.error);
+        figures.replicates = has_passed && prepared.details.replicates;
         checked.basis.warnings.extend(
             settings
                 .replaces_disks
@@ -170,7 +160,10 @@ fn check_dialect(
                 // The next dialect must start alike in all parts.
                 refuted.clear();
             }
-            return Ok((first_repeat.unwrap_or(repeat), runs));
+            return Ok(Job {
+                runs,
+                ..first_repeat.unwrap_or(repeat)
+            });
         }
         first_repeat.get_or_insert(repeat);
         refuted.extend(result.refuted);

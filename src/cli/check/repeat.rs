@@ -1,145 +1,83 @@
-//! The command lines that repeat the check of a program. None of them declares what was only guessed.
+//! The jobs that repeat the check of a program. None of them declares what was only guessed.
 
 use sibcheck_campaign::WantedFaults;
+use sibcheck_search::Job;
 use sibcheck_simulator::{
     plans::{Guarantee, Shape},
     workloads::WorkloadName,
 };
 
 use crate::cli::{
-    runs,
     selection::{flag, no_profile_flag},
+    session::Session,
 };
 use crate::{
     profile::values::fault_names,
     settings::{Fact, Prepared, Topic},
 };
 
-/// The flags that a repeat replaces or does not need.
-const REPLACED: [&str; 13] = [
-    "seed",
-    "runs",
-    "for",
-    "shard",
-    "limits",
-    "jobs",
-    "shrink-for",
-    "results",
-    "save-first",
-    "format",
-    "output",
-    "verbose",
-    "color",
-];
-
-/// The flags that select a program and its dialect.
-const SELECTING: [&str; 4] = ["bin", "profile", "program", "dialect"];
-
-/// The flags on this process's command line, each after a space, without those that are `omitted` or replaced.
-fn typed_flags(omitted: &[&str]) -> String {
-    let (mut flags, mut is_kept) = (String::new(), false);
-    for word in crate::cli::command_line() {
-        if let Some(name) = word
-            .strip_prefix("--")
-            .and_then(|flag| flag.split('=').next())
-        {
-            is_kept = !REPLACED.contains(&name) && !omitted.contains(&name);
-        }
-        if is_kept {
-            flags = format!("{flags} {}", shell_words::quote(&word));
-        }
-    }
-    flags
-}
-
-/// A command without its seed and its numbers of runs.
-#[derive(Clone)]
-pub(super) struct Repeat {
-    selection: String,
-    options: String,
-}
-
-impl Repeat {
-    /// The command as it was typed, which a profile makes sufficient.
-    pub(super) fn as_typed() -> Self {
-        Self {
-            selection: format!("sibcheck check{}", typed_flags(&[])),
-            options: String::new(),
-        }
-    }
-
-    /// The command for one dialect of the program that these flags select in a profile.
-    pub(super) fn with_profile(selection: &str, dialect: &str, prepared: &Prepared) -> Self {
-        let mut options = typed_flags(&SELECTING);
-        if prepared.facts.topics[&Topic::Size] != Fact::Declared {
-            let Shape {
-                operations,
-                clients,
-                keys,
-                groups,
-                ..
-            } = prepared.settings.shape;
-            options = format!(
-                "{options} --ops {operations} --clients {clients} --keys {keys} --groups {groups}"
-            );
-        }
-        Self {
-            selection: format!("sibcheck check{selection}{}", flag("dialect", dialect)),
-            options,
-        }
-    }
-
-    /// The command that gives all capabilities as flags. `shape` has the bounds after the runs.
-    pub(super) fn with_flags(prepared: &Prepared, shape: &Shape) -> Self {
-        let Prepared {
-            subject,
-            settings,
-            details,
+/// The job for one dialect of the program that these flags select in a profile.
+pub(super) fn with_profile(job: &Job, selection: &str, dialect: &str, prepared: &Prepared) -> Job {
+    let mut options = Session::options_without(&["dialect", "limits"]);
+    if prepared.facts.topics[&Topic::Size] != Fact::Declared {
+        let Shape {
+            operations,
+            clients,
+            keys,
+            groups,
             ..
-        } = prepared;
-        let shape = Shape {
-            faults: WantedFaults::Usual.of(&Shape::usual_faults(None, shape.nodes)),
-            bursts: details.declared.bursts,
-            claim: settings.certain().shape.claim,
-            ..shape.clone()
-        };
-        let mut options = shape.flags() + &subject.flags();
-        let is_fault = |guarantee| matches!(guarantee, Guarantee::Survives(_));
-        let is_known = details.declared.faults.is_some()
-            || settings
-                .inferred
-                .iter()
-                .any(|rule| is_fault(rule.guarantee));
-        if details.declared.faults == Some(WantedFaults::All) {
-            options += " --faults all";
-        } else if is_known && !settings.guesses().into_iter().any(is_fault) {
-            let faults = match details.declared.named_faults() {
-                [] => &settings.faults,
-                named => named,
-            };
-            options += &flag("faults", &fault_names(faults).join(","));
-        }
-        options.extend(
-            details
-                .declared
-                .no_ladder
-                .then_some(" --all-faults-at-once"),
+        } = prepared.settings.shape;
+        options = format!(
+            "{options} --ops {operations} --clients {clients} --keys {keys} --groups {groups}"
         );
-        Self {
-            selection: subject.command(),
-            options: options + &disclaimers(prepared),
-        }
     }
+    Job {
+        subject: format!("{selection}{}", flag("dialect", dialect)),
+        options,
+        ..job.clone()
+    }
+}
 
-    /// The whole line, with the runs of each fault level unless there are none.
-    pub(super) fn line(&self, seed: u64, runs: &[u64]) -> String {
-        let runs = runs::flag(runs.iter().copied());
-        let runs = if runs.is_empty() {
-            runs
-        } else {
-            flag("runs", &runs)
+/// The job that gives all capabilities as flags. `shape` has the bounds after the runs.
+pub(super) fn with_flags(job: &Job, dialect: &str, prepared: &Prepared, shape: &Shape) -> Job {
+    let Prepared {
+        subject,
+        settings,
+        details,
+        ..
+    } = prepared;
+    let shape = Shape {
+        faults: WantedFaults::Usual.of(&Shape::usual_faults(None, shape.nodes)),
+        bursts: details.declared.bursts,
+        claim: settings.certain().shape.claim,
+        ..shape.clone()
+    };
+    let mut options = shape.flags() + &subject.flags();
+    let is_fault = |guarantee| matches!(guarantee, Guarantee::Survives(_));
+    let is_known = details.declared.faults.is_some()
+        || settings
+            .inferred
+            .iter()
+            .any(|rule| is_fault(rule.guarantee));
+    if details.declared.faults == Some(WantedFaults::All) {
+        options += " --faults all";
+    } else if is_known && !settings.guesses().into_iter().any(is_fault) {
+        let faults = match details.declared.named_faults() {
+            [] => &settings.faults,
+            named => named,
         };
-        format!("{} --seed {seed}{runs}{}", self.selection, self.options)
+        options += &flag("faults", &fault_names(faults).join(","));
+    }
+    options.extend(
+        details
+            .declared
+            .no_ladder
+            .then_some(" --all-faults-at-once"),
+    );
+    Job {
+        subject: flag("bin", subject.command_line()) + &flag("dialect", dialect),
+        options: options + &disclaimers(prepared),
+        ..job.clone()
     }
 }
 

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_campaign::Subject;
+use sibcheck_search::Progress;
 
-use super::target::Target;
 use crate::cli::output;
 
 /// The time between the first lines. It grows with the search, up to a minute.
@@ -16,8 +15,9 @@ pub(super) struct Status {
     started: Stopwatch,
     last_line: Duration,
     last_new: Duration,
-    /// Whether the last line shows the latest batch.
-    is_current: bool,
+    behaviours: usize,
+    /// The figures of the last line.
+    shown: Option<(u64, usize)>,
 }
 
 impl Status {
@@ -26,20 +26,19 @@ impl Status {
             started,
             last_line: Duration::ZERO,
             last_new: Duration::ZERO,
-            is_current: false,
+            behaviours: 0,
+            shown: None,
         }
     }
 
-    /// Records a batch, and prints a line if one is due.
-    pub(super) fn update<S: Subject>(
-        &mut self,
-        has_new_behaviour: bool,
-        targets: &[Target<'_, S>],
-    ) {
-        let now = self.started.elapsed();
-        self.is_current = false;
-        if has_new_behaviour {
-            self.last_new = now;
+    /// Records a turn, and prints a line if one is due.
+    pub(super) fn update(&mut self, targets: &[Progress]) {
+        let (now, behaviours) = (
+            self.started.elapsed(),
+            targets.iter().map(|target| target.behaviours).sum(),
+        );
+        if behaviours > self.behaviours {
+            (self.last_new, self.behaviours) = (now, behaviours);
         }
         if now >= self.last_line + (now / 10).clamp(FIRST_INTERVAL, Duration::from_mins(1)) {
             self.last_line = now;
@@ -48,21 +47,26 @@ impl Status {
     }
 
     /// Prints a line, unless it would repeat the last one.
-    pub(super) fn print<S: Subject>(&mut self, targets: &[Target<'_, S>]) {
-        if std::mem::replace(&mut self.is_current, true) {
+    pub(super) fn print(&mut self, targets: &[Progress]) {
+        let runs = targets.iter().map(|target| target.runs).sum();
+        let findings = targets.iter().map(|target| target.findings).sum();
+        if self.shown.replace((runs, findings)) == self.shown {
             return;
         }
-        let counts: Vec<_> = targets.iter().map(Target::counts).collect();
-        let [runs, behaviours, findings] =
-            [0, 1, 2].map(|at| counts.iter().map(|counts| counts[at]).sum::<u64>());
-        let running: Duration = targets.iter().map(Target::elapsed).sum();
+        let running: Duration = targets.iter().map(|target| target.elapsed).sum();
         #[expect(clippy::cast_precision_loss, reason = "a figure for people")]
         let rate = runs as f64 / running.as_secs_f64().max(1e-9);
         let now = self.started.elapsed();
+        let behaviours = match self.behaviours {
+            0 => String::new(),
+            count => format!(
+                ", behaviours {count} (last new {}s ago)",
+                now.saturating_sub(self.last_new).as_secs()
+            ),
+        };
         output::tell(&format!(
-            "{}s: runs {runs} ({rate:.1}/s), behaviours {behaviours} (last new {}s ago), findings {findings}",
-            now.as_secs(),
-            now.saturating_sub(self.last_new).as_secs(),
+            "{}s: runs {runs} ({rate:.1}/s){behaviours}, findings {findings}",
+            now.as_secs()
         ));
     }
 }

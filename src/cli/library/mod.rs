@@ -2,7 +2,7 @@
 
 pub(super) mod replay;
 mod saved;
-pub(super) mod search;
+pub(super) mod target;
 
 use std::{
     path::{Path, PathBuf},

@@ -10,7 +10,7 @@ use sibcheck_checkers::{Outcome, outside};
 use sibcheck_libraries::{Adapter, Finding, Host, Replay, Script, replay};
 use sibcheck_reports::cases::Judged;
 
-use super::{saved::Group, start, to_failure};
+use super::{saved::SavedFinding, start, to_failure};
 use crate::{
     cli::{Exit, Failure},
     corpus::SCRIPT_FILE,
@@ -91,7 +91,7 @@ impl ScriptRunner {
         let finding = finding.shrunk(&mut self.host, &|| {
             watch.elapsed() >= limit.unwrap_or(Finding::SHRINK_TIME)
         });
-        let saved = Group::save(results, &self.adapter, 0, finding, &mut self.host).finish();
+        let saved = SavedFinding::save(results, &self.adapter, 0, finding, &mut self.host).finish();
         Some(saved.folder?.join(SCRIPT_FILE))
     }
 }

@@ -13,12 +13,12 @@ use crate::{
 };
 
 /// The findings of one kind: the first, and shrunk scripts with other steps, which may show other bugs.
-pub(super) struct Group {
+pub(in crate::cli) struct SavedFinding {
     first: LibraryFinding,
     variants: Vec<Script>,
 }
 
-impl Group {
+impl SavedFinding {
     /// Saves the script, the page and the standalone test of a finding.
     pub(super) fn save(
         results: &Path,
@@ -84,10 +84,6 @@ impl Group {
             },
             variants: Vec::new(),
         }
-    }
-
-    pub(super) const fn kind(&self) -> &'static str {
-        self.first.finding.kind
     }
 
     /// Saves a further shrunk script, unless one with the same steps is known.

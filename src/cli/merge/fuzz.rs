@@ -8,15 +8,14 @@ use std::{
 
 use serde_json::{Value as Json, json};
 use sibcheck_base::files;
-use sibcheck_campaign::Shard;
 use sibcheck_checkers::{
     outside::{self, Outside},
     sorting::Order,
 };
-use sibcheck_reports::json;
+use sibcheck_reports::{Shards, json};
 
 use crate::{
-    cli::{Exit, Failure, format::given, output},
+    cli::{Exit, output},
     corpus::SCRIPT_FILE,
 };
 
@@ -32,18 +31,6 @@ struct Finding<'r> {
     details: &'r Json,
 }
 
-/// Whether `fuzz` wrote this report.
-pub(super) fn is_of_fuzz(report: &Json) -> bool {
-    words(report)
-        .iter()
-        .find(|word| matches!(word.as_str(), "fuzz" | "check"))
-        .is_some_and(|word| word == "fuzz")
-}
-
-fn words(report: &Json) -> Vec<String> {
-    shell_words::split(report["command"].as_str().unwrap_or_default()).unwrap_or_default()
-}
-
 fn items(list: &Json) -> impl Iterator<Item = &Json> {
     list.as_array().into_iter().flatten()
 }
@@ -51,9 +38,9 @@ fn items(list: &Json) -> impl Iterator<Item = &Json> {
 /// Returns the report on all shards and their exit code, and copies their files into `results`.
 pub(super) fn merge(
     reports: &[(PathBuf, Json)],
+    Shards { jobs, missing }: &Shards,
     results: &Path,
-) -> Result<(String, Exit), Failure> {
-    let missing = missing_shards(reports)?;
+) -> (String, Exit) {
     let mut exit = Exit::Holds;
     if !missing.is_empty() {
         output::complain(&format!(
@@ -81,12 +68,10 @@ pub(super) fn merge(
         copied.ok().map(|()| to.to_string_lossy().into_owned())
     };
     let mut corpus = None;
-    for (path, report) in reports {
-        let words = words(report);
-        let usual =
-            Path::new(given(&words, "--results").unwrap_or("sibcheck-results")).join("corpus");
-        let saved = given(&words, "--corpus").map_or(usual, PathBuf::from);
-        corpus = locate(path, &saved)
+    for ((path, _), job) in reports.iter().zip(jobs) {
+        corpus = job
+            .as_ref()
+            .and_then(|job| locate(path, job.corpus.as_ref()?))
             .and_then(|from| copy(&from, results.join("corpus")))
             .or(corpus);
     }
@@ -125,57 +110,22 @@ pub(super) fn merge(
         "findings": findings,
         "corpus": corpus,
     }));
-    Ok((report, exit))
-}
-
-/// The first hundred shards without a result. Refuses reports that do not belong together.
-fn missing_shards(reports: &[(PathBuf, Json)]) -> Result<Vec<String>, Failure> {
-    let (mut seen, mut total, mut subject) = (BTreeSet::new(), None, None);
-    // A shard that ended with an error does not report its number.
-    for (path, report) in reports
-        .iter()
-        .filter(|(_, report)| report["error"].is_null())
-    {
-        let words = words(report);
-        let own = ["--library", "--bin", "--store", "--profile", "--program"]
-            .map(|flag| given(&words, flag).map(str::to_owned));
-        let shard = given(&words, "--shard")
-            .and_then(|shard| shard.parse().ok())
-            .unwrap_or(Shard::WHOLE);
-        let problem = if !is_of_fuzz(report) {
-            "is not a report of fuzz, unlike others"
-        } else if *subject.get_or_insert_with(|| own.clone()) != own {
-            "is about another subject than the reports before it"
-        } else if *total.get_or_insert(shard.of()) != shard.of() {
-            "has a different number of shards than the reports before it"
-        } else if !seen.insert(shard.number()) {
-            "is of the same shard as an earlier report"
-        } else {
-            continue;
-        };
-        return Err(Failure::usage(format!(
-            "{} {problem}; give one report for each K of --shard K/N",
-            outside::path(path)
-        )));
-    }
-    let total = total.unwrap_or(0);
-    let missing = (1..=total)
-        .filter(|number| !seen.contains(number))
-        .take(100);
-    Ok(missing.map(|number| format!("{number}/{total}")).collect())
+    (report, exit)
 }
 
 /// The findings of all shards. Each group begins with its smallest, with which the others share an anomaly.
 fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<Finding<'_>>> {
     let mut all = Vec::new();
     for (path, report) in reports {
-        all.extend(items(&report["findings"]).map(|details| Finding {
-            report: path,
-            subject: json!({"library": report["library"]}),
-            anomalies: details["kind"].as_str().into_iter().collect(),
-            size: items(&details["steps"]).count() as u64,
-            details,
-        }));
+        for library in json::libraries(report) {
+            all.extend(items(&library["findings"]).map(|details| Finding {
+                report: path,
+                subject: json!({"library": library["library"]}),
+                anomalies: details["kind"].as_str().into_iter().collect(),
+                size: items(&details["steps"]).count() as u64,
+                details,
+            }));
+        }
         for store in items(&report["stores"]) {
             for kind in ["violation", "failure", "conditional"]
                 .into_iter()

@@ -54,8 +54,9 @@ pub(super) fn merge(arguments: &Arguments) -> Result<Exit, Failure> {
     };
     let reports = arguments.reports.iter().map(read);
     let reports = reports.collect::<Result<Vec<_>, Failure>>()?;
-    let (report, exit) = if reports.iter().any(|(_, report)| fuzz::is_of_fuzz(report)) {
-        fuzz::merge(&reports, &arguments.results)?
+    let shards = reports::Shards::of(&reports).map_err(Failure::usage)?;
+    let (report, exit) = if shards.are_of_fuzz() {
+        fuzz::merge(&reports, &shards, &arguments.results)
     } else {
         let merged = reports::merge(reports).map_err(Failure::usage)?;
         (merged.report, merged.exit)

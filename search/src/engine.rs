@@ -1,0 +1,182 @@
+//! The loop of every search: runs cases, groups the failures, and follows up the first of each bug.
+
+use std::time::Duration;
+
+use sibcheck_base::stopwatch::Stopwatch;
+
+use crate::{FailureClass, Group, Identity, StopRule};
+
+/// Tells a target to start no further case.
+pub type ShouldStop<'a> = &'a (dyn Fn() -> bool + Sync);
+
+/// The cases of one subject: how they are drawn, run and shrunk.
+pub trait Target {
+    /// A failing case with its run.
+    type Failure;
+    /// A failure that is shrunk and saved.
+    type Finding;
+    /// Why cases cannot be run.
+    type Error;
+
+    /// Runs further cases, until some fail or it should stop.
+    ///
+    /// # Errors
+    ///
+    /// When the subject or the machine cannot run them.
+    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Self::Error>;
+
+    /// Runs the cases that a valid verdict needs besides those of [`Target::run`], however late it is.
+    ///
+    /// # Errors
+    ///
+    /// As [`Target::run`].
+    fn run_last(&mut self) -> Result<Option<Self::Failure>, Self::Error> {
+        Ok(None)
+    }
+
+    /// Finds out which bug a failure shows.
+    fn identify(&mut self, failure: &mut Self::Failure) -> Identity;
+
+    /// Shrinks and saves the first failure of a bug, and adds to its identity what that has shown.
+    fn follow_up(&mut self, failure: Self::Failure, identity: &mut Identity) -> Self::Finding;
+
+    /// Takes a further failure of a finding's bug.
+    fn add_variant(&mut self, _finding: &mut Self::Finding, _failure: Self::Failure) {}
+
+    /// How far it has come. The engine fills in the findings and the time.
+    fn progress(&self) -> Progress;
+}
+
+/// How far the search in a target has come.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Progress {
+    /// The number of finished runs.
+    pub runs: u64,
+    /// The number of distinct behaviours, if the target tells them apart.
+    pub behaviours: usize,
+    /// Whether it has had the runs that a verdict needs, or so many that more would hardly help.
+    pub is_covered: bool,
+    /// Whether it has no further case to run.
+    pub is_finished: bool,
+    /// The number of findings.
+    pub findings: usize,
+    /// Whether one of them is not conditional.
+    pub has_certain_finding: bool,
+    /// The time spent in runs.
+    pub elapsed: Duration,
+}
+
+/// The search in one target.
+#[derive(Debug)]
+pub struct Engine<T: Target> {
+    /// The target.
+    pub target: T,
+    /// Its findings, in the order in which they were made.
+    pub groups: Vec<Group<T::Finding>>,
+    rule: StopRule,
+    elapsed: Duration,
+    has_run_last: bool,
+}
+
+impl<T: Target> Engine<T> {
+    /// A search that has not begun.
+    pub const fn new(target: T, rule: StopRule) -> Self {
+        Self {
+            target,
+            groups: Vec::new(),
+            rule,
+            elapsed: Duration::ZERO,
+            has_run_last: false,
+        }
+    }
+
+    /// How far it has come.
+    pub fn progress(&self) -> Progress {
+        let progress = self.target.progress();
+        Progress {
+            is_finished: progress.is_finished || self.has_enough(),
+            findings: self.groups.len(),
+            has_certain_finding: self.has_certain_finding(),
+            elapsed: self.elapsed,
+            ..progress
+        }
+    }
+
+    /// Searches for about this time, or up to a failure.
+    ///
+    /// # Errors
+    ///
+    /// As [`Target::run`].
+    pub fn take_turn(&mut self, turn: Duration) -> Result<(), T::Error> {
+        let (watch, rule) = (Stopwatch::start(), &self.rule);
+        let failures = self
+            .target
+            .run(&|| watch.elapsed() >= turn || rule.is_over());
+        self.elapsed += watch.elapsed();
+        for failure in failures? {
+            self.add(failure);
+        }
+        Ok(())
+    }
+
+    /// Runs the target's last cases once, unless it has a finding.
+    ///
+    /// # Errors
+    ///
+    /// As [`Target::run`].
+    pub fn conclude(&mut self) -> Result<(), T::Error> {
+        if !std::mem::replace(&mut self.has_run_last, true)
+            && !self.has_certain_finding()
+            && let Some(failure) = self.target.run_last()?
+        {
+            self.add(failure);
+        }
+        Ok(())
+    }
+
+    /// Searches until the target is finished or the rule ends it. `show` gets the progress now and then.
+    ///
+    /// # Errors
+    ///
+    /// As [`Target::run`].
+    pub fn run_to_end(&mut self, mut show: impl FnMut(Progress)) -> Result<(), T::Error> {
+        loop {
+            self.take_turn(Duration::from_secs(1))?;
+            let progress = self.progress();
+            if progress.is_finished || self.rule.is_over() {
+                return self.conclude();
+            }
+            show(progress);
+        }
+    }
+
+    fn has_certain_finding(&self) -> bool {
+        let mut groups = self.groups.iter();
+        groups.any(|group| group.identity.class != FailureClass::Conditional)
+    }
+
+    /// Whether the rule wants no further finding.
+    fn has_enough(&self) -> bool {
+        self.rule.stops_at_first && self.has_certain_finding()
+    }
+
+    /// Counts a failure with the finding of its bug, or makes it a new one.
+    fn add(&mut self, mut failure: T::Failure) {
+        if self.has_enough() {
+            return;
+        }
+        let mut identity = self.target.identify(&mut failure);
+        let mut groups = self.groups.iter_mut();
+        if let Some(group) = groups.find(|group| group.identity.overlaps(&identity)) {
+            group.runs += 1;
+            self.target.add_variant(&mut group.finding, failure);
+        } else {
+            let finding = self.target.follow_up(failure, &mut identity);
+            self.groups.push(Group {
+                identity,
+                runs: 1,
+                finding,
+            });
+        }
+    }
+}

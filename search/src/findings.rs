@@ -1,0 +1,40 @@
+//! One finding for each bug: failures are grouped by their identity, before they are shrunk.
+
+/// The sort of a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FailureClass {
+    /// A result is wrong.
+    Violation,
+    /// A call has thrown. Its type and place identify the bug.
+    Exception,
+    /// A process has died, hung or broken its protocol.
+    Breakdown,
+    /// It needs a promise that nobody has declared.
+    Conditional,
+}
+
+/// What tells a failure from those of other bugs.
+#[derive(Clone, Debug)]
+pub struct Identity {
+    /// Its sort.
+    pub class: FailureClass,
+    /// Failures that share one of these count as one bug.
+    pub causes: Vec<String>,
+}
+
+impl Identity {
+    /// Whether both count as one bug.
+    pub(crate) fn overlaps(&self, other: &Self) -> bool {
+        self.causes.iter().any(|cause| other.causes.contains(cause))
+    }
+}
+
+/// The failing runs of one bug.
+#[derive(Debug)]
+pub struct Group<F> {
+    pub(crate) identity: Identity,
+    /// Their number.
+    pub runs: u64,
+    /// The first of them, shrunk and saved.
+    pub finding: F,
+}

@@ -1,0 +1,292 @@
+//! Plans on a store or program as the target of an engine. `check` and `fuzz` give it different schedules.
+
+use std::time::Duration;
+
+use sibcheck_campaign::{Assumptions, CampaignOn, CheckedRun, FirstFailure, Subject};
+use sibcheck_reports::{Basis, Checked, Condition, Setting};
+use sibcheck_search::{Engine, FailureClass, Group, Identity, Progress, ShouldStop, Target};
+use sibcheck_simulator::plans::Guarantee;
+
+use super::{
+    Failure,
+    finding::{Handling, PlanFinding},
+    session::Session,
+};
+use crate::{
+    profile::{list, values::fault_names},
+    settings::{Rule, Settings},
+};
+
+/// The cause of all failures of nodes.
+const NODE_FAILURE: &str = "node failure";
+
+/// Which plans are run, and for how long.
+pub(super) trait PlanSchedule<'s> {
+    /// The store or program.
+    type Subject: Subject + 's;
+
+    /// The subject, the bounds of its plans, and the results so far.
+    fn campaign(&self) -> &CampaignOn<'s, Self::Subject>;
+
+    /// As [`Target::run`].
+    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<FirstFailure>, Failure>;
+
+    /// As [`Target::run_last`].
+    fn run_last(&mut self) -> Result<Option<FirstFailure>, Failure> {
+        Ok(None)
+    }
+
+    /// The time for shrinking, if less than the usual one is left.
+    fn shrink_time(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Takes note of guesses that a finding needs.
+    fn refute(&mut self, guesses: &[Guarantee]);
+
+    /// As [`Target::progress`].
+    fn progress(&self) -> Progress;
+}
+
+/// The plans of a store, or of one dialect of a program.
+pub(super) struct Plans<'s, D> {
+    pub(super) schedule: D,
+    session: &'s Session<'s>,
+    settings: &'s Settings,
+    /// Whether a node has failed. Each further failure would leave the node's folder behind.
+    has_node_failure: bool,
+}
+
+/// A failing plan, and the undeclared guarantees that it needs once it is identified.
+pub(super) struct PlanFailure {
+    first: FirstFailure,
+    needs: Assumptions,
+}
+
+impl From<FirstFailure> for PlanFailure {
+    fn from(first: FirstFailure) -> Self {
+        Self {
+            first,
+            needs: Assumptions::default(),
+        }
+    }
+}
+
+/// The anomalies of a run.
+fn anomalies(run: &CheckedRun) -> impl Iterator<Item = String> + use<> {
+    let violations = run.told.violations();
+    let names: Vec<_> = violations
+        .iter()
+        .map(|violation| violation.anomaly.name.to_owned())
+        .collect();
+    names.into_iter()
+}
+
+/// The class of a failure that needs these guarantees.
+fn class(is_violation: bool, needs: &Assumptions) -> FailureClass {
+    if !needs.guarantees.is_empty() {
+        FailureClass::Conditional
+    } else if is_violation {
+        FailureClass::Violation
+    } else {
+        FailureClass::Breakdown
+    }
+}
+
+impl<'s, D: PlanSchedule<'s>> Plans<'s, D> {
+    /// The engine for the plans of a schedule.
+    pub(super) fn engine(
+        session: &'s Session<'s>,
+        settings: &'s Settings,
+        schedule: D,
+    ) -> Engine<Self> {
+        let plans = Self {
+            schedule,
+            session,
+            settings,
+            has_node_failure: false,
+        };
+        Engine::new(plans, session.rule.clone())
+    }
+
+    /// The results for the report, without the figures of a program: one for each finding, or one if there is none.
+    pub(super) fn take_results(engine: &mut Engine<Self>) -> Vec<Checked> {
+        let (elapsed, plans) = (engine.progress().elapsed, &engine.target);
+        let campaign = plans.schedule.campaign();
+        let summary = || Checked {
+            store: campaign.subject.built_in(),
+            shape: campaign.shape.clone(),
+            runs: campaign.rungs.iter().map(|level| level.planned).sum(),
+            tally: campaign.tally.clone(),
+            elapsed,
+            saved_first: None,
+            program: None,
+            proof: None,
+            asked: Vec::new(),
+            limits: plans.session.budget.limits.unwrap_or_default(),
+            basis: Basis::default(),
+        };
+        if engine.groups.is_empty() {
+            return vec![summary()];
+        }
+        let result = |group: Group<PlanFinding>| {
+            let (mut checked, runs, mut finding) = (summary(), group.runs, group.finding);
+            finding
+                .proof
+                .notes
+                .extend((runs > 1).then(|| format!("{runs} runs showed this anomaly")));
+            add_finding(&mut checked, finding, plans.settings);
+            checked
+        };
+        engine.groups.drain(..).map(result).collect()
+    }
+}
+
+impl<'s, D: PlanSchedule<'s>> Target for Plans<'s, D> {
+    type Failure = PlanFailure;
+    type Finding = PlanFinding;
+    type Error = Failure;
+
+    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<PlanFailure>, Failure> {
+        Ok(self
+            .schedule
+            .run(should_stop)?
+            .into_iter()
+            .map(Into::into)
+            .collect())
+    }
+
+    fn run_last(&mut self) -> Result<Option<PlanFailure>, Failure> {
+        Ok(self.schedule.run_last()?.map(Into::into))
+    }
+
+    fn identify(&mut self, PlanFailure { first, needs }: &mut PlanFailure) -> Identity {
+        let subject = self.schedule.campaign().subject;
+        *needs =
+            self.settings
+                .assumptions()
+                .needed_by(subject, &mut first.plan, &mut first.observed);
+        let causes = anomalies(&first.observed.judged)
+            .chain(
+                first
+                    .observed
+                    .failure
+                    .as_ref()
+                    .map(|_| NODE_FAILURE.to_owned()),
+            )
+            .chain(needs.guarantees.iter().map(Guarantee::to_string));
+        Identity {
+            class: class(first.observed.is_violation(), needs),
+            causes: causes.collect(),
+        }
+    }
+
+    fn follow_up(
+        &mut self,
+        PlanFailure { first, needs }: PlanFailure,
+        identity: &mut Identity,
+    ) -> PlanFinding {
+        let (session, has_node_failure) = (self.session, first.observed.failure.is_some());
+        let handling = Handling {
+            results: &session.budget.results,
+            shrink_for: session
+                .budget
+                .shrink_for
+                .map(Into::into)
+                .or(self.schedule.shrink_time()),
+            listening: &session.listening,
+        };
+        let finding = handling.follow_up(self.schedule.campaign().subject, first, needs);
+        let guesses = &finding.needs.guarantees;
+        self.schedule.refute(guesses);
+        identity.class = class(!finding.proof.is_of_a_failure(), &finding.needs);
+        if guesses.is_empty() {
+            let all: Vec<_> = self
+                .settings
+                .guesses()
+                .iter()
+                .map(Guarantee::to_string)
+                .collect();
+            identity.causes.retain(|cause| !all.contains(cause));
+            identity.causes.extend(anomalies(&finding.proof.judged));
+            self.has_node_failure |= has_node_failure;
+        } else {
+            // The same anomaly without a guess is a finding of its own.
+            identity.causes = guesses.iter().map(Guarantee::to_string).collect();
+        }
+        finding
+    }
+
+    fn progress(&self) -> Progress {
+        let mut progress = self.schedule.progress();
+        progress.is_finished |= self.has_node_failure;
+        progress
+    }
+}
+
+/// Adds a finding to a result, with the inferences that it rests on.
+fn add_finding(
+    checked: &mut Checked,
+    PlanFinding { mut proof, needs }: PlanFinding,
+    settings: &Settings,
+) {
+    let guarantees = settings
+        .inferred
+        .iter()
+        .map(|rule| rule.guarantee)
+        .collect();
+    let used = Assumptions {
+        guarantees,
+        ..Assumptions::default()
+    }
+    .used_by(&proof.shrunk.plan);
+    for rule in &settings.inferred {
+        if needs.guarantees.contains(&rule.guarantee) {
+            checked.basis.conditions.push(condition(rule, settings));
+        } else if used.contains(&rule.guarantee) {
+            proof.notes.push(inference(rule) + "; --faults replaces it");
+        }
+        if rule.guarantee == Guarantee::Quorum {
+            checked.shape.claim = proof.shrunk.plan.claim;
+        }
+    }
+    checked.proof = Some(proof);
+}
+
+/// A sentence on what a rule has inferred.
+pub(super) fn inference(rule: &Rule) -> String {
+    let guess = if rule.is_guess { " as a guess" } else { "" };
+    format!("inferred {}{guess}: {}", rule.guarantee, rule.evidence)
+}
+
+/// A guess, with the settings that declare and disclaim it.
+fn condition(rule: &Rule, settings: &Settings) -> Condition {
+    let setting = |holds: bool| {
+        let (line, flag) = match rule.guarantee {
+            Guarantee::Quorum => {
+                let claim = if holds { "quorum" } else { "eventual" };
+                (format!("claim = {claim:?}"), format!("--claim {claim}"))
+            }
+            Guarantee::ReplacedDisks => (
+                format!("replace-disks = {holds}"),
+                format!("--replace-disks={holds}"),
+            ),
+            Guarantee::Survives(fault) => {
+                let mut faults = settings.certain().faults;
+                faults.extend(holds.then_some(fault));
+                let names = fault_names(&faults);
+                (
+                    format!("faults = {}", list(names.clone())),
+                    format!("--faults {}", names.join(",")),
+                )
+            }
+        };
+        Setting { line, flag }
+    };
+    Condition {
+        needs: rule.guarantee.to_string(),
+        evidence: rule.evidence.to_owned(),
+        declare: setting(true),
+        disclaim: setting(false),
+    }
+}

@@ -1,0 +1,116 @@
+//! What every `check` and `fuzz` does around its engines: it prepares the results folder, listens for Ctrl-C, and
+//! completes the report.
+
+use sibcheck_base::files::IfEmpty;
+use sibcheck_reports::Report;
+use sibcheck_search::{Job, Mode, StopRule};
+
+use super::{
+    Failure,
+    results::can_save,
+    runs::{Budget, fresh_seed},
+    signals::{Listening, listen},
+};
+
+/// The flags that a job has as fields, or that change no result.
+const NO_OPTIONS: [&str; 8] = [
+    "seed",
+    "runs",
+    "shard",
+    "format",
+    "output",
+    "verbose",
+    "color",
+    "no-profile",
+];
+
+/// The flags that select subjects.
+const SUBJECT_FLAGS: [&str; 5] = ["library", "bin", "store", "profile", "program"];
+
+/// The further flags that do not change which runs a check makes.
+const NO_OPTIONS_OF_CHECK: [&str; 5] = ["for", "jobs", "shrink-for", "results", "save-first"];
+
+/// What all targets of a command share.
+pub(super) struct Session<'a> {
+    pub(super) job: Job,
+    pub(super) budget: &'a Budget,
+    pub(super) listening: Listening,
+    pub(super) rule: StopRule,
+    /// The folders that are removed if they stay empty, the inner one first.
+    _folders: [IfEmpty; 2],
+}
+
+impl<'a> Session<'a> {
+    /// Begins the job of this process's command line. `subject` has the flags that select its subjects.
+    pub(super) fn begin(mode: Mode, subject: String, budget: &'a Budget) -> Result<Self, Failure> {
+        can_save(&budget.results)?;
+        let listening = listen()?;
+        let mut rule = StopRule::until_finding(listening.interrupt.clone());
+        let mut omitted = [&NO_OPTIONS[..], &SUBJECT_FLAGS].concat();
+        if mode == Mode::Check {
+            omitted.extend(NO_OPTIONS_OF_CHECK);
+        } else {
+            rule.duration = budget.duration.map(Into::into);
+            rule.has_limit = budget.duration.is_some() || !budget.runs.is_empty();
+        }
+        Ok(Self {
+            job: Job {
+                mode,
+                subject,
+                options: typed_flags(&omitted),
+                seed: budget.seed.unwrap_or_else(fresh_seed),
+                runs: budget.runs.clone(),
+                shard: budget.shard,
+                corpus: None,
+            },
+            budget,
+            listening,
+            rule,
+            _folders: [
+                IfEmpty::goes(&budget.nodes_folder()),
+                IfEmpty::goes(&budget.results),
+            ],
+        })
+    }
+
+    /// The options that were typed, without those of these names.
+    pub(super) fn options_without(names: &[&str]) -> String {
+        typed_flags(&[&NO_OPTIONS[..], &SUBJECT_FLAGS, &NO_OPTIONS_OF_CHECK, names].concat())
+    }
+
+    /// Completes a report with the job, and with the jobs that repeat its runs.
+    pub(super) fn complete(&self, report: Report, repeats: &[Job]) -> Report {
+        let commands: Vec<_> = repeats.iter().map(Job::to_string).collect();
+        Report {
+            job: Some(self.job.clone()),
+            seed: self.job.seed,
+            command: commands.join(" && "),
+            threads: self.budget.jobs(),
+            // Ctrl-C is the normal end of a search without a limit.
+            interrupted: self
+                .listening
+                .interrupt
+                .signal()
+                .filter(|_| self.rule.has_limit),
+            shard: self.job.share(),
+            ..report
+        }
+    }
+}
+
+/// The flags on this process's command line, each after a space, without those that are `omitted`.
+fn typed_flags(omitted: &[&str]) -> String {
+    let (mut flags, mut is_kept) = (String::new(), false);
+    for word in super::command_line() {
+        if let Some(name) = word
+            .strip_prefix("--")
+            .and_then(|flag| flag.split('=').next())
+        {
+            is_kept = !omitted.contains(&name);
+        }
+        if is_kept {
+            flags = format!("{flags} {}", shell_words::quote(&word));
+        }
+    }
+    flags
+}
