@@ -13,7 +13,7 @@ use sibcheck_search::{FailureClass, Identity};
 use crate::{
     assertion::{Mismatch, Test, check_distinct, normalize},
     contract::{Contract, MAX_REPLICAS, Model},
-    generate::{generate, seeded},
+    generate::{Size, generate, seeded},
     models::{compile, name},
     program::{Argument, Call, Crash, Event, LibraryError, Machine, Program, Target},
     script::{Action, Context, Script},
@@ -290,7 +290,7 @@ impl Finding {
     fn is_permitted(&self, machine: &mut dyn Machine, contract: &Contract) -> bool {
         let watch = Stopwatch::start();
         let seeds = (0..OPTION_SCRIPTS).take_while(|_| watch.elapsed() < OPTION_TIME);
-        let others = seeds.map(|seed| generate(contract, &mut seeded(seed), false).1);
+        let others = seeds.map(|seed| generate(contract, &mut seeded(seed), Size::Small).1);
         std::iter::once(compile(&self.script, contract))
             .chain(others)
             .all(|program| {

@@ -20,6 +20,19 @@ pub(crate) fn seeded(seed: u64) -> impl FnMut(usize) -> usize {
     move |bound| usize::try_from(random.below(bound as u64)).unwrap_or(0)
 }
 
+/// The size of a script.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Size {
+    /// A few replicas and dozens of steps.
+    Small,
+    /// Mostly small, but now and then wide or long.
+    Any,
+    /// As many replicas as the contract allows. Their first updates are concurrent, or form a chain.
+    Widest { is_chain: bool },
+    /// The most steps.
+    Longest,
+}
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Update,
@@ -52,15 +65,15 @@ struct Generator<'a, 'c> {
 pub(crate) fn generate<'c>(
     contract: &'c Contract,
     choose: Choose<'_>,
-    may_be_large: bool,
+    size: Size,
 ) -> (Script, Program<'c>) {
+    // Each update is delivered to each replica at the end, which makes a long script longer still.
+    let extra_steps = if contract.has("apply") { 90 } else { 340 };
     let (replicas, length) = match choose(64) {
-        63 if may_be_large => (5 + choose(MAX_REPLICAS - 4), 20 + choose(60)),
-        // Each update is delivered to each replica at the end, which makes a script longer still.
-        62 if may_be_large => (
-            2 + choose(2),
-            60 + choose(if contract.has("apply") { 90 } else { 340 }),
-        ),
+        _ if matches!(size, Size::Widest { .. }) => (MAX_REPLICAS, 20 + choose(60)),
+        _ if size == Size::Longest => (2 + choose(2), 59 + extra_steps),
+        63 if size == Size::Any => (5 + choose(MAX_REPLICAS - 4), 20 + choose(60)),
+        62 if size == Size::Any => (2 + choose(2), 60 + choose(extra_steps)),
         55..62 => (3 + choose(3), 10 + choose(40)),
         _ => (2 + choose(2), 3 + choose(24)),
     };
@@ -91,8 +104,11 @@ pub(crate) fn generate<'c>(
         choose,
     };
     let kinds = generator.kinds();
-    if replicas > 5 {
-        generator.gather();
+    if let Size::Widest { is_chain } = size {
+        generator.gather(is_chain);
+    } else if replicas > 5 {
+        let is_chain = (generator.choose)(2) == 1;
+        generator.gather(is_chain);
     }
     for _ in 0..length {
         let (kind, replica) = (generator.pick(&kinds), (generator.choose)(replicas));
@@ -217,8 +233,7 @@ impl Generator<'_, '_> {
     }
 
     /// Brings an update of every replica to the first: either all concurrent, or each after the one before.
-    fn gather(&mut self) {
-        let is_chain = (self.choose)(2) == 1;
+    fn gather(&mut self, is_chain: bool) {
         for replica in (1..self.replicas).rev() {
             self.update(replica, 0);
             self.synchronize(if is_chain { replica - 1 } else { 0 }, replica, 0);

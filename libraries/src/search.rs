@@ -14,15 +14,29 @@ use sibcheck_search::{
 use crate::{
     contract::Contract,
     finding::{Finding, Run},
-    generate::{Choose, generate, seeded},
+    generate::{Choose, Size, generate, seeded},
     program::{LibraryError, Machine},
 };
 
 /// After this many findings of one kind, a search returns no more of them.
 const MAX_FINDINGS_PER_KIND: u64 = 100;
 
-/// So many runs come before the first large script, which may take a slow library seconds.
+/// So many runs come before the large scripts that are left to chance, since each may take a slow library seconds.
 const SMALL_RUNS: u64 = 200;
+
+/// So many runs have a script of each size that a valid verdict needs.
+const COVERING_RUNS: u64 = 20;
+
+/// The size of a run's script. The very first are small, since a bug that they find shrinks fast.
+const fn size(run: u64) -> Size {
+    match run {
+        7 => Size::Widest { is_chain: false },
+        17 => Size::Widest { is_chain: true },
+        9 | 19 => Size::Longest,
+        ..SMALL_RUNS => Size::Small,
+        _ => Size::Any,
+    }
+}
 
 /// What scripts have exercised.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +52,15 @@ pub struct Statistics {
     pub concurrent: u64,
     /// The number of scripts in which not all results were the same.
     pub varied: u64,
+    /// The number of scripts that passed with as many replicas as the contract allows.
+    #[serde(default)]
+    pub wide: u64,
+    /// The number of scripts of the greatest length that passed.
+    #[serde(default)]
+    pub long: u64,
+    /// The number of scripts that ended early, with a failure.
+    #[serde(default)]
+    pub failed: u64,
 }
 
 impl Statistics {
@@ -48,6 +71,22 @@ impl Statistics {
         self.comparisons += other.comparisons;
         self.concurrent += other.concurrent;
         self.varied += other.varied;
+        self.wide += other.wide;
+        self.long += other.long;
+        self.failed += other.failed;
+    }
+
+    /// The kinds of scripts of which none has passed.
+    pub fn not_reached(&self) -> Vec<&'static str> {
+        let kinds = [
+            (self.wide, "scripts with many replicas"),
+            (self.long, "long scripts"),
+        ];
+        kinds
+            .into_iter()
+            .filter(|(passed, _)| *passed == 0)
+            .map(|(_, kind)| kind)
+            .collect()
     }
 
     /// Why passing these scripts proves nothing, if it does not.
@@ -68,11 +107,12 @@ fn run_script(
     machine: &mut dyn Machine,
     contract: &Contract,
     choose: Choose<'_>,
-    may_be_large: bool,
+    size: Size,
 ) -> Trial {
-    let (script, program) = generate(contract, choose, may_be_large);
+    let (script, program) = generate(contract, choose, size);
     let run = Run::of(machine, &program, false)?;
     let checked = program.assertions.iter().take(run.results.len());
+    let has_passed = run.failure.is_none();
     let statistics = Statistics {
         scripts: 1,
         calls: program.calls.len() as u64,
@@ -81,6 +121,9 @@ fn run_script(
             .count() as u64,
         concurrent: program.concurrent,
         varied: run.results.windows(2).any(|pair| pair[0] != pair[1]).into(),
+        wide: (has_passed && matches!(size, Size::Widest { .. })).into(),
+        long: (has_passed && size == Size::Longest).into(),
+        failed: (!has_passed).into(),
     };
     Ok((statistics, Finding::new(&script, contract, run)))
 }
@@ -98,7 +141,7 @@ pub(crate) fn check_bytes(
             .take(usize::from(bound > 1) + usize::from(bound > 256));
         taken.fold(0, |number, byte| number << 8 | usize::from(*byte)) % bound
     };
-    Ok(run_script(machine, &contract, choose, true)?.1)
+    Ok(run_script(machine, &contract, choose, Size::Any)?.1)
 }
 
 /// A search that can be continued after a finding.
@@ -134,7 +177,7 @@ impl Search {
     pub fn progress(&self) -> Progress {
         Progress {
             runs: self.statistics.scripts,
-            is_covered: self.statistics.gap().is_none() || self.statistics.scripts >= SMALL_RUNS,
+            is_covered: self.runs.start >= COVERING_RUNS,
             is_finished: self.runs.is_empty(),
             ..Progress::default()
         }
@@ -171,7 +214,7 @@ impl Search {
                 machine.contract().clone(),
                 &mut seeded(seed.wrapping_add(run)),
             );
-            run_script(machine, &contract, choose, run >= SMALL_RUNS)
+            run_script(machine, &contract, choose, size(run))
         });
         schedule.end.transpose()
     }

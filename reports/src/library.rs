@@ -20,7 +20,9 @@ pub struct CheckedLibrary {
     pub seed: u64,
     /// What the scripts have exercised.
     pub statistics: Statistics,
-    /// One finding of each kind.
+    /// Whether the time or the user ended the search before the scripts that a verdict needs.
+    pub is_cut_short: bool,
+    /// One finding of each bug.
     pub findings: Vec<LibraryFinding>,
 }
 
@@ -81,7 +83,9 @@ fn exit_without_findings(statistics: &Statistics) -> Exit {
 impl CheckedLibrary {
     pub(super) fn exit(&self) -> Exit {
         let exits = self.findings.iter().map(|found| Exit::from(&found.finding));
-        exits.fold(exit_without_findings(&self.statistics), Exit::and)
+        exits
+            .chain(self.is_cut_short.then_some(Exit::Inconclusive))
+            .fold(exit_without_findings(&self.statistics), Exit::and)
     }
 
     /// The verdict, or `None` if only calls have failed. An interrupted check is never valid.
@@ -126,6 +130,7 @@ impl CheckedLibrary {
             "library": self.adapter,
             "model": self.contract.model,
             "not_checked": self.contract.not_checked(),
+            "not_reached": self.statistics.not_reached(),
             "statistics": self.statistics,
             "findings": self.findings.iter().map(LibraryFinding::to_json).collect::<Json>(),
         })
@@ -151,6 +156,7 @@ pub(super) fn merge<'a>(parts: impl Iterator<Item = &'a Json>) -> (Json, Exit) {
         }
     }
     let exit = found.unwrap_or(exit_without_findings(&statistics));
+    whole["not_reached"] = statistics.not_reached().into();
     whole["statistics"] = json!(statistics);
     whole["exit_code"] = exit.code().into();
     (whole, exit)

@@ -20,14 +20,14 @@ pub(super) struct Budget {
     #[arg(long)]
     pub(super) seed: Option<u64>,
 
-    /// The number of runs for each store [default: 2000], or for each fault level of a program [default: as many as
+    /// The number of runs for each store or library [default: 2000], or for each fault level of a program [default: as many as
     /// fit in 10 s, or in 20 to 40 s if nodes elect a leader]. One number for all, or a list
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) runs: Vec<u64>,
 
     /// How long to check, as in 30s, 10m or 2h. It changes only the number of runs; stores or fault levels share the
-    /// time
-    #[arg(long = "for", value_name = "DURATION", conflicts_with = "runs")]
+    /// time. With --runs, the first limit that is reached counts
+    #[arg(long = "for", value_name = "DURATION")]
     pub(super) duration: Option<humantime::Duration>,
 
     /// Run only one shard of the runs, as in 2/3 for the second third; `sibcheck merge` combines the reports

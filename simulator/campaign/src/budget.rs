@@ -24,6 +24,8 @@ pub struct TimeBudget {
     campaigns: u32,
     /// The number of them that still need a large part of it.
     remaining: u32,
+    /// The time after which planned runs are left out.
+    limit: Option<Duration>,
 }
 
 impl TimeBudget {
@@ -39,7 +41,20 @@ impl TimeBudget {
             started,
             campaigns: count(campaigns),
             remaining: count(remaining),
+            limit: None,
         }
+    }
+
+    /// The same budget for a campaign that ends after this time, even if it has more planned runs than the minimum.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_limit(self, limit: Option<Duration>) -> Self {
+        Self { limit, ..self }
+    }
+
+    /// Whether planned runs are left out after this time.
+    pub(super) fn is_used_up(self, elapsed: Duration) -> bool {
+        self.limit.is_some_and(|limit| elapsed >= limit)
     }
 
     /// This campaign's share of a time that all campaigns divide.

@@ -25,7 +25,7 @@ const DEFAULT_BUDGET: Duration = Duration::from_secs(10);
 /// The time for each level whose faults force leader changes: many bugs need several changes in a certain order.
 const LEADER_LEVEL_BUDGET: Duration = Duration::from_secs(20);
 
-/// After this time a slow subject gets no more runs, even if it has had fewer than the minimum.
+/// After this time a slow subject gets no more runs than the minimum.
 const MAX_CAMPAIGN_TIME: Duration = Duration::from_secs(30);
 
 /// The same if each run is long. It replaces the deadline of a check, too.
@@ -52,7 +52,7 @@ const BATCH_SIZE: usize = 8;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Effort {
     /// As many as fit in ten seconds, or 20 to 40 if nodes follow a leader: at each level at most 500, and at least 8,
-    /// or 4 if runs have several groups, unless that takes more than half a minute. A busy machine gets up to three
+    /// or 4 if runs have several groups, however long that takes. A busy machine gets up to three
     /// times as long, and a level that was not exercised by then gets up to 16 runs.
     #[default]
     Usual,
@@ -168,7 +168,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
             let elapsed = watch.elapsed();
             let mut batch_rounds = self.max_rounds_per_batch(round);
             match self.effort {
-                Effort::Usual if round > 0 => {
+                Effort::Usual if round >= min_rounds => {
                     let slowdown = match self.shape.time {
                         Time::Real => 1.0,
                         Time::Lockstep | Time::Virtual => load.slowdown(self.jobs),
@@ -197,6 +197,11 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                         rounds_fitting_in(budget.saturating_sub(elapsed), elapsed, round)
                             .clamp(1, batch_rounds);
                     rounds = round + batch_rounds;
+                }
+                Effort::Planned if round >= min_rounds && time_budget.is_used_up(elapsed) => {
+                    for (level, scheduled) in self.rungs.iter_mut().zip(&scheduled) {
+                        level.planned = *scheduled;
+                    }
                 }
                 _ => {}
             }
@@ -251,7 +256,8 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
     }
 
     /// The default time for all runs.
-    fn default_budget(&self) -> Duration {
+    #[doc(hidden)]
+    pub fn default_budget(&self) -> Duration {
         let levels = self.rungs.iter();
         let leader_levels = levels
             .filter(|level| !self.has_no_leader_faults(level))

@@ -133,13 +133,16 @@ fn check_stores(
         let seed = session.job.seed.wrapping_add(share.start);
         let mut campaign = CampaignOn::new(store, settings.shape.clone(), settings.levels(), seed);
         campaign.rungs[0].planned = share.end - share.start;
-        campaign.effort = budget.duration.map_or(Effort::Planned, |duration| {
+        let limit = budget.duration.map(|duration| {
             let until = watch.next_part(duration.into(), (stores.len() - position) as u64);
-            Effort::For(until.saturating_sub(watch.elapsed()))
+            until.saturating_sub(watch.elapsed())
         });
+        campaign.effort = limit
+            .filter(|_| budget.runs.is_empty())
+            .map_or(Effort::Planned, Effort::For);
+        let time = TimeBudget::alone().with_limit(limit);
         let (mut checked, rounds) =
-            Rounds::new(session, campaign, store.to_string(), TimeBudget::alone())
-                .check(settings)?;
+            Rounds::new(session, campaign, store.to_string(), time).check(settings)?;
         if let Some(why) = rounds.error {
             return Err(Failure::machine(why));
         }

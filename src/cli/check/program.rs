@@ -52,6 +52,7 @@ pub(super) fn check_programs(
             // Programs share `--for`, but each has the default time.
             let sharing = dialects.len() * budget.duration.map_or(1, |_| programs.len());
             let time = TimeBudget::of_check(began, sharing, remaining.count());
+            let time = time.with_limit(budget.duration.map(|duration| time.share_of(*duration)));
             repeats.push(check_dialect(
                 session,
                 (program, dialect, &prepared),

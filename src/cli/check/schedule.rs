@@ -3,7 +3,8 @@
 use std::{path::PathBuf, time::Duration};
 
 use sibcheck_campaign::{CampaignOn, Effort, FirstFailure, Purpose, RunError, Subject, TimeBudget};
-use sibcheck_reports::Checked;
+use sibcheck_checkers::outside::Outside;
+use sibcheck_reports::{Checked, words::count};
 use sibcheck_search::{Progress, ShouldStop};
 use sibcheck_simulator::plans::Guarantee;
 
@@ -55,6 +56,39 @@ impl<'s, S: Subject> Rounds<'s, S> {
         }
     }
 
+    /// A line on how much will be run.
+    fn announcement(&self) -> String {
+        let CampaignOn {
+            shape,
+            rungs,
+            effort,
+            ..
+        } = &self.campaign;
+        let mut runs = match effort {
+            Effort::Planned => count(rungs.iter().map(|level| level.planned).sum(), "run"),
+            Effort::For(time) => format!("runs for {}s", time.as_secs().max(1)),
+            Effort::Usual => {
+                let time = self.time.share_of(self.campaign.default_budget());
+                format!("runs for {}s or more", time.as_secs().max(1))
+            }
+        };
+        if rungs.len() > 1 {
+            runs = format!("{runs} over {} fault levels", rungs.len());
+        }
+        let dialect = shape.program.as_ref().filter(|_| shape.store.is_none());
+        format!(
+            "checking {}{}: {runs}, each with {} by {} on {}",
+            self.name,
+            dialect.map_or_else(String::new, |dialect| format!(
+                " (dialect {})",
+                Outside(dialect)
+            )),
+            count(shape.operations.into(), "operation"),
+            count(shape.clients.into(), "client"),
+            count(shape.nodes.into(), "node"),
+        )
+    }
+
     /// Runs an engine on them. Returns its result, without the figures of a program, and what became of them.
     pub(super) fn check(self, settings: &'s Settings) -> Result<(Checked, Self), Failure> {
         let session = self.session;
@@ -80,6 +114,7 @@ impl<'s, S: Subject> PlanSchedule<'s> for Rounds<'s, S> {
 
     /// Makes all runs in one turn, since the campaign divides its time by itself.
     fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<FirstFailure>, Failure> {
+        output::tell(&self.announcement());
         let mut progress = output::Progress::new(&self.name, 0);
         let end =
             self.campaign

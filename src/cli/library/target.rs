@@ -52,11 +52,13 @@ impl<'s> Scripts<'s> {
             planned,
             ..
         } = &engine.target;
+        let progress = search.progress();
         report.libraries.push(CheckedLibrary {
             adapter: adapter.path.to_string_lossy().into_owned(),
             contract: hosts[0].contract().clone(),
             seed: job.first_seed(),
             statistics: search.statistics,
+            is_cut_short: !progress.is_finished && !progress.is_covered,
             findings: engine
                 .groups
                 .drain(..)
