@@ -15,7 +15,7 @@ use crate::{
     contract::{Contract, MAX_REPLICAS, Model},
     generate::{Size, generate, seeded},
     models::{compile, name},
-    program::{Argument, Call, Crash, Event, LibraryError, Machine, Program, Target},
+    program::{Argument, Call, Crash, Event, LibraryError, Machine, Origin, Program, Target},
     script::{Action, Context, Script},
     shrink::shrink,
 };
@@ -42,6 +42,13 @@ impl Failure {
         match self {
             Self::Mismatch(mismatch) => mismatch.law,
             Self::Crash(crash) => crash.kind,
+        }
+    }
+
+    const fn origin(&self) -> Option<&Origin> {
+        match self {
+            Self::Mismatch(_) => None,
+            Self::Crash(crash) => crash.origin.as_ref(),
         }
     }
 }
@@ -114,10 +121,6 @@ pub struct Finding {
     /// In how many of how many replays it occurred again.
     pub replays: Option<(u32, u32)>,
     /// The position of the failing call, and what went wrong.
-    #[cfg_attr(
-        not(feature = "hosts"),
-        allow(dead_code, reason = "only adapters get standalone tests")
-    )]
     pub(crate) failure: (usize, Failure),
 }
 
@@ -227,7 +230,7 @@ impl Finding {
     /// The usual time limit for shrinking.
     pub const SHRINK_TIME: Duration = Duration::from_secs(10);
 
-    /// Runs the allowed steps of another script, and returns its finding if that is of the same kind.
+    /// Runs the allowed steps of another script, and returns its finding if that has the same cause.
     fn attempt(
         &self,
         machine: &mut dyn Machine,
@@ -238,7 +241,7 @@ impl Finding {
         let skipped = compile(script, &contract).skipped;
         let script = script.filtered(|at, _| !skipped.contains(&at));
         let run = Run::of(machine, &compile(&script, &contract), expects_hang)?;
-        Ok(Self::new(&script, &contract, run).filter(|finding| finding.kind == self.kind))
+        Ok(Self::new(&script, &contract, run).filter(|finding| finding.cause() == self.cause()))
     }
 
     /// Shrinks it until nothing helps or the time is over.
@@ -303,15 +306,33 @@ impl Finding {
         self.values.is_some()
     }
 
+    /// The violated law, how a process failed, or the type and the function of an exception. Edits of other code do
+    /// not change it.
+    pub fn label(&self) -> String {
+        self.failure.1.origin().map_or_else(
+            || self.kind.to_owned(),
+            |Origin {
+                 type_name, place, ..
+             }| format!("{type_name} in {place}"),
+        )
+    }
+
+    /// The label, with the line of an exception.
+    pub fn cause(&self) -> String {
+        let line = self.failure.1.origin().and_then(|origin| origin.line);
+        self.label() + &line.map_or_else(String::new, |line| format!(", line {line}"))
+    }
+
     /// What tells it from the findings of other bugs.
     pub fn identity(&self) -> Identity {
+        let class = match self.failure.1.origin() {
+            _ if self.is_violation() => FailureClass::Violation,
+            Some(_) => FailureClass::Exception,
+            None => FailureClass::Breakdown,
+        };
         Identity {
-            class: if self.is_violation() {
-                FailureClass::Violation
-            } else {
-                FailureClass::Breakdown
-            },
-            causes: vec![self.kind.to_owned()],
+            class,
+            causes: vec![self.cause()],
         }
     }
 

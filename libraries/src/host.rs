@@ -22,7 +22,7 @@ use sibcheck_base::{interrupt::Interrupt, outside, stopwatch::Stopwatch};
 
 use crate::{
     contract::Contract,
-    program::{Argument, Call, Crash, Execution, LibraryError, Machine, Target},
+    program::{Argument, Call, Crash, Execution, LibraryError, Machine, Origin, Target},
 };
 
 /// The time for loading an adapter.
@@ -116,6 +116,7 @@ struct Process {
     stderr: Option<ChildStderr>,
     stderr_tail: Vec<u8>,
     started: Stopwatch,
+    has_thrown: bool,
     interrupt: Interrupt,
 }
 
@@ -176,6 +177,7 @@ impl Process {
             stderr: Some(stderr),
             stderr_tail: Vec::new(),
             started: Stopwatch::start(),
+            has_thrown: false,
             interrupt: adapter.interrupt.clone(),
         })
     }
@@ -261,6 +263,7 @@ impl Process {
             kind,
             message,
             traceback: self.stderr(),
+            origin: None,
         }
     }
 }
@@ -289,6 +292,10 @@ struct CallError {
     /// Whether the function does not fit the model, so that the library is not at fault.
     #[serde(default)]
     misuse: bool,
+    origin: Option<Origin>,
+    /// Whether the process is fit for further scripts.
+    #[serde(default)]
+    recoverable: bool,
 }
 
 /// An adapter in a process of its own, which is started when it is needed.
@@ -431,7 +438,7 @@ impl Host {
         }
     }
 
-    /// Sends one request. After a failure the process is gone, since a panic may have corrupted it.
+    /// Sends one request. After a failure that is not recoverable the process is gone, since a panic may have corrupted it.
     fn request(
         &mut self,
         calls: &[Call<'_>],
@@ -463,6 +470,8 @@ impl Host {
             message,
             traceback,
             misuse,
+            origin,
+            recoverable,
         }) = error
         else {
             self.process = Some(process);
@@ -484,11 +493,14 @@ impl Host {
         let traceback = format!("{}\n{traceback}", process.stderr())
             .trim()
             .to_owned();
+        process.has_thrown = true;
+        self.process = recoverable.then_some(process);
         Ok(Ok(Execution {
             results,
             crash: Some(Crash {
                 call,
                 kind: "exception",
+                origin: origin.or_else(|| Some(Origin::of_message(&message, function))),
                 message,
                 traceback,
             }),
@@ -548,5 +560,11 @@ impl Machine for Host {
 
     fn restart(&mut self) {
         self.process = None;
+    }
+
+    fn has_thrown(&self) -> bool {
+        self.process
+            .as_ref()
+            .is_some_and(|process| process.has_thrown)
     }
 }

@@ -15,7 +15,7 @@ use sibcheck_clocks::contract::{ACTORS, Clock};
 use crate::{
     contract::{Contract, Model},
     finding::Finding,
-    program::{Argument, Call, Crash, Execution, LibraryError, Machine, Target, Variable},
+    program::{Argument, Call, Crash, Execution, LibraryError, Machine, Origin, Target, Variable},
     search::check_bytes,
 };
 
@@ -347,10 +347,12 @@ impl Machine for Library {
                         .downcast_ref::<&str>()
                         .map(ToString::to_string)
                         .or_else(|| panic.downcast_ref().cloned());
+                    let message = message.unwrap_or_default();
                     execution.crash = Some(Crash {
                         call: at,
                         kind: "panic",
-                        message: message.unwrap_or_default(),
+                        origin: Some(Origin::of_message(&message, call.function)),
+                        message,
                         traceback: String::new(),
                     });
                     break;

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use serde::{Serialize, Serializer, ser::SerializeSeq};
+use serde::{Deserialize, Serialize, Serializer, ser::SerializeSeq};
 use serde_json::Value as Json;
 
 use crate::{assertion::Assertion, contract::Contract};
@@ -101,6 +101,37 @@ pub(crate) struct Crash {
     /// The error in a line.
     pub(crate) message: String,
     pub(crate) traceback: String,
+    /// Where it was thrown; `None` unless it is an exception or a panic.
+    pub(crate) origin: Option<Origin>,
+}
+
+/// The type of an exception, and its place.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Origin {
+    #[serde(rename = "type")]
+    pub(crate) type_name: String,
+    /// The file and the function.
+    pub(crate) place: String,
+    pub(crate) line: Option<u64>,
+}
+
+impl Origin {
+    /// For an error of which only the message and the called function are known. Its type is the beginning of the
+    /// message, without the data in it.
+    pub(crate) fn of_message(message: &str, function: &str) -> Self {
+        let beginning = message
+            .split([':', '\n', '(', '[', '{', '"', '\''])
+            .next()
+            .unwrap_or_default();
+        let words = beginning
+            .split_whitespace()
+            .filter(|word| !word.contains(char::is_numeric));
+        Self {
+            type_name: words.collect::<Vec<_>>().join(" "),
+            place: function.to_owned(),
+            line: None,
+        }
+    }
 }
 
 /// Why a library could not be checked.
@@ -135,4 +166,9 @@ pub trait Machine {
 
     /// Discards the library's global state, where that is possible.
     fn restart(&mut self) {}
+
+    /// Whether a call has thrown since the last restart, which may have damaged that state.
+    fn has_thrown(&self) -> bool {
+        false
+    }
 }

@@ -1,8 +1,9 @@
 //! Runs the scripts of consecutive seeds in parallel. They are counted in order, so the number of threads changes no result.
 
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeSet, VecDeque},
     ops::Range,
+    sync::{Arc, Mutex, PoisonError},
 };
 
 use serde::{Deserialize, Serialize};
@@ -17,9 +18,6 @@ use crate::{
     generate::{Choose, Size, generate, seeded},
     program::{LibraryError, Machine},
 };
-
-/// After this many findings of one kind, a search returns no more of them.
-const MAX_FINDINGS_PER_KIND: u64 = 100;
 
 /// So many runs come before the large scripts that are left to chance, since each may take a slow library seconds.
 const SMALL_RUNS: u64 = 200;
@@ -128,6 +126,35 @@ fn run_script(
     Ok((statistics, Finding::new(&script, contract, run)))
 }
 
+/// Runs the script of a run. An earlier exception may have damaged the library's global state, so a failure whose cause is
+/// not `confirmed` yet has to occur in a new process, too.
+fn run_confirmed(
+    machine: &mut dyn Machine,
+    seed: u64,
+    run: u64,
+    confirmed: &Mutex<BTreeSet<String>>,
+) -> Trial {
+    let contract = machine.contract().clone();
+    loop {
+        let is_suspect = machine.has_thrown();
+        let trial = run_script(
+            machine,
+            &contract,
+            &mut seeded(seed.wrapping_add(run)),
+            size(run),
+        );
+        if let Ok((_, Some(finding))) = &trial {
+            let mut confirmed = confirmed.lock().unwrap_or_else(PoisonError::into_inner);
+            if is_suspect && !confirmed.contains(&finding.cause()) {
+                machine.restart();
+                continue;
+            }
+            confirmed.insert(finding.cause());
+        }
+        return trial;
+    }
+}
+
 /// Runs the script that any bytes stand for.
 pub(crate) fn check_bytes(
     machine: &mut dyn Machine,
@@ -152,8 +179,8 @@ pub struct Search {
     runs: Range<u64>,
     /// The results of the first of them, which were finished after a finding.
     ahead: VecDeque<Trial>,
-    /// The number of failed scripts for each kind of finding.
-    failures: BTreeMap<&'static str, u64>,
+    /// The causes of the failures that a process has shown before any of its calls had thrown.
+    confirmed: Arc<Mutex<BTreeSet<String>>>,
     /// The totals of the counted runs.
     pub statistics: Statistics,
 }
@@ -168,7 +195,7 @@ impl Search {
             seed,
             runs,
             ahead: VecDeque::new(),
-            failures: BTreeMap::new(),
+            confirmed: Arc::default(),
             statistics: Statistics::default(),
         }
     }
@@ -202,7 +229,7 @@ impl Search {
                 return Ok(Some(finding));
             }
         }
-        let (seed, queue) = (self.seed, self.runs.clone());
+        let (seed, queue, confirmed) = (self.seed, self.runs.clone(), Arc::clone(&self.confirmed));
         let mut schedule = UntilFinding {
             search: self,
             queue,
@@ -210,11 +237,7 @@ impl Search {
             end: None,
         };
         pool::run(&mut schedule, machines, |machine, run| {
-            let (contract, choose) = (
-                machine.contract().clone(),
-                &mut seeded(seed.wrapping_add(run)),
-            );
-            run_script(machine, &contract, choose, size(run))
+            run_confirmed(machine, seed, run, &confirmed)
         });
         schedule.end.transpose()
     }
@@ -223,11 +246,6 @@ impl Search {
         let (statistics, finding) = trial?;
         self.runs.start += 1;
         self.statistics.add(statistics);
-        let finding = finding.filter(|finding| {
-            let failures = self.failures.entry(finding.kind).or_default();
-            *failures += 1;
-            *failures <= MAX_FINDINGS_PER_KIND
-        });
         Ok(finding)
     }
 }

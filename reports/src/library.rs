@@ -63,6 +63,7 @@ impl LibraryFinding {
         let (expected, actual) = finding.values.clone().unzip();
         json!({
             "kind": finding.kind,
+            "cause": finding.cause(),
             "summary": finding.summary,
             "steps": finding.events,
             "call": finding.call,

@@ -211,7 +211,7 @@ pub(super) fn library(checked: &CheckedLibrary, report: &Report) -> Vec<Item> {
         format!("repeat with: {}", Outside(&report.command)),
     );
     let item = |found: &LibraryFinding| Item {
-        name: format!("{name} ({})", found.finding.kind),
+        name: format!("{name} ({})", Outside(found.finding.cause())),
         end: if found.finding.is_violation() {
             End::Judged(Outcome::Violated)
         } else {

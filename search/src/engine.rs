@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
 
-use crate::{FailureClass, Group, Identity, StopRule};
+use crate::{FailureClass, Group, Identity, StopRule, findings::ShrinkBudget};
 
 /// Tells a target to start no further case.
 pub type ShouldStop<'a> = &'a (dyn Fn() -> bool + Sync);
@@ -40,8 +40,10 @@ pub trait Target {
     /// Shrinks and saves the first failure of a bug, and adds to its identity what that has shown.
     fn follow_up(&mut self, failure: Self::Failure, identity: &mut Identity) -> Self::Finding;
 
-    /// Takes a further failure of a finding's bug.
-    fn add_variant(&mut self, _finding: &mut Self::Finding, _failure: Self::Failure) {}
+    /// Shrinks a further failure of a finding's bug, if that may show another bug. Returns the number of runs that it took.
+    fn add_variant(&mut self, _finding: &mut Self::Finding, _failure: Self::Failure) -> u64 {
+        0
+    }
 
     /// How far it has come. The engine fills in the findings and the time.
     fn progress(&self) -> Progress;
@@ -76,17 +78,19 @@ pub struct Engine<T: Target> {
     rule: StopRule,
     elapsed: Duration,
     has_run_last: bool,
+    shrink_budget: ShrinkBudget,
 }
 
 impl<T: Target> Engine<T> {
     /// A search that has not begun.
-    pub const fn new(target: T, rule: StopRule) -> Self {
+    pub fn new(target: T, rule: StopRule) -> Self {
         Self {
             target,
             groups: Vec::new(),
             rule,
             elapsed: Duration::ZERO,
             has_run_last: false,
+            shrink_budget: ShrinkBudget::default(),
         }
     }
 
@@ -169,7 +173,13 @@ impl<T: Target> Engine<T> {
         let mut groups = self.groups.iter_mut();
         if let Some(group) = groups.find(|group| group.identity.overlaps(&identity)) {
             group.runs += 1;
-            self.target.add_variant(&mut group.finding, failure);
+            if self
+                .shrink_budget
+                .allows_variant(self.target.progress().runs)
+            {
+                self.shrink_budget
+                    .spend(self.target.add_variant(&mut group.finding, failure));
+            }
         } else {
             let finding = self.target.follow_up(failure, &mut identity);
             self.groups.push(Group {

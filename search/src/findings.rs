@@ -38,3 +38,23 @@ pub struct Group<F> {
     /// The first of them, shrunk and saved.
     pub finding: F,
 }
+
+/// Keeps the shrinking of variants to a third of a search's runs. The first failure of a bug is always shrunk.
+#[derive(Debug, Default)]
+pub(crate) struct ShrinkBudget {
+    spent: u64,
+}
+
+impl ShrinkBudget {
+    /// The runs that shrinking one variant is assumed to take.
+    const RESERVE: u64 = 100;
+
+    /// Whether a further variant may be shrunk after so many runs of new cases.
+    pub(crate) const fn allows_variant(&self, runs: u64) -> bool {
+        2 * (self.spent + Self::RESERVE) <= runs
+    }
+
+    pub(crate) const fn spend(&mut self, runs: u64) {
+        self.spent += runs;
+    }
+}

@@ -62,7 +62,14 @@ function describe(error) {
   const lacksCopy = !functions.includes("copy") && /private member|cannot be copied/.test(error?.message);
   const message = error instanceof Misuse ? error.message : String(error).slice(0, 300);
   const frames = String(error?.stack ?? "").split("\n");
+  const own = frames.find((frame) => /^\s+at .*:\d+:\d+\)?$/.test(frame) && !/\[eval|\bnode:/.test(frame));
+  const [, name, file, line] = /at (?:async )?(?:(.*?) \()?(?:.*\/)?(.*):(\d+):\d+/.exec(own ?? "") ?? [];
+  const isOfWasm = frames.some((frame) => frame.includes("wasm-function"));
+  const type = String(error?.constructor?.name);
   return {
+    origin: file && !isOfWasm ? { type, place: `${name ?? "a function"} of ${file}`, line: Number(line) } : null,
+    // An error that passes through WebAssembly does not unwind its stack.
+    recoverable: file !== undefined && !isOfWasm,
     message: lacksCopy ? `${message}; such an object needs a function copy(value) in the adapter` : message,
     traceback: frames.filter((frame) => !/\[eval|node:internal/.test(frame)).join("\n"),
     misuse: error instanceof Misuse || lacksCopy || /fill in the adapter/.test(message),

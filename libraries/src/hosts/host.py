@@ -66,7 +66,11 @@ def describe(error: BaseException, function: Any) -> dict[str, Any]:
     """The fields of a response for a call that raised."""
     frames = error.__traceback__ and error.__traceback__.tb_next
     is_unfit = isinstance(error, TypeError) and frames is None or str(error) == "fill in the adapter"
+    frame, line = [*traceback.walk_tb(error.__traceback__)][-1]
+    place = f"{frame.f_code.co_name} of {os.path.basename(frame.f_code.co_filename)}"
     return {
+        "origin": {"type": type(error).__name__, "place": place, "line": line} if frames else None,
+        "recoverable": isinstance(error, Exception) and not isinstance(error, (MemoryError, SystemError)),
         "message": str(error) if isinstance(error, Misuse) else f"{type(error).__name__}: {error}"[:300],
         "traceback": "".join(traceback.format_exception(type(error), error, frames, limit=-12)),
         "misuse": isinstance(error, Misuse) or is_unfit or function is copy.deepcopy,

@@ -12,7 +12,7 @@ use crate::{
     corpus::{PAGE_FILE, SCRIPT_FILE},
 };
 
-/// The findings of one kind: the first, and shrunk scripts with other steps, which may show other bugs.
+/// The failures with one cause: the first, and shrunk scripts with other steps, which may show other bugs.
 pub(in crate::cli) struct SavedFinding {
     first: LibraryFinding,
     variants: Vec<Script>,

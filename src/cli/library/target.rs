@@ -1,7 +1,10 @@
 //! The scripts of a library as the target of an engine.
 
+use std::cell::Cell;
+
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::Shard;
+use sibcheck_checkers::outside::Outside;
 use sibcheck_libraries::{Adapter, Finding, Host, LibraryError, Machine, Search};
 use sibcheck_reports::{CheckedLibrary, Report};
 use sibcheck_search::{Engine, Identity, Job, Progress, ShouldStop, StopRule, Target};
@@ -105,7 +108,8 @@ impl Target for Scripts<'_> {
     fn follow_up(&mut self, finding: Finding, _: &mut Identity) -> SavedFinding {
         output::tell(&format!(
             "found in script {}: {}; shrinking",
-            self.search.statistics.scripts, finding.kind
+            self.search.statistics.scripts,
+            Outside(finding.cause())
         ));
         self.has_hung |= finding.is_hang();
         let (is_late, host) = (self.shrink_limit(), &mut self.hosts[0]);
@@ -120,13 +124,17 @@ impl Target for Scripts<'_> {
         )
     }
 
-    fn add_variant(&mut self, saved: &mut SavedFinding, finding: Finding) {
-        let (is_late, rule) = (self.shrink_limit(), &self.session.rule);
-        let is_over = || is_late() || rule.is_over();
+    fn add_variant(&mut self, saved: &mut SavedFinding, finding: Finding) -> u64 {
+        let (is_late, rule, attempts) = (self.shrink_limit(), &self.session.rule, Cell::new(0));
+        let is_over = || {
+            attempts.update(|attempts| attempts + 1);
+            is_late() || rule.is_over()
+        };
         let variant = finding.minimized(&mut self.hosts[0], &is_over);
         if !is_over() {
             saved.add_variant(variant.script);
         }
+        attempts.get()
     }
 
     fn progress(&self) -> Progress {

@@ -118,12 +118,18 @@ fn groups(reports: &[(PathBuf, Json)]) -> Vec<Vec<Finding<'_>>> {
     let mut all = Vec::new();
     for (path, report) in reports {
         for library in json::libraries(report) {
-            all.extend(items(&library["findings"]).map(|details| Finding {
-                report: path,
-                subject: json!({"library": library["library"]}),
-                anomalies: details["kind"].as_str().into_iter().collect(),
-                size: items(&details["steps"]).count() as u64,
-                details,
+            all.extend(items(&library["findings"]).map(|details| {
+                Finding {
+                    report: path,
+                    subject: json!({"library": library["library"]}),
+                    anomalies: details["cause"]
+                        .as_str()
+                        .or(details["kind"].as_str())
+                        .into_iter()
+                        .collect(),
+                    size: items(&details["steps"]).count() as u64,
+                    details,
+                }
             }));
         }
         for store in items(&report["stores"]) {
