@@ -115,6 +115,16 @@ impl CheckedLibrary {
         if self.findings.is_empty() {
             let names = self.contract.not_checked().join(", ");
             rows.extend((!names.is_empty()).then_some(("not checked", names)));
+            let mut kinds = self.statistics.not_reached();
+            kinds.extend(
+                (kinds.is_empty() && self.is_cut_short).then_some("some of the first scripts"),
+            );
+            let remedy = if self.statistics.failed == 0 {
+                "; allow at least 20 scripts"
+            } else {
+                ""
+            };
+            rows.extend((!kinds.is_empty()).then(|| ("not reached", kinds.join(", ") + remedy)));
             rows.extend(
                 self.statistics
                     .gap()
