@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 
 use sibcheck_base::random::stable_hash;
 
-use crate::script::{Action, Context, Script, Step};
+use crate::{
+    contract::Model,
+    script::{Action, Context, Script, Step},
+};
 
 /// Edits that cost the square of a script's length are tried up to this many steps.
 const MAX_STEPS_FOR_PAIRS: usize = 24;
@@ -31,6 +34,7 @@ pub(crate) fn shrink(script: Script, fails: Fails<'_>, is_over: &dyn Fn() -> boo
         && (shrinker.remove_ranges()
             || shrinker.rename()
             || shrinker.simplify()
+            || shrinker.write_locally()
             || shrinker.remove_and_edit())
     {}
     shrinker.best
@@ -101,6 +105,32 @@ impl Shrinker<'_> {
                 ))
             })
         })
+    }
+
+    /// Replaces a sibling that comes from another replica by a blind write.
+    fn write_locally(&mut self) -> bool {
+        let script = self.best.clone();
+        let action = Action::Update {
+            function: "write".to_owned(),
+            n: 0,
+            context: Context::Blind,
+        };
+        script.model == Model::Siblings
+            && script.steps.iter().enumerate().any(|(at, step)| {
+                let Action::Merge(peer) = step.action else {
+                    return false;
+                };
+                let local = with_step(
+                    &script,
+                    at,
+                    Step {
+                        action: action.clone(),
+                        ..*step
+                    },
+                );
+                peer != step.replica
+                    && self.attempt(&local.filtered(|_, other| other.replica != peer))
+            })
     }
 
     /// Removes a step, and removes or changes another one to make up for it.
