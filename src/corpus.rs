@@ -34,6 +34,7 @@ use sibcheck_programs::{
     program_under_test::{ProgramUnderTest, Purpose},
 };
 use sibcheck_reports::cases::{CaseFile, Judged, Kind};
+use sibcheck_search::KNOWN_EXTENSION;
 use sibcheck_server::{Server, serve};
 use sibcheck_simulator::{
     plans::{InvariantName, PlanError, PlanFile},
@@ -152,8 +153,10 @@ pub fn find(path: &Path) -> Result<Vec<Saved>, CorpusError> {
     for entry in fs::read_dir(path).map_err(io_error)? {
         let entry = entry.map_err(io_error)?.path();
         let name = entry.file_name().unwrap_or_default().to_string_lossy();
-        let is_log = entry.extension() == Some(LOG_EXTENSION.as_ref());
-        if !FOR_PEOPLE.contains(&&*name) && !name.starts_with('.') && !is_log {
+        let is_extra = [LOG_EXTENSION, KNOWN_EXTENSION]
+            .iter()
+            .any(|extra| entry.extension() == Some(extra.as_ref()));
+        if !FOR_PEOPLE.contains(&&*name) && !name.starts_with('.') && !is_extra {
             inside.push(entry);
         }
     }

@@ -13,7 +13,7 @@ use sibcheck_search::{FailureClass, Identity};
 use crate::{
     assertion::{Mismatch, Test, check_distinct, normalize},
     contract::{Contract, MAX_REPLICAS, Model},
-    generate::{Size, generate, seeded},
+    generate::{COVERING_RUNS, Size, generate, seeded},
     models::{compile, name},
     program::{Argument, Call, Crash, Event, LibraryError, Machine, Origin, Program, Target},
     script::{Action, Context, Script},
@@ -23,7 +23,7 @@ use crate::{
 /// How often a shrunk script is run again, since libraries use time and randomness.
 const REPLAYS: u32 = 5;
 
-/// An option is suggested if so many scripts, or those that fit in the time, pass under it.
+/// An option is suggested if so many scripts pass under it; once the time is over, those that cover each size suffice.
 const OPTION_SCRIPTS: u64 = 200;
 const OPTION_TIME: Duration = Duration::from_secs(1);
 
@@ -133,6 +133,16 @@ pub enum Replay {
     Inconclusive(String),
     /// It failed.
     Failed(Box<Finding>),
+}
+
+impl From<Replay> for sibcheck_search::Replay<Finding> {
+    fn from(replay: Replay) -> Self {
+        match replay {
+            Replay::Passed => Self::Passed,
+            Replay::Inconclusive(why) => Self::Inconclusive(why),
+            Replay::Failed(finding) => Self::Failed(*finding),
+        }
+    }
 }
 
 /// Runs a saved script.
@@ -292,8 +302,9 @@ impl Finding {
     /// Whether another contract lets this script pass, and others too.
     fn is_permitted(&self, machine: &mut dyn Machine, contract: &Contract) -> bool {
         let watch = Stopwatch::start();
-        let seeds = (0..OPTION_SCRIPTS).take_while(|_| watch.elapsed() < OPTION_TIME);
-        let others = seeds.map(|seed| generate(contract, &mut seeded(seed), Size::Small).1);
+        let seeds = (0..OPTION_SCRIPTS)
+            .take_while(|seed| *seed < COVERING_RUNS || watch.elapsed() < OPTION_TIME);
+        let others = seeds.map(|seed| generate(contract, &mut seeded(seed), Size::of_run(seed)).1);
         std::iter::once(compile(&self.script, contract))
             .chain(others)
             .all(|program| {
@@ -333,6 +344,7 @@ impl Finding {
         Identity {
             class,
             causes: vec![self.cause()],
+            labels: vec![self.label()],
         }
     }
 

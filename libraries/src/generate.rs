@@ -11,6 +11,12 @@ use crate::{
     script::{Action, Context, MAX_RUN, Script, Step},
 };
 
+/// So many runs have a script of each size that a valid verdict needs.
+pub(crate) const COVERING_RUNS: u64 = 20;
+
+/// So many runs come before the large scripts that are left to chance, since each may take a slow library seconds.
+const SMALL_RUNS: u64 = 200;
+
 /// Returns a number below its argument.
 pub(crate) type Choose<'a> = &'a mut dyn FnMut(usize) -> usize;
 
@@ -31,6 +37,19 @@ pub(crate) enum Size {
     Widest { is_chain: bool },
     /// The most steps.
     Longest,
+}
+
+impl Size {
+    /// The size of a run's script. The very first are small, since a bug that they find shrinks fast.
+    pub(crate) const fn of_run(run: u64) -> Self {
+        match run {
+            7 => Self::Widest { is_chain: false },
+            17 => Self::Widest { is_chain: true },
+            9 | 19 => Self::Longest,
+            ..SMALL_RUNS => Self::Small,
+            _ => Self::Any,
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

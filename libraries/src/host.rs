@@ -1,6 +1,7 @@
 //! Adapters in other processes. `docs/reference/library-protocol.md` has the protocol.
 
 use std::{
+    collections::BTreeMap,
     ffi::OsString,
     io::{self, Read, Write},
     os::unix::process::CommandExt,
@@ -92,6 +93,10 @@ pub struct Adapter {
     pub path: PathBuf,
     /// The time after which a single call is a hang.
     pub timeout: Duration,
+    /// The host's working directory; empty for that of this process.
+    pub folder: PathBuf,
+    /// Further variables of the host.
+    pub env: BTreeMap<String, String>,
     /// The words that start a command so that it dies with its parent.
     pub guard: Vec<OsString>,
     /// Ends every wait once it is raised.
@@ -128,7 +133,11 @@ impl Process {
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]);
         if let Some(language) = Language::of(&adapter.path) {
-            command.arg(language.interpreter());
+            let interpreter = language.interpreter();
+            command.arg(match Path::new(&interpreter) {
+                path if path.iter().count() > 1 => std::path::absolute(path)?,
+                name => name.to_owned(),
+            });
             match language {
                 Language::Python => command
                     .args(["-B", "-c", include_str!("hosts/host.py")])
@@ -147,6 +156,8 @@ impl Process {
         }
         command
             .arg(std::path::absolute(&adapter.path)?)
+            .envs(&adapter.env)
+            .current_dir(Path::new(".").join(&adapter.folder))
             .process_group(0);
         command
             .stdin(Stdio::piped())

@@ -108,6 +108,11 @@ impl Script {
         }
     }
 
+    /// The model that it is for.
+    pub const fn model(&self) -> Model {
+        self.model
+    }
+
     /// Whether a file is meant to be a script.
     pub fn is_in(text: &str) -> bool {
         text.contains("\"sibcheck_script\"")

@@ -15,26 +15,9 @@ use sibcheck_search::{
 use crate::{
     contract::Contract,
     finding::{Finding, Run},
-    generate::{Choose, Size, generate, seeded},
+    generate::{COVERING_RUNS, Choose, Size, generate, seeded},
     program::{LibraryError, Machine},
 };
-
-/// So many runs come before the large scripts that are left to chance, since each may take a slow library seconds.
-const SMALL_RUNS: u64 = 200;
-
-/// So many runs have a script of each size that a valid verdict needs.
-const COVERING_RUNS: u64 = 20;
-
-/// The size of a run's script. The very first are small, since a bug that they find shrinks fast.
-const fn size(run: u64) -> Size {
-    match run {
-        7 => Size::Widest { is_chain: false },
-        17 => Size::Widest { is_chain: true },
-        9 | 19 => Size::Longest,
-        ..SMALL_RUNS => Size::Small,
-        _ => Size::Any,
-    }
-}
 
 /// What scripts have exercised.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -141,7 +124,7 @@ fn run_confirmed(
             machine,
             &contract,
             &mut seeded(seed.wrapping_add(run)),
-            size(run),
+            Size::of_run(run),
         );
         if let Ok((_, Some(finding))) = &trial {
             let mut confirmed = confirmed.lock().unwrap_or_else(PoisonError::into_inner);

@@ -17,6 +17,9 @@ pub struct Basis {
     /// Whether a program ran in virtual time with random memory addresses.
     #[serde(default)]
     pub has_random_addresses: bool,
+    /// Whether the finding is the failure of a kept plan.
+    #[serde(default)]
+    pub is_of_kept_plan: bool,
 }
 
 /// An undeclared promise that a finding needs.

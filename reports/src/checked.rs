@@ -14,7 +14,7 @@ use sibcheck_programs::{
     driver::{Deviation, FailureKind, NodeFailure, UnknownRequest, UnsupportedKind},
     program_under_test::{FaultLevel, Repeats},
 };
-use sibcheck_search::Job;
+use sibcheck_search::{Job, KeptResult, KeptState};
 use sibcheck_simulator::{
     plans::{Shape, Shrunk, Time},
     simulation::FaultName,
@@ -23,7 +23,7 @@ use sibcheck_simulator::{
 };
 use sibcheck_stores::Store;
 
-use crate::{Basis, CheckedLibrary, exit::Exit};
+use crate::{Basis, CheckedLibrary, exit::Exit, words::thousands};
 
 /// The version of the JSON reports' schema.
 pub const SCHEMA_VERSION: u32 = 2;
@@ -43,6 +43,8 @@ pub struct Report {
     pub checked: Vec<Checked>,
     /// The results for each library.
     pub libraries: Vec<CheckedLibrary>,
+    /// The results of the kept cases that ran first.
+    pub kept: Vec<KeptResult>,
     /// The signal that interrupted the command, if any.
     pub interrupted: Option<EndSignal>,
     /// Which part of the campaign this is.
@@ -57,8 +59,36 @@ impl Report {
             .iter()
             .map(Checked::exit)
             .chain(self.libraries.iter().map(CheckedLibrary::exit))
+            .chain(self.kept.iter().map(|case| Exit::from(case.state)))
             .chain(interrupted)
             .fold(Exit::Holds, Exit::and)
+    }
+
+    /// The state, the name and the result of all kept cases that passed together, and of each other one.
+    pub(super) fn kept_rows(&self) -> Vec<(KeptState, String, String)> {
+        let (passed, others): (Vec<_>, Vec<_>) = self
+            .kept
+            .iter()
+            .partition(|case| case.state == KeptState::Passed);
+        let row = |case: &KeptResult| {
+            (
+                case.state,
+                Outside(&case.path).to_string(),
+                Outside(&case.detail).to_string(),
+            )
+        };
+        let count = thousands(passed.len() as u64);
+        let passed = passed.first().map(|case| {
+            (
+                case.state,
+                "kept cases".to_owned(),
+                format!("{count} passed"),
+            )
+        });
+        passed
+            .into_iter()
+            .chain(others.into_iter().map(row))
+            .collect()
     }
 
     /// The verdict on one result. An interrupted check is never valid.
@@ -417,7 +447,12 @@ impl Proof {
 
     /// The command that keeps the shrunk plan as a regression test of a profile's program.
     pub(super) fn keep_command(&self, checked: &Checked) -> Option<String> {
-        self.command_on_plan("keep", checked.basis.profile.as_ref()?)
+        let flags = checked
+            .basis
+            .profile
+            .as_ref()
+            .filter(|_| !checked.basis.is_of_kept_plan);
+        self.command_on_plan("keep", flags?)
     }
 
     fn command_on_plan(&self, command: &str, flags: &str) -> Option<String> {

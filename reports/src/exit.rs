@@ -11,6 +11,7 @@ use std::{
 
 use sibcheck_base::interrupt::EndSignal;
 use sibcheck_checkers::Outcome;
+use sibcheck_search::KeptState;
 
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,6 +89,16 @@ impl From<Outcome> for Exit {
             Outcome::Valid => Self::Holds,
             Outcome::Violated => Self::Violation,
             Outcome::Unknown => Self::Inconclusive,
+        }
+    }
+}
+
+impl From<KeptState> for Exit {
+    fn from(state: KeptState) -> Self {
+        match state {
+            KeptState::Passed | KeptState::Known | KeptState::Inconclusive => Self::Holds,
+            KeptState::Violated | KeptState::Fixed => Self::Violation,
+            KeptState::Failed => Self::Node,
         }
     }
 }

@@ -34,7 +34,7 @@ fn annotation(item: &Item) -> String {
             // Two colons are a command at the beginning of a line only, and this anywhere in it.
             return line.replace("##[", "## [");
         }
-        End::Judged(Outcome::Unknown) => "warning",
+        End::Judged(Outcome::Unknown) | End::Skipped => "warning",
         End::Judged(Outcome::Violated) | End::Failed => "error",
     };
     let title = escaped(&format!("{name}: {}", end.word()));

@@ -100,6 +100,7 @@ pub(super) fn check_of(report: &Report, exit: Exit, stores: &[Json], libraries: 
         object["libraries"] = libraries.into();
     }
     object["schema_version"] = SCHEMA_VERSION.into();
+    object["kept"] = json!(report.kept);
     object["job"] = json!(report.job);
     object["command"] = report.command.as_str().into();
     object["interrupted"] = report.interrupted.is_some().into();

@@ -60,6 +60,10 @@ impl Writer for JunitReport {
                         .iter()
                         .map(|checked| library(checked, report)),
                 );
+                if !report.kept.is_empty() {
+                    self.suites
+                        .push(of_items("kept cases", summary::kept(report)));
+                }
                 if let Some(signal) = report.interrupted {
                     let why = format!("interrupted by {}", signal.name());
                     let mut suite = TestSuite::new("interrupted");
@@ -432,6 +436,7 @@ fn of_items(name: &str, items: Vec<Item>) -> TestSuite {
         let all = format!("{line}\n{details}");
         suite.add_test_case(match end {
             End::Judged(Outcome::Valid) => passed(&name),
+            End::Skipped => skipped(&name, &line),
             End::Judged(Outcome::Violated) => {
                 unsuccessful(&name, NonSuccessKind::Failure, "verdict", &all)
             }

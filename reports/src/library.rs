@@ -113,6 +113,16 @@ impl CheckedLibrary {
         ];
         let mut rows = vec![("checked", counts.join(", "))];
         if self.findings.is_empty() {
+            let excused = self.statistics.failed;
+            rows.extend((excused > 0).then(|| {
+                (
+                    "excused",
+                    format!(
+                        "{} ended early, at a known exception",
+                        count(excused, "script")
+                    ),
+                )
+            }));
             let names = self.contract.not_checked().join(", ");
             rows.extend((!names.is_empty()).then_some(("not checked", names)));
             let mut kinds = self.statistics.not_reached();

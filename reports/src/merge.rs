@@ -136,6 +136,8 @@ fn check(parts: &[Read], command: &str) -> (Json, Exit) {
             ..job
         }),
         seed: report["seed"].as_u64().unwrap_or(0),
+        // The first part has run all kept cases.
+        kept: Vec::deserialize(&report["kept"]).unwrap_or_default(),
         command: command.to_owned(),
         threads: report["threads"]
             .as_u64()
@@ -152,7 +154,7 @@ fn check(parts: &[Read], command: &str) -> (Json, Exit) {
         )
     });
     let (libraries, more): (Vec<Json>, Vec<Exit>) = libraries.unzip();
-    let exit = exits.into_iter().chain(more).fold(Exit::Holds, Exit::and);
+    let exit = exits.into_iter().chain(more).fold(whole.exit(), Exit::and);
     (json::check_of(&whole, exit, &stores, &libraries), exit)
 }
 

@@ -7,6 +7,8 @@ use sibcheck_checkers::{
     outside::{Outside, OutsideLines, path},
 };
 
+use sibcheck_search::KeptState;
+
 use crate::exit::Exit;
 
 use super::{
@@ -27,6 +29,8 @@ pub(super) enum End {
     Judged(Outcome),
     /// It could not be judged, since a node, the machine or the command line was at fault.
     Failed,
+    /// It is only listed, and does not count.
+    Skipped,
 }
 
 impl End {
@@ -36,6 +40,7 @@ impl End {
             Self::Judged(Outcome::Violated) => "VIOLATED",
             Self::Judged(Outcome::Unknown) => "inconclusive",
             Self::Failed => "failed",
+            Self::Skipped => "skipped",
         }
     }
 }
@@ -66,6 +71,7 @@ pub(super) fn items(content: ReportContent<'_>) -> Vec<Item> {
                     .iter()
                     .flat_map(|checked| library(checked, report)),
             );
+            items.extend(kept(report));
             items.extend(report.interrupted.map(|signal| Item {
                 name: "all that was asked for".to_owned(),
                 end: End::Judged(Outcome::Unknown),
@@ -202,6 +208,22 @@ pub(super) fn check(checked: &Checked, report: &Report) -> Item {
         line,
         details,
     }
+}
+
+/// The items of the kept cases.
+pub(super) fn kept(report: &Report) -> Vec<Item> {
+    let item = |(state, name, line)| Item {
+        name,
+        end: match state {
+            KeptState::Passed => End::Judged(Outcome::Valid),
+            KeptState::Known | KeptState::Inconclusive => End::Skipped,
+            KeptState::Violated => End::Judged(Outcome::Violated),
+            KeptState::Failed | KeptState::Fixed => End::Failed,
+        },
+        line,
+        details: String::new(),
+    };
+    report.kept_rows().into_iter().map(item).collect()
 }
 
 /// An item for each finding, or one if there is none.

@@ -1,13 +1,41 @@
-//! The loop of every search: runs cases, groups the failures, and follows up the first of each bug.
+//! The loop of every search: runs the kept cases and then new ones, groups the failures, and follows up the first of each bug.
 
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
 use sibcheck_base::stopwatch::Stopwatch;
 
-use crate::{FailureClass, Group, Identity, StopRule, findings::ShrinkBudget};
+use crate::{
+    FailureClass, Group, Identity, KeptCase, KeptResult, KeptState, StopRule,
+    findings::ShrinkBudget,
+};
 
 /// Tells a target to start no further case.
 pub type ShouldStop<'a> = &'a (dyn Fn() -> bool + Sync);
+
+/// What came of a saved case.
+#[derive(Debug)]
+pub enum Replay<F> {
+    /// It passed.
+    Passed,
+    /// It failed.
+    Failed(F),
+    /// It was not run or proved nothing, for this reason.
+    Inconclusive(String),
+    /// It is a case of another target.
+    Foreign,
+}
+
+impl<F> Replay<F> {
+    /// Converts its failure.
+    pub fn map<G>(self, convert: impl FnOnce(F) -> G) -> Replay<G> {
+        match self {
+            Self::Passed => Replay::Passed,
+            Self::Failed(failure) => Replay::Failed(convert(failure)),
+            Self::Inconclusive(why) => Replay::Inconclusive(why),
+            Self::Foreign => Replay::Foreign,
+        }
+    }
+}
 
 /// The cases of one subject: how they are drawn, run and shrunk.
 pub trait Target {
@@ -17,6 +45,13 @@ pub trait Target {
     type Finding;
     /// Why cases cannot be run.
     type Error;
+
+    /// Runs the case in a file.
+    ///
+    /// # Errors
+    ///
+    /// When the file cannot be read, or as [`Target::run`].
+    fn replay(&mut self, case: &Path) -> Result<Replay<Self::Failure>, Self::Error>;
 
     /// Runs further cases, until some fail or it should stop.
     ///
@@ -75,6 +110,12 @@ pub struct Engine<T: Target> {
     pub target: T,
     /// Its findings, in the order in which they were made.
     pub groups: Vec<Group<T::Finding>>,
+    /// The results of its kept cases.
+    pub kept: Vec<KeptResult>,
+    /// The kept cases that have not run yet.
+    pending: Vec<KeptCase>,
+    /// The exceptions of known bugs, which are no findings.
+    excused: Vec<Identity>,
     rule: StopRule,
     elapsed: Duration,
     has_run_last: bool,
@@ -82,11 +123,14 @@ pub struct Engine<T: Target> {
 }
 
 impl<T: Target> Engine<T> {
-    /// A search that has not begun.
-    pub fn new(target: T, rule: StopRule) -> Self {
+    /// A search that begins with these kept cases.
+    pub fn new(target: T, rule: StopRule, kept: Vec<KeptCase>) -> Self {
         Self {
             target,
             groups: Vec::new(),
+            kept: Vec::new(),
+            pending: kept,
+            excused: Vec::new(),
             rule,
             elapsed: Duration::ZERO,
             has_run_last: false,
@@ -112,6 +156,14 @@ impl<T: Target> Engine<T> {
     ///
     /// As [`Target::run`].
     pub fn take_turn(&mut self, turn: Duration) -> Result<(), T::Error> {
+        for case in std::mem::take(&mut self.pending) {
+            if !self.rule.interrupt.is_raised() {
+                self.replay(&case)?;
+            }
+        }
+        if self.progress().is_finished {
+            return Ok(());
+        }
         let (watch, rule) = (Stopwatch::start(), &self.rule);
         let failures = self
             .target
@@ -154,6 +206,28 @@ impl<T: Target> Engine<T> {
         }
     }
 
+    /// Runs a kept case. A failure that is not known is a finding like any other.
+    fn replay(&mut self, case: &KeptCase) -> Result<(), T::Error> {
+        let result = match self.target.replay(&case.path)? {
+            Replay::Foreign => return Ok(()),
+            Replay::Passed => case.passed(),
+            Replay::Inconclusive(why) => case.result(KeptState::Inconclusive, why),
+            Replay::Failed(mut failure) => {
+                let identity = self.target.identify(&mut failure);
+                let result =
+                    case.failed(&identity.labels, identity.class == FailureClass::Violation);
+                if result.state != KeptState::Known {
+                    self.group(failure, identity);
+                } else if identity.class == FailureClass::Exception {
+                    self.excused.push(identity);
+                }
+                result
+            }
+        };
+        self.kept.push(result);
+        Ok(())
+    }
+
     fn has_certain_finding(&self) -> bool {
         let mut groups = self.groups.iter();
         groups.any(|group| group.identity.class != FailureClass::Conditional)
@@ -164,12 +238,19 @@ impl<T: Target> Engine<T> {
         self.rule.stops_at_first && self.has_certain_finding()
     }
 
-    /// Counts a failure with the finding of its bug, or makes it a new one.
+    /// Takes the failure of a new case.
     fn add(&mut self, mut failure: T::Failure) {
+        let identity = self.target.identify(&mut failure);
+        if !self.excused.iter().any(|known| known.overlaps(&identity)) {
+            self.group(failure, identity);
+        }
+    }
+
+    /// Counts a failure with the finding of its bug, or makes it a new one.
+    fn group(&mut self, failure: T::Failure, mut identity: Identity) {
         if self.has_enough() {
             return;
         }
-        let mut identity = self.target.identify(&mut failure);
         let mut groups = self.groups.iter_mut();
         if let Some(group) = groups.find(|group| group.identity.overlaps(&identity)) {
             group.runs += 1;

@@ -20,6 +20,8 @@ pub struct Identity {
     pub class: FailureClass,
     /// Failures that share one of these count as one bug.
     pub causes: Vec<String>,
+    /// The names under which it can be marked as known. Edits of other code do not change them.
+    pub labels: Vec<String>,
 }
 
 impl Identity {

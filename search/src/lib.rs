@@ -1,7 +1,7 @@
 //! The search engine, which knows neither plans nor scripts.
 //!
 //! ```text
-//! Job ──▶ Engine ──▶ Target: cases, run on the pool ──▶ failures ──▶ findings
+//! Job ──▶ Engine ──▶ Target: kept cases, then new ones on the pool ──▶ failures ──▶ findings
 //! ```
 //!
 //! An [`Engine`] searches one [`Target`]. `check` runs each engine to its end, and `fuzz` lets them [`take_turns`].
@@ -11,14 +11,16 @@
 mod engine;
 mod findings;
 mod job;
+mod kept;
 pub mod pool;
 mod shard;
 mod stop_rule;
 mod turns;
 
-pub use engine::{Engine, Progress, ShouldStop, Target};
+pub use engine::{Engine, Progress, Replay, ShouldStop, Target};
 pub use findings::{FailureClass, Group, Identity};
 pub use job::{Job, Mode};
+pub use kept::{KNOWN_EXTENSION, KeptCase, KeptResult, KeptState};
 pub use shard::{NoShard, Shard};
 pub use stop_rule::StopRule;
 pub use turns::{Slot, Turns, take_turns};

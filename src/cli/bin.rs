@@ -3,20 +3,27 @@
 use std::path::Path;
 
 use sibcheck_base::interrupt::Interrupt;
+use sibcheck_checkers::outside;
 use sibcheck_programs::driver::{FailureKind, Program};
 use sibcheck_simulator::workloads::Dialect;
 
 use super::{Exit, Failure};
-use crate::settings::{Depth, Probes, Profile, SettingsError};
+use crate::{
+    profile::in_own_words,
+    settings::{Depth, Probes, Profile, SettingsError},
+};
 
-/// The words of a command line, as a shell splits them.
-fn words(command_line: &str, base: &Path) -> Result<Vec<String>, Failure> {
+/// The flag that gives a command line.
+const FLAG: &str = "--bin";
+
+/// The words of a command line, as a shell splits them. `key` is what gave it.
+fn words(command_line: &str, base: &Path, key: &str) -> Result<Vec<String>, Failure> {
     let words = shell_words::split(command_line)
-        .map_err(|error| Failure::usage(format!("--bin {command_line:?}: {error}")))?;
+        .map_err(|error| Failure::usage(format!("{key} {command_line:?}: {error}")))?;
     let Some(first) = words.first() else {
-        return Err(Failure::usage(
-            "--bin is empty: give the program and its arguments",
-        ));
+        return Err(Failure::usage(format!(
+            "{key} is empty: give the program and its arguments"
+        )));
     };
     if let Some((name, _)) = first.split_once('=')
         && !name.is_empty()
@@ -26,8 +33,13 @@ fn words(command_line: &str, base: &Path) -> Result<Vec<String>, Failure> {
         && !base.join(first).exists()
     {
         let command = shell_words::quote(&format!("env {command_line}")).into_owned();
+        let remedy = if key == FLAG {
+            format!("write --bin {command}")
+        } else {
+            format!("move it to env = {{ {name} = \"…\" }}")
+        };
         return Err(Failure::usage(format!(
-            "--bin: {name}=… sets a variable only in a shell, and there is none: write --bin {command}"
+            "{key}: {name}=… sets a variable only in a shell, and there is none: {remedy}"
         )));
     }
     // A node runs in its own folder, so paths of existing files are made absolute. A first word without a
@@ -49,12 +61,53 @@ fn words(command_line: &str, base: &Path) -> Result<Vec<String>, Failure> {
     Ok(words.into_iter().enumerate().map(absolute).collect())
 }
 
-/// The program of a command line whose paths start in `base`. Its nodes get folders in `folder`.
-pub(super) fn program(command_line: &str, base: &Path, folder: &Path) -> Result<Program, Failure> {
-    Ok(Program {
+/// Looks up the program of a profile. Its nodes get folders in `folder`.
+pub(super) fn program(profile: &Profile, folder: &Path) -> Result<Program, Failure> {
+    let (command_line, base) = profile.command.clone().unwrap_or_default();
+    let file = profile.file.as_ref().filter(|_| !profile.has_command_flag);
+    let key = file.map_or_else(
+        || FLAG.to_owned(),
+        |file| format!("{}: command", outside::path(file)),
+    );
+    let mut program = Program {
         guard: std::env::current_exe().ok(),
-        ..Program::new(words(command_line, base)?, Dialect::Vc, folder.to_owned())
-    })
+        ..Program::new(
+            words(&command_line, &base, &key)?,
+            Dialect::Vc,
+            folder.to_owned(),
+        )
+    };
+    if let (Err(failure), false) = (program.look_up(), profile.env.contains_key("PATH")) {
+        let is_of_shell = |word: &String| ["&&", "||", ";", "|"].contains(&word.as_str());
+        return Err(Failure::usage(match file {
+            _ if program.argv.iter().any(is_of_shell) => {
+                format!(
+                    "{key}: there is no shell; give one program with its arguments, or start it with sh -c '…'"
+                )
+            }
+            Some(_) => format!("{key}: {failure}"),
+            None => failure.to_string(),
+        }));
+    }
+    if !profile.env.is_empty() {
+        let variables = profile
+            .env
+            .iter()
+            .map(|(name, value)| format!("{name}={value}"));
+        program.argv.splice(
+            ..0,
+            ["/usr/bin/env".to_owned()].into_iter().chain(variables),
+        );
+    }
+    Ok(program)
+}
+
+/// Turns an error in a profile's settings into a failure, which names keys where the user has typed keys.
+pub(super) fn refusal(profile: &Profile) -> impl Fn(SettingsError) -> Failure {
+    |error| match error {
+        SettingsError::Usage(message) => Failure::usage(in_own_words(&message, profile)),
+        other => other.into(),
+    }
 }
 
 /// Starts to probe a profile's program.
@@ -64,17 +117,16 @@ pub(super) fn probe(
     depth: Depth,
     interrupt: &Interrupt,
 ) -> Result<Probes, Failure> {
-    let (command_line, base) = profile.command.clone().unwrap_or_default();
     let program = Program {
         interrupt: interrupt.clone(),
-        ..program(&command_line, &base, folder)?
+        ..program(profile, folder)?
     };
     Probes::new(profile, program, depth).map_err(|error| match interrupt.signal() {
         Some(signal) => Failure {
             exit: Exit::Interrupted(signal),
             message: "interrupted before the first run".to_owned(),
         },
-        None => error.into(),
+        None => refusal(profile)(error),
     })
 }
 

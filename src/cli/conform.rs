@@ -24,13 +24,14 @@ use sibcheck_simulator::{
 };
 
 use crate::{
-    settings::{Depth, NamedDialect, Options, Probes},
+    settings::{Depth, NamedDialect, Options, Probes, Profile},
     workloads::samples_of,
 };
 
 use super::{
     Exit, Failure, bin,
     format::GivenFormat,
+    library::LibraryFlags,
     lists,
     selection::{Selected, Selection},
     signals::listen,
@@ -93,7 +94,8 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
         .or_else(|| arguments.files.first().map(|_| Dialect::Vc.into()));
     let programs = arguments
         .selection
-        .programs(&overrides, dialect.as_ref(), &[])?;
+        .subjects(&LibraryFlags::default(), &overrides, dialect.as_ref(), &[])?
+        .programs;
     if programs.is_empty() {
         return Err(Selection::missing("conform"));
     }
@@ -118,7 +120,7 @@ pub(super) fn conform(arguments: &Arguments) -> Result<Exit, Failure> {
             &listening.interrupt,
         )?;
         if cases.is_empty() {
-            check_dialects(&mut probes, &mut report)?;
+            check_dialects(&mut probes, &profile, &mut report)?;
         }
         for (number, (name, case)) in cases.iter().enumerate() {
             let result = run_case(probes.program(), case, number, &mut report)?;
@@ -149,11 +151,20 @@ fn prefix(cases: &mut [Conformed], name: Option<&str>) {
 }
 
 /// Runs the fixed cases of each dialect. The tasks of a store come after `lin-kv`.
-fn check_dialects(probes: &mut Probes, report: &mut Report) -> Result<(), Failure> {
-    let mut dialects = probes.dialects()?;
+fn check_dialects(
+    probes: &mut Probes,
+    profile: &Profile,
+    report: &mut Report,
+) -> Result<(), Failure> {
+    let mut dialects = probes.dialects().map_err(bin::refusal(profile))?;
     dialects.sort_by_key(|named| named.dialect != Dialect::LinKv);
     for named in dialects {
-        let (prepared, first) = (probes.prepare(&named, None)?, report.cases.len());
+        let (prepared, first) = (
+            probes
+                .prepare(&named, None)
+                .map_err(bin::refusal(profile))?,
+            report.cases.len(),
+        );
         let (shape, name) = (&prepared.settings.shape, named.dialect.name());
         report.nodes = report.nodes.max(shape.nodes);
         check_demands(&prepared.subject, shape, report)?;

@@ -1,6 +1,9 @@
 //! Follows up a finding: announces it, shrinks it and saves it. What may not occur again is saved at once.
 
-use std::{path::Path, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use sibcheck_campaign::{Assumptions, CheckedRun, FirstFailure, Subject, reproduce_and_shrink};
 use sibcheck_checkers::outside::{self, Outside};
@@ -28,6 +31,8 @@ pub(super) struct Handling<'a> {
 pub(super) struct PlanFinding {
     pub(super) proof: Proof,
     pub(super) needs: Assumptions,
+    /// The file of its plan, if that was kept.
+    pub(super) kept: Option<PathBuf>,
 }
 
 impl Handling<'_> {
@@ -99,7 +104,11 @@ impl Handling<'_> {
             repeats: reproduction.repeats,
             notes,
         };
-        PlanFinding { proof, needs }
+        PlanFinding {
+            proof,
+            needs,
+            kept: None,
+        }
     }
 
     /// Prints a line as soon as something is found. `how` tells how to see it again.

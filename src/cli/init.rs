@@ -10,8 +10,8 @@ use sibcheck_libraries::{Language, Model};
 use sibcheck_simulator::plans::Shape;
 
 use super::{
-    Exit, Failure, bin, library::library_flag, output, profile_flags::ProfileFlags,
-    selection::flag, signals::listen,
+    Exit, Failure, bin, flag, library::library_flag, output, profile_flags::ProfileFlags,
+    signals::listen,
 };
 use crate::{
     profile::{FILE_NAME, template, values::is_dialect_file},

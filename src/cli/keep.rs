@@ -1,21 +1,25 @@
-//! `sibcheck keep`: copies a failing plan into the folder that a bare `sibcheck replay` runs.
+//! `sibcheck keep`: copies a failing plan or script into the folder that `check`, `fuzz` and a bare `replay` run.
 
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use sibcheck_base::{files, random::stable_hash};
 use sibcheck_checkers::outside::{self, Outside};
+use sibcheck_search::KeptCase;
 use sibcheck_simulator::plans::PlanFile;
 
 use super::{
     Exit, Failure,
-    library::{library_flag, replay::read_script, scripts_folder},
+    library::{
+        LibraryFlags, SelectedLibrary,
+        replay::{ScriptRunner, read_script},
+    },
     output,
     selection::Selection,
 };
 use crate::{corpus::SCRIPT_FILE, profile::PLANS_FOLDER, settings::Options};
 
-/// Keep a failure as a regression test for `sibcheck replay`
+/// Keep a failure as a regression test, which check, fuzz and replay run
 #[derive(Debug, Args)]
 #[command(after_help = "Example: sibcheck keep sibcheck-results/program-seed-7 --name lost-gossip")]
 pub(super) struct Arguments {
@@ -25,6 +29,11 @@ pub(super) struct Arguments {
     /// The name of the test [default: the violated invariant and a hash of the plan]
     #[arg(long)]
     name: Option<String>,
+
+    /// Expect it to fail: it is listed, and fails a run only once it passes. Exceptions of the same type and place are
+    /// excused, too
+    #[arg(long)]
+    known: bool,
 
     #[command(flatten)]
     selection: Selection,
@@ -42,24 +51,22 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
             arguments.finding.clone()
         }
     };
-    if let Some(adapter) = &arguments.library {
-        let text = read_script(&file(SCRIPT_FILE))?.to_json();
-        return write(
-            arguments.name.clone(),
-            "script",
-            &text,
-            &scripts_folder(adapter),
-            &library_flag(adapter),
-        );
-    } else if read_script(&file(SCRIPT_FILE)).is_ok() {
-        return Err(Failure::usage(
-            "this finding is about a library; add --library FILE",
-        ));
-    }
-    let (folder, selection) = match &arguments
+    let given = LibraryFlags {
+        library: arguments.library.clone(),
+        call_timeout: None,
+    };
+    let subjects = arguments
         .selection
-        .programs(&Options::default(), None, &[])?[..]
-    {
+        .subjects(&given, &Options::default(), None, &[])?;
+    if arguments.library.is_some() || read_script(&file(SCRIPT_FILE)).is_ok() {
+        let [library] = &subjects.libraries[..] else {
+            return Err(Failure::usage(
+                "this finding is about a library; add --library FILE",
+            ));
+        };
+        return keep_script(arguments, &file(SCRIPT_FILE), library);
+    }
+    let (folder, selection) = match &subjects.programs[..] {
         [] => (PLANS_FOLDER.into(), None),
         [program] => (program.plans(), program.flags.clone()),
         _ => {
@@ -74,28 +81,59 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
         .map_err(|error| Failure::reading(&error, format!("failed to read {source}: {error}")))?;
     let file =
         PlanFile::read(&text).map_err(|error| Failure::usage(format!("{source}: {error}")))?;
-    let what = file
-        .plan
-        .violated
-        .map_or("plan", |violated| violated.0.name());
+    let violated = file.plan.violated.map(|violated| violated.0.name());
+    let case = KeptCase {
+        path: path_in(
+            &folder,
+            arguments.name.clone(),
+            violated.unwrap_or("plan"),
+            &text,
+        )?,
+        known: arguments
+            .known
+            .then(|| violated.unwrap_or_default().to_owned()),
+    };
     let selection = selection.or_else(|| file.store.is_none().then(|| " --bin COMMAND".to_owned()));
-    write(
-        arguments.name.clone(),
-        what,
-        &text,
-        &folder,
-        &selection.unwrap_or_default(),
-    )
+    write(&case, &text, "plans", &selection.unwrap_or_default())
 }
 
-/// Adds a file to a folder, which `replay` runs with these flags. By default it is named after `what` it shows.
-fn write(
+/// Keeps a script. A known bug is run, to learn how it fails.
+fn keep_script(
+    arguments: &Arguments,
+    path: &Path,
+    library: &SelectedLibrary,
+) -> Result<Exit, Failure> {
+    let script = read_script(path)?;
+    let text = script.to_json();
+    let label = || {
+        let finding = ScriptRunner::new(library)?.failure(&script)?;
+        let passes = || {
+            Failure::usage(format!(
+                "{} does not fail, so it is no known bug; leave --known out",
+                outside::path(path)
+            ))
+        };
+        finding.map(|finding| finding.label()).ok_or_else(passes)
+    };
+    let case = KeptCase {
+        path: path_in(
+            &library.scripts_folder(),
+            arguments.name.clone(),
+            "script",
+            &text,
+        )?,
+        known: arguments.known.then(label).transpose()?,
+    };
+    write(&case, &text, "scripts", &library.flags)
+}
+
+/// The path of a case in a folder. By default it is named after `what` it shows.
+fn path_in(
+    folder: &Path,
     name: Option<String>,
     what: &str,
     text: &str,
-    folder: &Path,
-    selection: &str,
-) -> Result<Exit, Failure> {
+) -> Result<PathBuf, Failure> {
     let name = name
         .unwrap_or_else(|| format!("{}-{:08x}", what.replace(' ', "-"), stable_hash(text) >> 32));
     if name.is_empty() || name.starts_with('.') || name.contains('/') {
@@ -103,9 +141,14 @@ fn write(
             "--name is a file name, without a slash or a leading dot",
         ));
     }
-    let path = folder.join(format!("{}.json", name.trim_end_matches(".json")));
-    let target = outside::path(&path);
-    if path.exists() && !files::holds(&path, text.as_bytes()).unwrap_or(false) {
+    Ok(folder.join(format!("{}.json", name.trim_end_matches(".json"))))
+}
+
+/// Saves a case, which `replay` runs with these flags like `all` others.
+fn write(case: &KeptCase, text: &str, all: &str, selection: &str) -> Result<Exit, Failure> {
+    let path = &case.path;
+    let target = outside::path(path);
+    if path.exists() && !files::holds(path, text.as_bytes()).unwrap_or(false) {
         return Err(Failure::usage(format!(
             "{target} holds another plan; choose another --name"
         )));
@@ -115,13 +158,15 @@ fn write(
             "warning: this failure was kept before; a newer one is in the folder that its report names",
         );
     }
-    files::in_folder(folder, || {
-        files::write(&path, |out| out.write_all(text.as_bytes()))
-    })
-    .map_err(|error| Failure::machine(format!("failed to write {target}: {error}")))?;
-    let all = if what == "script" { "scripts" } else { "plans" };
+    case.save(text)
+        .map_err(|error| Failure::machine(format!("failed to write {target}: {error}")))?;
+    let known = if case.known.is_some() {
+        " as a known bug"
+    } else {
+        ""
+    };
     output::print(&format!(
-        "kept {target}\nrun all kept {all} with: sibcheck replay{}\n",
+        "kept {target}{known}\nrun all kept {all} with: sibcheck replay{}\n",
         Outside(selection)
     ))?;
     Ok(Exit::Holds)

@@ -435,10 +435,12 @@ pub(super) fn test(arguments: &Arguments) -> Result<Exit, Failure> {
     }
     let command =
         flags::Arguments::augment_args(Command::new("sibcheck check").no_binary_name(true));
-    let check = command
+    let mut check = command
         .try_get_matches_from(words)
         .and_then(|matches| flags::Arguments::from_arg_matches(&matches))
         .map_err(|error| Failure::usage(outside::OutsideLines(error.render()).to_string()))?;
+    // Maelstrom's verdict depends on no earlier failure.
+    check.budget.no_kept = true;
     let report = super::check::run(&check, arguments.logging())?;
     let exit = print_report(&report, &arguments.format, arguments.verbose)?;
     if let Some(checked) = report

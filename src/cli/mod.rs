@@ -12,6 +12,7 @@ mod fuzz;
 mod generate;
 mod init;
 mod keep;
+mod kept_plans;
 mod library;
 mod lists;
 mod maelstrom;
@@ -36,8 +37,9 @@ mod stores;
 mod verify;
 
 use clap::{
-    CommandFactory, Id, Parser, Subcommand, ValueEnum,
+    Arg, CommandFactory, Id, Parser, Subcommand, ValueEnum,
     error::{ContextKind, ContextValue, ErrorKind},
+    parser::ValueSource,
 };
 use sibcheck_checkers::outside::Outside;
 use sibcheck_process::{
@@ -164,6 +166,11 @@ fn become_a_node() {
     std::process::exit(126);
 }
 
+/// A flag with its value, after a space.
+fn flag(name: &str, value: &str) -> String {
+    format!(" --{name} {}", shell_words::quote(value))
+}
+
 /// The command line of this process, for messages. Bytes that are not UTF-8 are replaced.
 fn command_line() -> impl Iterator<Item = String> {
     std::env::args_os().map(|word| word.to_string_lossy().into_owned())
@@ -178,6 +185,22 @@ fn program_flag() -> Option<String> {
         .try_get_one::<Id>("program")
         .ok()??;
     Some(format!("--{}", id.as_str().replace('_', "-")))
+}
+
+/// The first flag on this process's command line that does not apply to libraries.
+fn flag_without_libraries() -> Option<String> {
+    let mut command = Arguments::command();
+    let matches = command.try_get_matches_from_mut(std::env::args_os()).ok()?;
+    let (name, matches) = matches.subcommand()?;
+    let is_given = |arg: &&Arg| {
+        matches.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine)
+            && !library::applies_to_libraries(arg.get_id())
+    };
+    let given = command
+        .find_subcommand(name)?
+        .get_arguments()
+        .find(is_given)?;
+    Some(format!("--{}", given.get_long()?))
 }
 
 /// Parses the command line of this process, or reports the error and returns the exit code. Control

@@ -1,24 +1,25 @@
 //! Plans on a store or program as the target of an engine. `check` and `fuzz` give it different schedules.
 
-use std::time::Duration;
+use std::{path::Path, time::Duration};
 
-use sibcheck_campaign::{Assumptions, CampaignOn, CheckedRun, FirstFailure, Subject};
+use sibcheck_campaign::{Assumptions, CampaignOn, FirstFailure, Subject, kept};
+use sibcheck_checkers::outside;
 use sibcheck_reports::{Basis, Checked, Condition, Setting};
-use sibcheck_search::{Engine, FailureClass, Group, Identity, Progress, ShouldStop, Target};
-use sibcheck_simulator::plans::Guarantee;
+use sibcheck_search::{
+    Engine, FailureClass, Group, Identity, KeptResult, Progress, Replay, ShouldStop, Target,
+};
+use sibcheck_simulator::plans::{Guarantee, Shape};
 
 use super::{
     Failure,
     finding::{Handling, PlanFinding},
+    kept_plans::{KeptFailure, KeptPlans},
     session::Session,
 };
 use crate::{
     profile::{list, values::fault_names},
     settings::{Rule, Settings},
 };
-
-/// The cause of all failures of nodes.
-const NODE_FAILURE: &str = "node failure";
 
 /// Which plans are run, and for how long.
 pub(super) trait PlanSchedule<'s> {
@@ -27,6 +28,9 @@ pub(super) trait PlanSchedule<'s> {
 
     /// The subject, the bounds of its plans, and the results so far.
     fn campaign(&self) -> &CampaignOn<'s, Self::Subject>;
+
+    /// The same, to count a failure.
+    fn campaign_mut(&mut self) -> &mut CampaignOn<'s, Self::Subject>;
 
     /// As [`Target::run`].
     fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<FirstFailure>, Failure>;
@@ -49,8 +53,9 @@ pub(super) trait PlanSchedule<'s> {
 }
 
 /// The plans of a store, or of one dialect of a program.
-pub(super) struct Plans<'s, D> {
+pub(super) struct Plans<'s, D: PlanSchedule<'s>> {
     pub(super) schedule: D,
+    kept: KeptPlans<'s, D::Subject>,
     session: &'s Session<'s>,
     settings: &'s Settings,
     /// Whether a node has failed. Each further failure would leave the node's folder behind.
@@ -58,38 +63,19 @@ pub(super) struct Plans<'s, D> {
 }
 
 /// A failing plan, and the undeclared guarantees that it needs once it is identified.
-pub(super) struct PlanFailure {
+pub(super) struct PlanFailure<S> {
     first: FirstFailure,
     needs: Assumptions,
+    kept: Option<KeptFailure<S>>,
 }
 
-impl From<FirstFailure> for PlanFailure {
-    fn from(first: FirstFailure) -> Self {
+impl<S> PlanFailure<S> {
+    fn new(first: FirstFailure, kept: Option<KeptFailure<S>>) -> Self {
         Self {
             first,
             needs: Assumptions::default(),
+            kept,
         }
-    }
-}
-
-/// The anomalies of a run.
-fn anomalies(run: &CheckedRun) -> impl Iterator<Item = String> + use<> {
-    let violations = run.told.violations();
-    let names: Vec<_> = violations
-        .iter()
-        .map(|violation| violation.anomaly.name.to_owned())
-        .collect();
-    names.into_iter()
-}
-
-/// The class of a failure that needs these guarantees.
-fn class(is_violation: bool, needs: &Assumptions) -> FailureClass {
-    if !needs.guarantees.is_empty() {
-        FailureClass::Conditional
-    } else if is_violation {
-        FailureClass::Violation
-    } else {
-        FailureClass::Breakdown
     }
 }
 
@@ -99,18 +85,26 @@ impl<'s, D: PlanSchedule<'s>> Plans<'s, D> {
         session: &'s Session<'s>,
         settings: &'s Settings,
         schedule: D,
+        mut kept: KeptPlans<'s, D::Subject>,
     ) -> Engine<Self> {
+        let cases = std::mem::take(&mut kept.cases);
         let plans = Self {
             schedule,
+            kept,
             session,
             settings,
             has_node_failure: false,
         };
-        Engine::new(plans, session.rule.clone())
+        Engine::new(plans, session.rule.clone(), cases)
     }
 
     /// The results for the report, without the figures of a program: one for each finding, or one if there is none.
-    pub(super) fn take_results(engine: &mut Engine<Self>) -> Vec<Checked> {
+    /// Those of the kept plans are added to `kept`.
+    pub(super) fn take_results(
+        engine: &mut Engine<Self>,
+        kept: &mut Vec<KeptResult>,
+    ) -> Vec<Checked> {
+        kept.append(&mut engine.kept);
         let (elapsed, plans) = (engine.progress().elapsed, &engine.target);
         let campaign = plans.schedule.campaign();
         let summary = || Checked {
@@ -143,51 +137,56 @@ impl<'s, D: PlanSchedule<'s>> Plans<'s, D> {
 }
 
 impl<'s, D: PlanSchedule<'s>> Target for Plans<'s, D> {
-    type Failure = PlanFailure;
+    type Failure = PlanFailure<D::Subject>;
     type Finding = PlanFinding;
     type Error = Failure;
 
-    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<PlanFailure>, Failure> {
+    fn replay(&mut self, case: &Path) -> Result<Replay<Self::Failure>, Failure> {
+        Ok(self
+            .kept
+            .replay(case, self.settings)?
+            .map(|(first, kept)| PlanFailure::new(first, Some(kept))))
+    }
+
+    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Failure> {
         Ok(self
             .schedule
             .run(should_stop)?
             .into_iter()
-            .map(Into::into)
+            .map(|first| PlanFailure::new(first, None))
             .collect())
     }
 
-    fn run_last(&mut self) -> Result<Option<PlanFailure>, Failure> {
-        Ok(self.schedule.run_last()?.map(Into::into))
+    fn run_last(&mut self) -> Result<Option<Self::Failure>, Failure> {
+        Ok(self
+            .schedule
+            .run_last()?
+            .map(|first| PlanFailure::new(first, None)))
     }
 
-    fn identify(&mut self, PlanFailure { first, needs }: &mut PlanFailure) -> Identity {
-        let subject = self.schedule.campaign().subject;
-        *needs =
-            self.settings
-                .assumptions()
-                .needed_by(subject, &mut first.plan, &mut first.observed);
-        let causes = anomalies(&first.observed.judged)
-            .chain(
-                first
-                    .observed
-                    .failure
-                    .as_ref()
-                    .map(|_| NODE_FAILURE.to_owned()),
-            )
-            .chain(needs.guarantees.iter().map(Guarantee::to_string));
-        Identity {
-            class: class(first.observed.is_violation(), needs),
-            causes: causes.collect(),
+    fn identify(&mut self, PlanFailure { first, needs, kept }: &mut Self::Failure) -> Identity {
+        if kept.is_none() {
+            let subject = self.schedule.campaign().subject;
+            *needs = self.settings.assumptions().needed_by(
+                subject,
+                &mut first.plan,
+                &mut first.observed,
+            );
         }
+        let mut identity = kept::identity(&first.observed);
+        identity
+            .causes
+            .extend(needs.guarantees.iter().map(Guarantee::to_string));
+        identity
     }
 
     fn follow_up(
         &mut self,
-        PlanFailure { first, needs }: PlanFailure,
+        PlanFailure { first, needs, kept }: Self::Failure,
         identity: &mut Identity,
     ) -> PlanFinding {
         let (session, has_node_failure) = (self.session, first.observed.failure.is_some());
-        let handling = Handling {
+        let mut handling = Handling {
             results: &session.budget.results,
             shrink_for: session
                 .budget
@@ -196,22 +195,28 @@ impl<'s, D: PlanSchedule<'s>> Target for Plans<'s, D> {
                 .or(self.schedule.shrink_time()),
             listening: &session.listening,
         };
-        let finding = handling.follow_up(self.schedule.campaign().subject, first, needs);
+        identity.causes = kept::identity(&first.observed).causes;
+        let finding = if let Some(KeptFailure { path, subject }) = kept {
+            self.schedule.campaign_mut().count_kept(&first);
+            // It was shrunk before it was kept.
+            handling.shrink_for = Some(Duration::ZERO);
+            PlanFinding {
+                kept: Some(path),
+                ..handling.follow_up(&subject, first, needs)
+            }
+        } else {
+            handling.follow_up(self.schedule.campaign().subject, first, needs)
+        };
         let guesses = &finding.needs.guarantees;
         self.schedule.refute(guesses);
-        identity.class = class(!finding.proof.is_of_a_failure(), &finding.needs);
         if guesses.is_empty() {
-            let all: Vec<_> = self
-                .settings
-                .guesses()
-                .iter()
-                .map(Guarantee::to_string)
-                .collect();
-            identity.causes.retain(|cause| !all.contains(cause));
-            identity.causes.extend(anomalies(&finding.proof.judged));
+            identity
+                .causes
+                .extend(kept::anomalies(&*finding.proof.judged.told));
             self.has_node_failure |= has_node_failure;
         } else {
             // The same anomaly without a guess is a finding of its own.
+            identity.class = FailureClass::Conditional;
             identity.causes = guesses.iter().map(Guarantee::to_string).collect();
         }
         finding
@@ -227,7 +232,11 @@ impl<'s, D: PlanSchedule<'s>> Target for Plans<'s, D> {
 /// Adds a finding to a result, with the inferences that it rests on.
 fn add_finding(
     checked: &mut Checked,
-    PlanFinding { mut proof, needs }: PlanFinding,
+    PlanFinding {
+        mut proof,
+        needs,
+        kept,
+    }: PlanFinding,
     settings: &Settings,
 ) {
     let guarantees = settings
@@ -249,6 +258,23 @@ fn add_finding(
         if rule.guarantee == Guarantee::Quorum {
             checked.shape.claim = proof.shrunk.plan.claim;
         }
+    }
+    if let Some(path) = kept {
+        // It has bounds of its own.
+        let plan = &proof.shrunk.plan;
+        if let Some(dialect) = plan
+            .program
+            .clone()
+            .filter(|_| plan.program != checked.shape.program)
+        {
+            checked.shape = Shape::of_program(dialect, plan.nodes);
+        }
+        checked.shape.claim = plan.claim;
+        proof.notes.push(format!(
+            "this is the kept plan {}; --no-kept skips it",
+            outside::path(&path)
+        ));
+        checked.basis.is_of_kept_plan = true;
     }
     checked.proof = Some(proof);
 }

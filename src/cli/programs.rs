@@ -23,11 +23,7 @@ pub(super) struct Replayer {
 impl Replayer {
     /// Looks the profile's program up. Its nodes get folders in `folder`.
     pub(super) fn new(profile: Profile, folder: &Path) -> Result<Self, Failure> {
-        let (command_line, base) = profile.command.clone().unwrap_or_default();
-        let program = bin::program(&command_line, &base, folder)?;
-        program
-            .look_up()
-            .map_err(|failure| Failure::usage(failure.to_string()))?;
+        let program = bin::program(&profile, folder)?;
         Ok(Self { program, profile })
     }
 

@@ -16,7 +16,7 @@ use super::Failure;
 #[derive(Debug, Args)]
 #[group(skip)]
 pub(super) struct Budget {
-    /// The seed of the first run; run k has the seed SEED + k [default: random]
+    /// The seed of the first run; run k has the seed SEED + k [default: that of the profile, or random]
     #[arg(long)]
     pub(super) seed: Option<u64>,
 
@@ -34,7 +34,6 @@ pub(super) struct Budget {
     #[arg(
         long,
         value_name = "K/N",
-        requires = "seed",
         conflicts_with = "duration",
         default_value_t,
         hide_default_value = true
@@ -55,6 +54,10 @@ pub(super) struct Budget {
     #[arg(long, value_name = "LIMITS", group = "program")]
     pub(super) limits: Option<Limits>,
 
+    /// Do not run the kept failures first
+    #[arg(long)]
+    pub(super) no_kept: bool,
+
     /// The folder in which violations are saved
     #[arg(long, value_name = "DIR", default_value = "sibcheck-results")]
     pub(super) results: PathBuf,
@@ -69,6 +72,14 @@ impl Budget {
     pub(super) fn jobs(&self) -> usize {
         let processors = || std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
         self.jobs.map_or_else(processors, usize::from)
+    }
+
+    /// The runs of a subject whose profile may `declare` them. Either flag for a limit replaces that number.
+    pub(super) fn runs_or(&self, declared: Option<u64>) -> Vec<u64> {
+        match declared {
+            Some(runs) if self.runs.is_empty() && self.duration.is_none() => vec![runs],
+            _ => self.runs.clone(),
+        }
     }
 
     /// The folder with those of the nodes, which stays if something in it is worth a look.

@@ -1,4 +1,4 @@
-//! Finds the programs that a command is about: in a profile, or by `--bin`.
+//! Finds the subjects of a command: in a profile, or by `--bin` or `--library`.
 
 use std::path::{Path, PathBuf};
 
@@ -6,7 +6,11 @@ use clap::Args;
 use sibcheck_base::files;
 use sibcheck_checkers::outside::{self, Outside};
 
-use super::{Failure, output};
+use super::{
+    Failure, flag,
+    library::{LibraryFlags, SelectedLibrary},
+    output,
+};
 use crate::{
     profile::{self, FILE_NAME, PLANS_FOLDER, values},
     settings::{NamedDialect, Options, Profile},
@@ -20,7 +24,8 @@ pub(super) struct Selection {
     #[arg(long, value_name = "COMMAND")]
     pub(super) bin: Option<String>,
 
-    /// The profile that declares the program and its promises [default: sibcheck.toml, if there is one]
+    /// The profile that declares the program and its promises [default: sibcheck.toml, if there is one here or, without
+    /// --bin and --library, above in this repository]
     #[arg(long, value_name = "FILE")]
     profile: Option<PathBuf>,
 
@@ -31,6 +36,29 @@ pub(super) struct Selection {
     /// Ignore sibcheck.toml
     #[arg(long, conflicts_with_all = ["profile", "program_name"])]
     no_profile: bool,
+
+    /// Fail without a profile, instead of checking the reference stores
+    #[arg(long, hide = true)]
+    require_profile: bool,
+}
+
+/// The user's subjects of a command.
+#[derive(Debug, Default)]
+pub(super) struct Subjects {
+    pub(super) programs: Vec<Selected>,
+    pub(super) libraries: Vec<SelectedLibrary>,
+    /// The seed that their profile gives a check.
+    pub(super) seed: Option<u64>,
+}
+
+impl Subjects {
+    pub(super) const fn len(&self) -> usize {
+        self.programs.len() + self.libraries.len()
+    }
+
+    pub(super) const fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
 }
 
 /// A program with all that is declared about it.
@@ -53,14 +81,9 @@ impl Selected {
     }
 }
 
-/// A flag with its value, after a space.
-pub(super) fn flag(name: &str, value: &str) -> String {
-    format!(" --{name} {}", shell_words::quote(value))
-}
-
-/// The flag that a command needs in order to ignore the working directory's profile, after a space.
+/// The flag that a command needs in order to ignore the profile that it would find, after a space.
 pub(super) fn no_profile_flag() -> &'static str {
-    if Path::new(FILE_NAME).exists() {
+    if profile::find().is_some() {
         " --no-profile"
     } else {
         ""
@@ -94,105 +117,245 @@ impl Selection {
         ))
     }
 
-    /// The selected programs, with options and a dialect that override the file's. A profile within the `untrusted` paths
+    /// The selected subjects, with options and a dialect that override the file's. A profile within the `untrusted` paths
     /// is used only if it is named.
-    pub(super) fn programs(
+    pub(super) fn subjects(
         &self,
+        given: &LibraryFlags,
         overrides: &Options,
         dialect: Option<&NamedDialect>,
         untrusted: &[PathBuf],
-    ) -> Result<Vec<Selected>, Failure> {
-        let mut path = self.profile.as_deref();
-        if path.is_none()
-            && !self.no_profile
-            && (Path::new(FILE_NAME).exists() || self.program_name.is_some())
-        {
-            let here = Path::new(".").canonicalize().unwrap_or_default();
-            if untrusted
-                .iter()
-                .flat_map(|path| path.canonicalize())
-                .any(|path| here.starts_with(path))
-            {
-                output::tell(&format!(
-                    "ignoring {FILE_NAME} in a replayed folder; if you trust it: --profile {FILE_NAME}"
+    ) -> Result<Subjects, Failure> {
+        let mut profiles = match (self.path(given, untrusted)?, &given.library) {
+            (Some(path), Some(library)) => self.read_library(&path, library)?,
+            (Some(path), None) => self.read_subjects(&path)?,
+            (None, _) => Vec::new(),
+        };
+        match profiles.first().and_then(|profile| profile.file.as_ref()) {
+            Some(file) => output::tell(&format!("using the profile {}", outside::path(file))),
+            None => profiles.push(Profile {
+                libraries: given.library.iter().cloned().collect(),
+                ..Profile::default()
+            }),
+        }
+        let mut subjects = Subjects {
+            seed: profiles[0].seed,
+            ..Subjects::default()
+        };
+        for mut profile in profiles {
+            let has_file = profile.file.is_some();
+            for path in &profile.libraries {
+                // With `--library`, only the profile of the working directory is found.
+                let file = profile
+                    .file
+                    .as_ref()
+                    .filter(|file| *file != Path::new(FILE_NAME));
+                let flags = self.flags_for(file, &profile);
+                subjects.libraries.push(SelectedLibrary::new(
+                    path,
+                    &profile,
+                    &flags,
+                    given.call_timeout,
                 ));
-            } else {
-                path = Some(Path::new(FILE_NAME));
+            }
+            if let Some(line) = &self.bin {
+                (profile.command, profile.has_command_flag) =
+                    (Some((line.clone(), PathBuf::new())), true);
+            }
+            if profile.command.is_some() {
+                (profile.overrides, profile.only_dialect) = (overrides.clone(), dialect.cloned());
+                let flags = (has_file || self.no_profile)
+                    .then(|| self.flags_for(self.profile.as_ref(), &profile));
+                subjects.programs.push(Selected {
+                    profile,
+                    has_file,
+                    flags,
+                });
             }
         }
-        let profiles = match path {
-            Some(path) => self.read(path)?,
-            None => self.bin.iter().map(|_| Profile::default()).collect(),
-        };
-        let select = |mut profile: Profile| {
-            let file = self
-                .profile
-                .as_ref()
-                .map(|path| path.to_string_lossy().into_owned());
-            let given = [
-                ("profile", &file),
-                ("program", &profile.name),
-                ("bin", &self.bin),
-            ];
-            let mut flags: String = given
-                .iter()
-                .filter_map(|(name, value)| Some(flag(name, value.as_ref()?)))
-                .collect();
-            flags.extend(self.no_profile.then_some(" --no-profile"));
-            profile.command = self
-                .bin
-                .clone()
-                .map(|line| (line, PathBuf::new()))
-                .or(profile.command);
-            (profile.overrides, profile.only_dialect) = (overrides.clone(), dialect.cloned());
-            Selected {
-                profile,
-                has_file: path.is_some(),
-                flags: (path.is_some() || self.no_profile).then_some(flags),
-            }
-        };
-        Ok(profiles.into_iter().map(select).collect())
-    }
-
-    /// Reads the selected programs of a file.
-    fn read(&self, path: &Path) -> Result<Vec<Profile>, Failure> {
-        let file = outside::path(path);
-        let refuse =
-            |what: &str| Failure::usage(format!("{file}: {}", outside::OutsideLines(what)));
-        let text = crate::text_file::read_text(path, files::Kind::Programs)
-            .map_err(|error| Failure::reading(&error, format!("failed to read {file}: {error}")))?;
-        let folder = path.parent().unwrap_or(Path::new(""));
-        let mut profiles = profile::parse(&text, folder, values::dialect)
-            .map_err(|error| refuse(&error.to_string()))?;
-        let names: Vec<_> = profiles
-            .iter()
-            .filter_map(|profile| profile.name.clone())
-            .collect();
-        if self.program_name.is_some() {
-            profiles.retain(|profile| profile.name == self.program_name);
-        } else if let Some(bin) = self.bin.as_ref().filter(|_| profiles.len() > 1) {
-            profiles.retain(|profile| profile.command_line() == bin);
+        if given.call_timeout.is_some() && subjects.libraries.is_empty() {
+            return Err(Failure::usage(
+                "--call-timeout needs a library: give --library <FILE>",
+            ));
         }
-        if profiles.is_empty() {
-            return Err(refuse(&match names.join(", ") {
-                names if names.is_empty() => {
-                    "it has no table [program.NAME]; leave --program out".to_owned()
-                }
-                names => format!(
-                    "its programs are {names}; choose one with --program, or add --no-profile"
-                ),
-            }));
-        }
-        if let Some(profile) = profiles
-            .iter()
-            .find(|profile| profile.command.is_none() && self.bin.is_none())
+        if subjects.programs.is_empty()
+            && !subjects.libraries.is_empty()
+            && let Some(flag) = super::flag_without_libraries()
         {
-            let name = Outside(profile.name.as_deref().unwrap_or("it"));
-            return Err(refuse(&format!(
-                "{name} has no command; add command = \"./my-node\", or give --bin"
+            return Err(Failure::usage(format!(
+                "{flag} does not apply to a library; leave it out, or add --no-profile"
             )));
         }
-        output::tell(&format!("using the profile {file}"));
+        Ok(subjects)
+    }
+
+    /// The flags that select an entry of a file, each after a space.
+    fn flags_for(&self, file: Option<&PathBuf>, profile: &Profile) -> String {
+        let file = file.map(|path| path.to_string_lossy().into_owned());
+        let given = [
+            ("profile", &file),
+            ("program", &profile.name),
+            ("bin", &self.bin),
+        ];
+        let flags = given
+            .iter()
+            .filter_map(|(name, value)| Some(flag(name, value.as_ref()?)));
+        flags
+            .chain(self.no_profile.then(|| " --no-profile".to_owned()))
+            .collect()
+    }
+
+    /// The profile to read, if there is one.
+    fn path(
+        &self,
+        given: &LibraryFlags,
+        untrusted: &[PathBuf],
+    ) -> Result<Option<PathBuf>, Failure> {
+        if self.profile.is_some() || self.no_profile {
+            return Ok(self.profile.clone());
+        }
+        let (here, has_subject) = (
+            Path::new(FILE_NAME),
+            self.bin.is_some() || given.library.is_some(),
+        );
+        let Some(path) = profile::find().filter(|path| path == here || !has_subject) else {
+            return Ok(
+                (self.program_name.is_some() || self.require_profile).then(|| here.to_owned())
+            );
+        };
+        let remedy = format!(
+            "if you trust it:{}",
+            flag("profile", &path.to_string_lossy())
+        );
+        let folder = Path::new(".")
+            .join(&path)
+            .with_file_name("")
+            .canonicalize()
+            .unwrap_or_default();
+        if untrusted
+            .iter()
+            .flat_map(|path| path.canonicalize())
+            .any(|path| folder.starts_with(path))
+        {
+            output::tell(&format!(
+                "ignoring {FILE_NAME} in a replayed folder; {remedy}"
+            ));
+            return Ok(None);
+        }
+        if path != here && !profile::is_own(&path) {
+            let file = outside::path(&path);
+            return Err(Failure::usage(format!(
+                "{file} belongs to another user; add --no-profile, or {remedy}"
+            )));
+        }
+        Ok(Some(path))
+    }
+
+    /// Reads the entry of a file that names a library. Unless the file was asked for, there need be none.
+    fn read_library(&self, path: &Path, library: &Path) -> Result<Vec<Profile>, Failure> {
+        let is_optional = self.profile.is_none() && self.program_name.is_none();
+        let profiles = match self.read(path) {
+            Err(failure) if is_optional => {
+                output::tell(&format!("warning: ignoring {}", failure.message));
+                Vec::new()
+            }
+            profiles => profiles?,
+        };
+        let is_same = |path: &PathBuf| path.canonicalize().ok() == library.canonicalize().ok();
+        match profiles
+            .into_iter()
+            .find(|profile| profile.libraries.iter().any(is_same))
+        {
+            Some(profile) => Ok(vec![Profile {
+                libraries: vec![library.to_owned()],
+                command: None,
+                ..profile
+            }]),
+            None if is_optional => Ok(Vec::new()),
+            None => Err(refusal(
+                path,
+                "it does not name this library; add it under the key library, or leave --profile out",
+            )),
+        }
+    }
+
+    /// Reads the subjects of a file, or the entry for `--bin`.
+    fn read_subjects(&self, path: &Path) -> Result<Vec<Profile>, Failure> {
+        let mut profiles = self.read(path)?;
+        if let Some(bin) = &self.bin {
+            let is_of_program =
+                |profile: &Profile| profile.command.is_some() || profile.libraries.is_empty();
+            if profiles.len() > 1 {
+                profiles.retain(is_of_program);
+            }
+            if profiles.len() > 1 {
+                let all = names(&profiles);
+                profiles.retain(|profile| profile.command_line() == bin);
+                if profiles.is_empty() {
+                    return Err(refusal(path, &all));
+                }
+            }
+            for profile in &mut profiles {
+                profile.libraries.clear();
+            }
+        } else if let Some(profile) = profiles
+            .iter()
+            .find(|profile| profile.command.is_none() && profile.libraries.is_empty())
+        {
+            let name = Outside(profile.name.as_deref().unwrap_or("it"));
+            return Err(refusal(
+                path,
+                &format!(
+                    "{name} has no command; add command = \"./my-node\" or library = \"adapter.py\", or give --bin"
+                ),
+            ));
+        }
         Ok(profiles)
     }
+
+    /// Reads all entries of a file, or that of `--program`.
+    fn read(&self, path: &Path) -> Result<Vec<Profile>, Failure> {
+        let text = crate::text_file::read_text(path, files::Kind::Programs).map_err(|error| {
+            Failure::reading(
+                &error,
+                format!("failed to read {}: {error}", outside::path(path)),
+            )
+        })?;
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let mut profiles = profile::parse(&text, folder, values::dialect)
+            .map_err(|error| refusal(path, &error.to_string()))?;
+        let all = names(&profiles);
+        profiles.retain(|profile| self.program_name.is_none() || profile.name == self.program_name);
+        if profiles.is_empty() {
+            return Err(refusal(path, &all));
+        }
+        for profile in &mut profiles {
+            profile.file = Some(path.to_owned());
+        }
+        Ok(profiles)
+    }
+}
+
+/// The error for what is wrong with a profile.
+fn refusal(path: &Path, what: &str) -> Failure {
+    Failure::usage(format!(
+        "{}: {}",
+        outside::path(path),
+        outside::OutsideLines(what)
+    ))
+}
+
+/// Says among which programs the user has to choose.
+fn names(profiles: &[Profile]) -> String {
+    let names: Vec<_> = profiles
+        .iter()
+        .filter_map(|profile| profile.name.as_deref())
+        .collect();
+    if names.is_empty() {
+        return "it has no table [program.NAME]; leave --program out".to_owned();
+    }
+    format!(
+        "its programs are {}; choose one with --program, or add --no-profile",
+        names.join(", ")
+    )
 }

@@ -1,9 +1,12 @@
 //! What every `check` and `fuzz` does around its engines: it prepares the results folder, listens for Ctrl-C, and
 //! completes the report.
 
+use std::path::Path;
+
 use sibcheck_base::files::IfEmpty;
+use sibcheck_checkers::outside;
 use sibcheck_reports::Report;
-use sibcheck_search::{Job, Mode, StopRule};
+use sibcheck_search::{Job, KeptCase, Mode, StopRule};
 
 use super::{
     Failure,
@@ -29,6 +32,9 @@ const SUBJECT_FLAGS: [&str; 5] = ["library", "bin", "store", "profile", "program
 
 /// The further flags that do not change which runs a check makes.
 const NO_OPTIONS_OF_CHECK: [&str; 5] = ["for", "jobs", "shrink-for", "results", "save-first"];
+
+/// The flag that skips the kept cases, after a space.
+const NO_KEPT: &str = " --no-kept";
 
 /// What all targets of a command share.
 pub(super) struct Session<'a> {
@@ -73,6 +79,24 @@ impl<'a> Session<'a> {
         })
     }
 
+    /// The cases in a folder that this shard runs first. Later shards need only the known bugs, to excuse their exceptions.
+    pub(super) fn kept_cases(&self, folder: &Path) -> Result<Vec<KeptCase>, Failure> {
+        if self.budget.no_kept {
+            return Ok(Vec::new());
+        }
+        let mut cases = KeptCase::all_in(folder).map_err(|error| {
+            Failure::reading(
+                &error,
+                format!(
+                    "failed to read {}: {error}; --no-kept skips it",
+                    outside::path(folder)
+                ),
+            )
+        })?;
+        cases.retain(|case| self.job.shard.number() == 1 || case.known.is_some());
+        Ok(cases)
+    }
+
     /// The options that were typed, without those of these names.
     pub(super) fn options_without(names: &[&str]) -> String {
         typed_flags(&[&NO_OPTIONS[..], &SUBJECT_FLAGS, &NO_OPTIONS_OF_CHECK, names].concat())
@@ -80,7 +104,14 @@ impl<'a> Session<'a> {
 
     /// Completes a report with the job, and with the jobs that repeat its runs.
     pub(super) fn complete(&self, report: Report, repeats: &[Job]) -> Report {
-        let commands: Vec<_> = repeats.iter().map(Job::to_string).collect();
+        let skips_kept = self.job.options.contains(NO_KEPT);
+        let command = |job: &Job| {
+            let mut job = job.clone();
+            job.options
+                .extend((skips_kept && !job.options.contains(NO_KEPT)).then_some(NO_KEPT));
+            job.to_string()
+        };
+        let commands: Vec<_> = repeats.iter().map(command).collect();
         Report {
             job: Some(self.job.clone()),
             seed: self.job.seed,

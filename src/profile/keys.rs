@@ -3,11 +3,12 @@
 use std::{fmt::Display, str::FromStr};
 
 use sibcheck_campaign::WantedFaults;
+use sibcheck_checkers::outside;
 use sibcheck_simulator::workloads::calls::MAX_TXN_LENGTH;
 use toml::de::DeValue;
 
 use super::values::{self, MAX_OPERATIONS};
-use crate::settings::Options;
+use crate::settings::{Options, Profile};
 
 /// A key that sets an option.
 pub(super) struct Key {
@@ -53,6 +54,36 @@ pub(super) const KEYS: &[Key] = keys! {
     };
     "replace-disks" => replace_disks, boolean, bool::to_string;
 };
+
+/// Rewrites a message on options for a user who has declared one of them in a profile. It then names the file, and
+/// keys instead of the flags that were not given.
+pub(crate) fn in_own_words(message: &str, profile: &Profile) -> String {
+    let flags = Options {
+        survives: profile.overrides.faults.clone(),
+        ..profile.overrides.clone()
+    };
+    let tables = || profile.by_dialect.values().chain([&profile.shared]);
+    let mut is_of_file = false;
+    let mut pieces = message.split("--");
+    let mut text = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let end = piece.find(|letter: char| !letter.is_ascii_lowercase() && letter != '-');
+        let (name, rest) = piece.split_at(end.unwrap_or(piece.len()));
+        let key = KEYS
+            .iter()
+            .find(|key| key.name == name && (key.write)(&flags).is_none());
+        is_of_file |= key.is_some_and(|key| tables().any(|table| (key.write)(table).is_some()));
+        text.extend(if key.is_some() {
+            ["`", name, "`", rest]
+        } else {
+            ["--", name, "", rest]
+        });
+    }
+    match &profile.file {
+        Some(file) if is_of_file => format!("{}: {text}", outside::path(file)),
+        _ => message.to_owned(),
+    }
+}
 
 /// A reader of whole numbers from 1 to `max`.
 pub(super) fn count<T: TryFrom<u32> + PartialOrd + Display>(
@@ -102,7 +133,7 @@ fn parsed<T: FromStr<Err: Display>>(value: &DeValue<'_>) -> Result<T, String> {
     given.parse().map_err(|error: T::Err| error.to_string())
 }
 
-fn duration(value: &DeValue<'_>) -> Result<std::time::Duration, String> {
+pub(super) fn duration(value: &DeValue<'_>) -> Result<std::time::Duration, String> {
     values::duration(&text(value)?)
 }
 

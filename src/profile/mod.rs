@@ -1,15 +1,17 @@
 //! The file `sibcheck.toml`, which declares how programs are started and what they promise.
 
+mod find;
 mod keys;
 mod reader;
 mod template;
 pub(crate) mod values;
 
-pub(crate) use keys::list;
+pub(crate) use find::{find, is_own};
+pub(crate) use keys::{in_own_words, list};
 pub(crate) use reader::parse;
 pub(crate) use template::template;
 
-/// The name under which a profile is found in the working directory.
+/// The name under which a profile is found.
 pub(crate) const FILE_NAME: &str = "sibcheck.toml";
 
 /// The default folder of kept plans.

@@ -10,7 +10,7 @@ use toml::{
 
 use super::{
     PLANS_FOLDER, VERSION,
-    keys::{KEYS, count, text, texts},
+    keys::{KEYS, count, duration, text, texts},
 };
 use crate::settings::{NamedDialect, Options, Profile};
 
@@ -18,14 +18,25 @@ use crate::settings::{NamedDialect, Options, Profile};
 const MAX_ENTRIES: usize = 100;
 
 /// The keys of a program that are no options.
-const PROGRAM_KEYS: [&str; 4] = ["command", "dialects", "dialect", "plans"];
+const PROGRAM_KEYS: [&str; 8] = [
+    "command",
+    "library",
+    "dialects",
+    "dialect",
+    "plans",
+    "runs",
+    "env",
+    "call-timeout",
+];
 
 /// The further keys of the top level.
-const FILE_KEYS: [&str; 2] = ["version", "program"];
+const FILE_KEYS: [&str; 3] = ["version", "seed", "program"];
 
 /// Names that users may try, with the keys that they mean.
-const SYNONYMS: [(&str, &str); 8] = [
+const SYNONYMS: [(&str, &str); 10] = [
     ("bin", "command"),
+    ("adapter", "library"),
+    ("environment", "env"),
     ("workload", "dialects"),
     ("node-count", "nodes"),
     ("operations", "ops"),
@@ -55,7 +66,7 @@ struct Reader<'a> {
     load: LoadDialect,
 }
 
-/// Reads the programs of a profile that is in `folder`, at least one.
+/// Reads the programs of a profile that is in `folder`, at least one. One without a command may stand for libraries.
 pub(crate) fn parse(
     source: &str,
     folder: &Path,
@@ -77,7 +88,16 @@ pub(crate) fn parse(
         let newer = |_| format!("this build reads version {VERSION}; use a newer sibcheck");
         reader.value(version, |value| count(VERSION)(value).map_err(newer))?;
     }
+    let seed = file.get_key_value("seed").map(|entry| {
+        reader.value(entry, |value| {
+            let seed = value
+                .as_integer()
+                .and_then(|seed| u64::from_str_radix(seed.as_str(), seed.radix()).ok());
+            seed.ok_or_else(|| "expected an integer from 0, without quotes".to_owned())
+        })
+    });
     let defaults = Profile {
+        seed: seed.transpose()?,
         plans: Some(folder.join(PLANS_FOLDER)),
         ..Profile::default()
     };
@@ -93,21 +113,32 @@ pub(crate) fn parse(
             ));
         }
         let plans = shared.plans.as_ref().map(|plans| plans.join(&name));
-        programs.push(reader.program(
-            table,
-            Profile {
-                name: Some(name),
-                plans,
-                ..shared.clone()
-            },
-            &[],
-        )?);
+        programs.push(
+            reader.program(
+                table,
+                Profile {
+                    name: Some(name),
+                    plans,
+                    command: shared
+                        .command
+                        .clone()
+                        .filter(|_| !table.contains_key("library")),
+                    libraries: Vec::new(),
+                    ..shared.clone()
+                },
+                &[],
+            )?,
+        );
     }
-    Ok(if programs.is_empty() {
-        vec![shared]
-    } else {
-        programs
-    })
+    if programs.is_empty() {
+        programs.push(shared);
+    } else if !shared.libraries.is_empty() {
+        programs.push(Profile {
+            command: None,
+            ..shared
+        });
+    }
+    Ok(programs)
 }
 
 /// The entries of a table in the order of the file.
@@ -164,11 +195,21 @@ impl Reader<'_> {
                 .filter(|table| table.len() <= MAX_ENTRIES);
             table.ok_or_else(|| self.error(value.span().start, what()))
         };
+        let named = |(name, value): Entry<'a, 'i>| {
+            let what = || {
+                let name = name.get_ref();
+                format!(
+                    "{name} stands directly in [{key}]; name that table, as in [{key}.NAME], or remove its header"
+                )
+            };
+            let table = value.get_ref().as_table();
+            Ok((
+                name,
+                table.ok_or_else(|| self.error(name.span().start, what()))?,
+            ))
+        };
         let all = parent.get(key).map(table).transpose()?;
-        all.into_iter()
-            .flat_map(entries)
-            .map(|(name, value)| Ok((name, table(value)?)))
-            .collect()
+        all.into_iter().flat_map(entries).map(named).collect()
     }
 
     /// Adds the keys of a table to a program.
@@ -195,6 +236,25 @@ impl Reader<'_> {
                     .map_err(|error| error.to_string())
             })?;
             profile.command = Some((line, self.folder.to_owned()));
+        }
+        if let Some(entry) = table.get_key_value("library") {
+            let paths = self.value(entry, |value| match value.as_array() {
+                Some(paths) if paths.len() > MAX_ENTRIES => {
+                    Err(format!("there may be {MAX_ENTRIES} at most"))
+                }
+                Some(_) => texts(value),
+                None => Ok(vec![text(value)?]),
+            })?;
+            profile.libraries = paths.iter().map(|path| self.folder.join(path)).collect();
+        }
+        if let Some(entry) = table.get_key_value("call-timeout") {
+            profile.call_timeout = Some(self.value(entry, duration)?);
+        }
+        if let Some(entry) = table.get_key_value("runs") {
+            profile.runs = Some(self.value(entry, count(u32::MAX))?.into());
+        }
+        if let Some(entry) = table.get_key_value("env") {
+            profile.env.extend(self.value(entry, variables)?);
         }
         if let Some(entry) = table.get_key_value("plans") {
             profile.plans = Some(self.folder.join(self.value(entry, text)?));
@@ -251,6 +311,26 @@ impl Reader<'_> {
         }
         Ok(())
     }
+}
+
+/// Reads a table of environment variables.
+fn variables(value: &DeValue<'_>) -> Result<Vec<(String, String)>, String> {
+    let table = value
+        .as_table()
+        .ok_or("expected a table, as in env = { NAME = \"value\" }")?;
+    let variable = |(name, value): Entry<'_, '_>| {
+        let name = name.get_ref().to_string();
+        if name.is_empty() || name.starts_with('-') || name.contains(['=', '\0']) {
+            return Err(format!("{name:?} is not the name of a variable"));
+        }
+        match value.get_ref().as_str() {
+            Some(value) if !value.contains('\0') => Ok((name, value.to_owned())),
+            _ => Err(format!(
+                "the value of {name} must be a string in quotes, without NUL"
+            )),
+        }
+    };
+    table.iter().map(variable).collect()
 }
 
 /// What to write instead of an unknown key.

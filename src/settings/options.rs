@@ -127,13 +127,27 @@ impl Options {
     }
 }
 
-/// All that is declared about one program.
+/// All that is declared about one program, or about libraries.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Profile {
     /// Its name, if the file has a table for it.
     pub(crate) name: Option<String>,
     /// Its command line, and the folder from which the paths in it start.
     pub(crate) command: Option<(String, PathBuf)>,
+    /// Whether `--bin` has replaced the command of the file.
+    pub(crate) has_command_flag: bool,
+    /// The file that declares it, if one does.
+    pub(crate) file: Option<PathBuf>,
+    /// The adapters of the libraries that are declared with it.
+    pub(crate) libraries: Vec<PathBuf>,
+    /// The time after which a call of such a library is a hang.
+    pub(crate) call_timeout: Option<Duration>,
+    /// The variables that its processes get.
+    pub(crate) env: BTreeMap<String, String>,
+    /// The default of `check --seed`.
+    pub(crate) seed: Option<u64>,
+    /// The default of `check --runs`.
+    pub(crate) runs: Option<u64>,
     /// The folder of its kept plans.
     pub(crate) plans: Option<PathBuf>,
     /// Its dialects. If there are none, they are detected.

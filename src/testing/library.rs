@@ -1,10 +1,65 @@
 //! Checks of a Rust type as a library.
 
-use sibcheck_base::stopwatch::Stopwatch;
-use sibcheck_libraries::{Finding, Library, Replay, Script, Search, Statistics, replay};
-use sibcheck_reports::page;
+use std::path::Path;
 
-use super::{Check, Outcome, Problem, ProblemKind, RUNS, SEED, given};
+use sibcheck_base::stopwatch::Stopwatch;
+use sibcheck_libraries::{Finding, Library, Machine, Replay, Script, Search, Statistics, replay};
+use sibcheck_reports::page;
+use sibcheck_search::{self as search, Identity, Progress, ShouldStop, Target};
+
+use super::{Check, Outcome, Problem, ProblemKind, RUNS, SEED, given, read_case, unreadable};
+
+/// The scripts of a Rust type as the target of a test.
+struct Scripts<'a> {
+    check: &'a Check,
+    library: Library,
+    search: Search,
+    seed: u64,
+}
+
+impl Target for Scripts<'_> {
+    type Failure = Finding;
+    type Finding = Problem;
+    type Error = Problem;
+
+    fn replay(&mut self, case: &Path) -> Result<search::Replay<Finding>, Problem> {
+        let text = read_case(case)?;
+        // A test may make several checks.
+        if !Script::is_in(&text) {
+            return Ok(search::Replay::Foreign);
+        }
+        let script = Script::read(&text).map_err(|error| unreadable(case, error))?;
+        if script.model() != self.library.contract().model {
+            return Ok(search::Replay::Foreign);
+        }
+        Ok(replay(&mut self.library, &script)
+            .map_err(Problem::unknown)?
+            .into())
+    }
+
+    fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<Finding>, Problem> {
+        let found = self
+            .search
+            .next_finding(std::slice::from_mut(&mut self.library), should_stop);
+        Ok(found.map_err(Problem::unknown)?.into_iter().collect())
+    }
+
+    fn identify(&mut self, finding: &mut Finding) -> Identity {
+        finding.identity()
+    }
+
+    fn follow_up(&mut self, finding: Finding, _: &mut Identity) -> Problem {
+        let watch = Stopwatch::start();
+        let finding = finding.shrunk(&mut self.library, &|| {
+            watch.elapsed() > Finding::SHRINK_TIME
+        });
+        self.check.library_problem(Some(self.seed), &finding)
+    }
+
+    fn progress(&self) -> Progress {
+        self.search.progress()
+    }
+}
 
 impl Check {
     /// Checks a clock, a store or a CRDT by calling it directly. Its [`Contract`](super::Contract) takes the place of nodes,
@@ -20,7 +75,7 @@ impl Check {
             || self.isolation.is_some()
         {
             return Err(Problem::unknown(
-                "a library takes only runs, seed, replay and results; its contract has the rest",
+                "a library takes only runs, seed, replay, kept and results; its contract has the rest",
             ));
         }
         if let Some(text) = &self.replay {
@@ -35,17 +90,19 @@ impl Check {
             .or(self.runs)
             .unwrap_or(Search::DEFAULT_SCRIPTS);
         let seed = given(SEED)?.or(self.seed).unwrap_or(1);
-        let mut search = Search::new(seed, 0..runs);
-        let found = search.next_finding(std::slice::from_mut(&mut library), &|| false);
-        if let Some(finding) = found.map_err(Problem::unknown)? {
-            let watch = Stopwatch::start();
-            let finding = finding.shrunk(&mut library, &|| watch.elapsed() > Finding::SHRINK_TIME);
-            return Err(self.library_problem(Some(seed), &finding));
-        }
-        search
-            .statistics
+        let search = Search::new(seed, 0..runs);
+        let statistics = self
+            .search(Scripts {
+                check: self,
+                library,
+                search,
+                seed,
+            })?
+            .search
+            .statistics;
+        statistics
             .gap()
-            .map_or(Ok(search.statistics), |why| Err(Problem::unknown(why)))
+            .map_or(Ok(statistics), |why| Err(Problem::unknown(why)))
     }
 
     fn library_problem(&self, seed: Option<u64>, finding: &Finding) -> Problem {

@@ -37,6 +37,7 @@
 
 mod cluster;
 mod library;
+mod plans;
 mod problem;
 #[cfg(feature = "programs")]
 mod program;
@@ -55,24 +56,21 @@ use std::{
     fs,
     marker::PhantomData,
     path::{Path, PathBuf},
-    time::Duration,
 };
 
-use sibcheck_base::interrupt::Interrupt;
-use sibcheck_campaign::{
-    Assumptions, CampaignOn, Effort, FirstFailure, Gap, Observed, Purpose, Subject,
-    reproduce_and_shrink, single_level,
-};
+use sibcheck_base::{files, interrupt::Interrupt};
+use sibcheck_campaign::{Assumptions, CampaignOn, Observed, Purpose, Subject, single_level};
 use sibcheck_checkers::{
     AnyJudged, Judged, Object, Promise,
     format::{AnyHistory, read_recorded},
     history,
     import::{Format, Known, import_with_remarks, initial::withhold},
-    outside,
+    outside::{self, Outside},
     registers::Budget,
     transactions::{self, Transaction},
 };
 use sibcheck_reports::{self as reports, page, words::uncoloured};
+use sibcheck_search::{Engine, KeptCase, KeptResult, KeptState, StopRule, Target};
 use sibcheck_simulator::{
     nodes::Serves,
     plans::{InvariantName, Plan, PlanFile, Shape},
@@ -92,8 +90,8 @@ const RUNS: &str = "SIBCHECK_RUNS";
 /// The usual number of runs of nodes in this process.
 const USUAL_RUNS: u64 = 500;
 
-/// How long a violation is shrunk at most.
-const SHRINKING: Duration = Duration::from_secs(10);
+/// The folder that has a subfolder of kept cases for each test.
+const KEPT_FOLDER: &str = "sibcheck-tests";
 
 /// Why an isolation level cannot be checked.
 const NO_TRANSACTIONS: &str = "an isolation level was given, but there are no transactions";
@@ -114,6 +112,8 @@ pub struct Check {
     seed: Option<u64>,
     replay: Option<String>,
     results: Option<PathBuf>,
+    kept: Option<PathBuf>,
+    no_kept: bool,
 }
 
 impl Check {
@@ -193,6 +193,20 @@ impl Check {
         self
     }
 
+    /// The folder of kept plans and scripts, which run before new ones: `sibcheck-tests/TEST` unless it is given.
+    #[must_use]
+    pub fn kept(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.kept = Some(folder.into());
+        self
+    }
+
+    /// Skips the kept plans and scripts.
+    #[must_use]
+    pub fn no_kept(mut self) -> Self {
+        self.no_kept = true;
+        self
+    }
+
     /// Checks replicas of a data type that keeps concurrent writes beside each other.
     ///
     /// # Errors
@@ -244,7 +258,14 @@ impl Check {
             .retain(|fault| *fault != FaultName::Clock && !fault.loses_disks());
         let shape = self.within(shape);
         let levels = single_level(shape.faults.clone(), false);
-        self.campaign(CampaignOn::new(&subject, shape, levels, 1), USUAL_RUNS)
+        let campaign = CampaignOn::new(&subject, shape, levels, 1);
+        self.campaign(campaign, USUAL_RUNS, &|_| {
+            Ok(Cluster {
+                like,
+                test: subject.test.clone(),
+                nodes: PhantomData,
+            })
+        })
     }
 
     /// Judges a recorded history: the text of a file that `sibcheck verify` reads.
@@ -318,38 +339,47 @@ impl Check {
         shape
     }
 
-    fn campaign<S: Subject>(
+    /// The folder of the kept cases, if it has a name.
+    fn kept_folder(&self) -> Option<PathBuf> {
+        self.kept
+            .clone()
+            .or_else(|| Some(Path::new(KEPT_FOLDER).join(file_name(&test()?))))
+    }
+
+    /// Runs the kept cases and then new ones. Returns the target, unless there is a problem.
+    fn search<T: Target<Finding = Problem, Error = Problem>>(
         &self,
-        mut campaign: CampaignOn<'_, S>,
-        usual_runs: u64,
-    ) -> Result<Tally, Problem> {
-        let runs = given(RUNS)?.or(self.runs).unwrap_or(usual_runs);
-        campaign.seed = given(SEED)?.or(self.seed).unwrap_or(campaign.seed);
-        campaign.effort = Effort::Planned;
-        campaign.jobs = std::thread::available_parallelism().map_or(1, usize::from);
-        for level in &mut campaign.rungs {
-            level.planned = runs;
-        }
-        let found = campaign.run(&Interrupt::default(), |_, _| {});
-        if let Some(first) = found.map_err(Problem::unknown)? {
-            return Err(self.shrunk_problem(campaign.subject, first));
-        }
-        // Faults that somebody asked for must have had an effect.
-        let is_optional =
-            |gap: &Gap| self.faults.is_none() && matches!(gap, Gap::Faults(..) | Gap::Level(_));
-        if let Some(gap) = campaign
-            .coverage()
-            .gaps()
+        target: T,
+    ) -> Result<T, Problem> {
+        let folder = self.kept_folder().filter(|_| !self.no_kept);
+        let kept = folder.map_or(Ok(Vec::new()), |folder| {
+            KeptCase::all_in(&folder).map_err(|error| {
+                Problem::unknown(format_args!("{}: {error}", outside::path(&folder)))
+            })
+        })?;
+        let mut engine = Engine::new(target, StopRule::until_finding(Interrupt::default()), kept);
+        engine.run_to_end(|_| {})?;
+        let line =
+            |case: &KeptResult| format!("{}: {}\n", Outside(&case.path), Outside(&case.detail));
+        let listed = engine
+            .kept
             .iter()
-            .find(|gap| !is_optional(gap))
-        {
-            return Err(Problem::unknown(gap));
+            .filter(|case| case.state != KeptState::Passed);
+        let listed: String = listed.map(line).collect();
+        match engine.groups.pop() {
+            Some(group) => Err(Problem {
+                text: listed + &group.finding.text,
+                ..group.finding
+            }),
+            None if engine
+                .kept
+                .iter()
+                .any(|case| case.state == KeptState::Fixed) =>
+            {
+                Err(Problem::new(Outcome::Unknown, listed))
+            }
+            None => Ok(engine.target),
         }
-        if campaign.tally.outcome() == Outcome::Valid {
-            return Ok(campaign.tally);
-        }
-        let reasons: Vec<&str> = campaign.tally.unknown.keys().map(String::as_str).collect();
-        Err(Problem::unknown(reasons.join("; ")))
     }
 
     /// The plan to replay, if one was given.
@@ -384,28 +414,15 @@ impl Check {
         Ok(tally)
     }
 
-    /// Shrinks a failure, and describes the result.
-    fn shrunk_problem<S: Subject>(&self, subject: &S, first: FirstFailure) -> Problem {
-        let shrunk = reproduce_and_shrink(
-            subject,
-            &first,
-            Some(SHRINKING),
-            &Interrupt::default(),
-            &mut |_, _| {},
-        );
-        let (plan, observed) = shrunk.smallest.unwrap_or((first.plan, first.observed));
-        let problem = self.problem(subject, first.seed, plan, &observed);
-        Problem {
-            text: format!("{}\n  repeat with: {}", problem.text, first.command),
-            seed: Some(first.seed),
-            ..problem
-        }
-    }
-
     /// Saves the plan and the page of a failure, and says where.
     fn save(&self, subject: String, number: u64, plan: &[u8], html: &str) -> String {
-        let name = test().unwrap_or(subject);
-        let name = name.replace(|c: char| !c.is_alphanumeric() && c != '_', "-");
+        let name = file_name(&test().unwrap_or(subject));
+        let keep = self.kept_folder().map(|kept| {
+            format!(
+                "\n  to make it a regression test, copy that file into {}/",
+                outside::path(&kept)
+            )
+        });
         let folder = self
             .results
             .clone()
@@ -418,9 +435,10 @@ impl Check {
         });
         match saved {
             Ok(()) => format!(
-                "a picture of it is in {}\n  its plan, for Check::replay, is in {}",
+                "a picture of it is in {}\n  its plan, for Check::replay, is in {}{}",
                 outside::path(&page),
-                outside::path(&file)
+                outside::path(&file),
+                keep.unwrap_or_default()
             ),
             Err(error) => format!("its picture was not saved: {error}"),
         }
@@ -458,6 +476,24 @@ impl Check {
 /// The verdict with its proof, without colours.
 fn verdict(judged: &dyn AnyJudged) -> String {
     uncoloured(&reports::verdict(judged, WIDTH))
+}
+
+/// A name without the characters that a file name should not have.
+fn file_name(name: &str) -> String {
+    name.replace(|c: char| !c.is_alphanumeric() && c != '_', "-")
+}
+
+/// Reads a kept case.
+fn read_case(path: &Path) -> Result<String, Problem> {
+    let bytes = files::read(path, files::Kind::Plan).map_err(|error| unreadable(path, error))?;
+    Ok(String::from_utf8_lossy(&bytes)
+        .trim_start_matches('\u{feff}')
+        .to_owned())
+}
+
+/// The problem of a kept case that cannot be read.
+fn unreadable(path: &Path, error: impl std::fmt::Display) -> Problem {
+    Problem::unknown(format_args!("{}: {error}", outside::path(path)))
 }
 
 /// The name of the test that runs, if its thread has it.

@@ -63,12 +63,14 @@ impl Check {
             },
             ..Profile::default()
         };
-        let prepared = Probes::new(&profile, program, Depth::Declared)
+        let prepared = Probes::new(&profile, program.clone(), Depth::Declared)
             .and_then(|mut probes| probes.prepare(&dialect, None));
         let Prepared {
             subject, settings, ..
         } = prepared.map_err(Problem::unknown)?;
         let campaign = CampaignOn::new(&subject, settings.shape.clone(), settings.levels(), 1);
-        self.campaign(campaign, USUAL_RUNS_OF_PROGRAMS)
+        self.campaign(campaign, USUAL_RUNS_OF_PROGRAMS, &|file| {
+            ProgramUnderTest::for_replay(program.clone(), file).map_err(Problem::unknown)
+        })
     }
 }

@@ -38,7 +38,7 @@ def executable() -> str:
 
 
 def check(*, seed: int | None = 1, **flags: object) -> str:
-    """Checks a `library`, a `bin` or the program of sibcheck.toml. Returns the report, or raises `CheckFailed`."""
+    """Checks a `library`, a `bin` or the subjects of sibcheck.toml. Returns the report, or raises `CheckFailed`."""
     __tracebackhide__ = True
     return _run("check", (), {"seed": seed, **flags})
 
@@ -78,7 +78,7 @@ def _run(command: str, paths: tuple[str | os.PathLike[str], ...], flags: dict[st
     has_subject = any(flags.get(name) for name in ("library", "bin", "store", "profile"))
     if command == "check" and not has_subject:
         # Without a profile, the command would check the reference stores and pass.
-        words.append("--profile=sibcheck.toml")
+        words.append("--require-profile")
     environment = {"SIBCHECK_PYTHON": sys.executable, **os.environ}
     if environment["SIBCHECK_PYTHON"] == sys.executable and (flags.get("library") or flags.get("model")):
         # An adapter can import whatever the test can.

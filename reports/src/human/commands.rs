@@ -1,8 +1,8 @@
 //! The results of commands as text.
 
-use std::fmt;
+use std::fmt::{self, Write};
 
-use super::{check, conform, library, passed, replay, verify};
+use super::{check, conform, library, passed, replay, text::wrapped, verify};
 use crate::writer::{Canvas, Page, ReportContent, Writer};
 use crate::{Report, exit::Exit};
 
@@ -53,6 +53,13 @@ fn write_search(
     verbose: bool,
     (canvas, width): (Option<Canvas>, usize),
 ) -> fmt::Result {
+    for (_, name, line) in report.kept_rows() {
+        writeln!(
+            out,
+            "{}",
+            wrapped(&format!("{name}: {line}"), "", "  ", width)
+        )?;
+    }
     library::write_libraries(out, report, width)?;
     if report.checked.is_empty() && !report.libraries.is_empty() {
         Ok(())

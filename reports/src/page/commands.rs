@@ -7,11 +7,13 @@ use sibcheck_checkers::{
     outside::{self, Outside, OutsideLines},
     sorting::Order,
 };
+use sibcheck_search::KeptState;
 
 use super::{Part, check, document, library, proof, text, title};
 use crate::{
     CheckedLibrary, Found, Report, Verified,
     conform::{self, CaseResult},
+    summary,
     writer::{ReportContent, Writer},
 };
 
@@ -111,9 +113,22 @@ fn of_report(report: &Report) -> Vec<Part> {
     for library in &report.libraries {
         add_library(&mut parts, library, report);
     }
+    if report
+        .kept
+        .iter()
+        .any(|case| case.state == KeptState::Fixed)
+    {
+        parts.push(Part {
+            subject: String::new(),
+            title: "A known bug passes now".to_owned(),
+            outcome: None,
+            content: html! {},
+        });
+    }
     if let Some(last) = parts.last_mut() {
         let content = html! {
             (last.content)
+            @for case in summary::kept(report) { p { (case.name) ": " (case.line) } }
             p.command { "Repeat it with " code { (Outside(&report.command)) } }
             @if let Some(signal) = report.interrupted {
                 p { "Interrupted by " (signal.name()) ": the check is incomplete." }

@@ -22,6 +22,12 @@ pub(super) fn run(
     let Some(failure) = subject.run_directed(seed, &shape)? else {
         return Ok(None);
     };
+    count_failure(&failure, levels, tally);
+    Ok(Some(failure))
+}
+
+/// Counts a failure outside of the rounds, at the lowest level that has its faults.
+pub(super) fn count_failure(failure: &FirstFailure, levels: &mut [FaultLevel], tally: &mut Tally) {
     let has_its_faults = |level: &&mut FaultLevel| {
         failure
             .plan
@@ -36,5 +42,4 @@ pub(super) fn run(
     if failure.observed.is_violation() {
         tally.count(&failure.plan, &failure.observed.judged);
     }
-    Ok(Some(failure))
 }

@@ -16,6 +16,8 @@ mod coverage;
 mod directed;
 mod efficiency;
 mod failure;
+#[doc(hidden)]
+pub mod kept;
 mod levels;
 mod load_meter;
 #[cfg(feature = "stores")]

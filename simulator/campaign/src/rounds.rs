@@ -28,17 +28,11 @@ const LEADER_LEVEL_BUDGET: Duration = Duration::from_secs(20);
 /// After this time a slow subject gets no more runs than the minimum.
 const MAX_CAMPAIGN_TIME: Duration = Duration::from_secs(30);
 
-/// The same if each run is long. It replaces the deadline of a check, too.
-const MAX_TIME_OF_LONG_RUNS: Duration = Duration::from_mins(2);
-
 /// The maximum number of runs at a level, even if they are fast.
 const MAX_RUNS: u64 = 500;
 
 /// The number of runs after which a level that is still not exercised makes the check inconclusive.
 const MAX_RUNS_FOR_COVERAGE: u64 = 16;
-
-/// The same if each run is long.
-const MAX_LONG_RUNS_FOR_COVERAGE: u64 = 3;
 
 /// The number of runs at levels without leader faults, if nodes follow a leader: bugs in such protocols need those
 /// faults. It also applies to levels that affect messages between nodes, as long as there are none.
@@ -173,14 +167,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                         Time::Real => 1.0,
                         Time::Lockstep | Time::Virtual => load.slowdown(self.jobs),
                     };
-                    let (available, max_time) = if self.subject.has_long_runs() {
-                        (MAX_TIME_OF_LONG_RUNS, MAX_TIME_OF_LONG_RUNS)
-                    } else {
-                        (
-                            time_budget.for_runs(elapsed, slowdown),
-                            MAX_CAMPAIGN_TIME.max(budget),
-                        )
-                    };
+                    let available = time_budget.for_runs(elapsed, slowdown);
                     let elapsed = elapsed.div_f64(slowdown);
                     if round == min_rounds {
                         rounds += extra_rounds(budget.saturating_sub(elapsed), elapsed, round);
@@ -188,7 +175,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                     let fitting =
                         rounds_fitting_in(available.saturating_sub(elapsed), elapsed, round);
                     batch_rounds = batch_rounds.min(fitting);
-                    if fitting == 0 || elapsed > max_time {
+                    if fitting == 0 || elapsed > MAX_CAMPAIGN_TIME.max(budget) {
                         rounds = round;
                     }
                 }
@@ -213,7 +200,7 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
                 }
                 tasks = self.next_tasks(&mut scheduled, next);
             }
-            if tasks.is_empty() && self.effort == Effort::Usual {
+            if tasks.is_empty() && self.effort == Effort::Usual && !self.subject.has_long_runs() {
                 is_closing_gaps = true;
                 self.plan_runs_for_gaps();
                 tasks = self.next_tasks(&mut scheduled, u64::MAX);
@@ -247,6 +234,12 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
             &mut self.rungs,
             &mut self.tally,
         )
+    }
+
+    /// Counts the failure of a kept plan.
+    #[doc(hidden)]
+    pub fn count_kept(&mut self, failure: &FirstFailure) {
+        directed::count_failure(failure, &mut self.rungs, &mut self.tally);
     }
 
     /// Whether nodes follow a leader and none of the level's faults can target it. Such a level gets few runs.
@@ -288,14 +281,9 @@ impl<'a, S: Subject> CampaignOn<'a, S> {
 
     /// Plans one more run for each level that was not exercised, however long the runs have taken.
     fn plan_runs_for_gaps(&mut self) {
-        let limit = if self.subject.has_long_runs() {
-            MAX_LONG_RUNS_FOR_COVERAGE
-        } else {
-            MAX_RUNS_FOR_COVERAGE
-        };
         for position in 0..self.rungs.len() {
             let level = &self.rungs[position];
-            if level.planned < limit && self.coverage().may_gain_from_runs(level) {
+            if level.planned < MAX_RUNS_FOR_COVERAGE && self.coverage().may_gain_from_runs(level) {
                 self.rungs[position].planned += 1;
             }
         }

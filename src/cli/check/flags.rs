@@ -9,13 +9,13 @@ use sibcheck_simulator::{
 use sibcheck_stores::Store;
 
 use crate::cli::{
-    Failure,
+    Failure, flag,
     format::GivenFormat,
     library::{LibraryFlags, library_flag},
     lists,
     profile_flags::ProfileFlags,
     runs::Budget,
-    selection::{Selected, Selection, flag},
+    selection::{Selection, Subjects},
 };
 use crate::{
     profile::values::{self, MAX_OPERATIONS},
@@ -165,27 +165,27 @@ impl Arguments {
             .store
             .iter()
             .map(|store| flag("store", &store.to_string()));
-        let library = self
-            .library
-            .adapter()
-            .map(|adapter| library_flag(&adapter.path));
+        let library = self.library.library.as_deref().map(library_flag);
         stores
             .chain(library)
             .chain([self.selection.flags()])
             .collect()
     }
 
-    /// The programs to check, with the flags applied. If there are none, built-in stores are meant.
-    pub(in crate::cli) fn programs(&self) -> Result<Vec<Selected>, Failure> {
+    /// The user's subjects, with the flags applied. If there are none, built-in stores are meant.
+    pub(in crate::cli) fn subjects(&self) -> Result<Subjects, Failure> {
         if !self.store.is_empty() {
-            return Ok(Vec::new());
+            return Ok(Subjects::default());
         }
-        let programs =
-            self.selection
-                .programs(&self.options()?, self.declared.dialect.as_ref(), &[])?;
-        match crate::cli::program_flag().filter(|_| programs.is_empty()) {
+        let subjects = self.selection.subjects(
+            &self.library,
+            &self.options()?,
+            self.declared.dialect.as_ref(),
+            &[],
+        )?;
+        match crate::cli::program_flag().filter(|_| subjects.programs.is_empty()) {
             Some(flag) => Err(Selection::missing(&flag)),
-            None => Ok(programs),
+            None => Ok(subjects),
         }
     }
 }

@@ -27,7 +27,10 @@ const COMMON: [(&str, &str); 12] = [
 /// The other options by heading.
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Profile", &["profile", "program_name", "no_profile"]),
-    ("Runs", &["runs", "ops", "jobs", "shard", "shrink_for"]),
+    (
+        "Runs",
+        &["runs", "ops", "jobs", "shard", "shrink_for", "no_kept"],
+    ),
     (
         "Workload",
         &[

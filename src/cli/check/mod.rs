@@ -6,22 +6,25 @@ pub(super) mod program;
 mod repeat;
 mod schedule;
 
-use sibcheck_campaign::{CampaignOn, Effort, TimeBudget};
+use std::time::Duration;
+
+use sibcheck_campaign::{CampaignOn, Effort, Shard, TimeBudget};
 use sibcheck_checkers::outside;
-use sibcheck_libraries::{Adapter, Search};
+use sibcheck_libraries::Search;
 use sibcheck_programs::program_under_test::Logging;
-use sibcheck_reports::Report;
+use sibcheck_reports::{Report, words::count};
 use sibcheck_search::{Job, Mode, StopRule};
 use sibcheck_simulator::plans::Shape;
 use sibcheck_stores::{Store, StoreName};
 
 use super::{
-    Exit, Failure,
-    library::target::Scripts,
-    output::Progress,
+    Exit, Failure, flag,
+    kept_plans::KeptPlans,
+    library::{SelectedLibrary, target::Scripts},
+    output::{self, Progress},
     results::print_report,
     runs,
-    selection::{flag, no_profile_flag},
+    selection::no_profile_flag,
     session::Session,
 };
 use crate::settings::{Options, Settings, store_bounds};
@@ -41,52 +44,85 @@ pub(super) fn check(arguments: &Arguments) -> Result<Exit, Failure> {
 
 /// Checks the selected subjects. `logging` is what is printed of the runs of programs.
 pub(super) fn run(arguments: &Arguments, logging: Option<Logging>) -> Result<Report, Failure> {
-    let library = arguments.library.adapter();
-    let programs = if library.is_some() {
-        Vec::new()
-    } else {
-        arguments.programs()?
-    };
-    let session = &Session::begin(Mode::Check, arguments.subject_flags(), &arguments.budget)?;
-    let mut report = Report::default();
-    let repeats = match library {
-        Some(adapter) => vec![check_library(session, adapter, &mut report)?],
-        None if programs.is_empty() => vec![check_stores(
+    let (subjects, budget) = (arguments.subjects()?, &arguments.budget);
+    let seed = budget.seed.or(subjects.seed);
+    if seed.is_none() && budget.shard != Shard::WHOLE {
+        return Err(Failure::usage(
+            "--shard needs --seed, or a seed in the profile, since all shards must have the same",
+        ));
+    }
+    let mut session = Session::begin(Mode::Check, arguments.subject_flags(), budget)?;
+    session.job.seed = seed.unwrap_or(session.job.seed);
+    let (session, mut report, mut repeats) = (&session, Report::default(), Vec::new());
+    if subjects.is_empty() {
+        repeats.push(check_stores(
             session,
             &arguments.store,
             &arguments.options()?,
             &mut report,
-        )?],
-        None => check_programs(session, &programs, logging, &mut report)?,
-    };
+        )?);
+    }
+    // All subjects share `--for`.
+    let time = budget
+        .duration
+        .map(|time| *time / u32::try_from(subjects.len()).unwrap_or(1).max(1));
+    for library in &subjects.libraries {
+        repeats.push(check_library(session, library, time, &mut report)?);
+    }
+    if !subjects.programs.is_empty() {
+        match check_programs(session, &subjects, logging, &mut report) {
+            Ok(jobs) => repeats.extend(jobs),
+            // A finding outranks the error in the report and in the exit code.
+            Err(failure) if report.exit() == Exit::Violation => output::complain(&failure.message),
+            Err(failure) => return Err(failure),
+        }
+    }
+    // A job that repeats all subjects needs no other beside it.
+    if repeats.contains(&session.job) {
+        repeats = vec![session.job.clone()];
+    }
     Ok(session.complete(report, &repeats))
 }
 
-/// Checks a library, and returns the job that repeats it.
+/// Checks a library for at most this time, and returns the job that repeats it.
 fn check_library(
     session: &Session<'_>,
-    adapter: Adapter,
+    library: &SelectedLibrary,
+    time: Option<Duration>,
     report: &mut Report,
 ) -> Result<Job, Failure> {
-    let budget = session.budget;
-    if budget.runs.len() > 1 {
-        return Err(Failure::usage(
-            "--runs takes one number for a library: that of its scripts",
-        ));
-    }
-    let usual = budget.duration.is_none().then_some(Search::DEFAULT_SCRIPTS);
-    let planned = budget.runs.first().copied().or(usual);
-    let rule = StopRule {
-        duration: budget.duration.map(Into::into),
-        ..session.rule.clone()
+    let planned = match session.budget.runs_or(library.runs)[..] {
+        [] => time.is_none().then_some(Search::DEFAULT_SCRIPTS),
+        [scripts] => Some(scripts),
+        _ => {
+            return Err(Failure::usage(
+                "--runs takes one number for a library: that of its scripts",
+            ));
+        }
     };
-    let mut progress = Progress::new(
-        &outside::path(&adapter.path).to_string(),
-        planned.unwrap_or(0),
+    let rule = StopRule {
+        duration: time,
+        ..StopRule::until_finding(session.listening.interrupt.clone())
+    };
+    let mut engine = Scripts::engine(session, library.clone(), planned, rule)?;
+    let name = outside::path(&library.adapter.path).to_string();
+    let share = planned
+        .map(|all| session.job.shard.share(all))
+        .map(|share| share.end - share.start);
+    let work = share.map_or_else(
+        || "scripts until its time is over".to_owned(),
+        |scripts| count(scripts, "script"),
     );
-    let mut engine = Scripts::engine(session, adapter, planned, rule)?;
-    let end = engine.run_to_end(|done| progress.tell(done.runs));
-    progress.end();
+    output::tell(&format!("checking {name}: {work}"));
+    let mut progress = share.map(|scripts| Progress::new(&name, scripts));
+    let end = engine.run_to_end(|done| {
+        if let Some(progress) = &mut progress {
+            progress.tell(done.runs);
+        }
+    });
+    if let Some(progress) = progress {
+        progress.end();
+    }
     end?;
     Ok(Scripts::report(&mut engine, report))
 }
@@ -141,8 +177,11 @@ fn check_stores(
             .filter(|_| budget.runs.is_empty())
             .map_or(Effort::Planned, Effort::For);
         let time = TimeBudget::alone().with_limit(limit);
-        let (mut checked, rounds) =
-            Rounds::new(session, campaign, store.to_string(), time).check(settings)?;
+        let (mut checked, rounds) = Rounds::new(session, campaign, store.to_string(), time).check(
+            settings,
+            KeptPlans::of_store(session, *store)?,
+            report,
+        )?;
         if let Some(why) = rounds.error {
             return Err(Failure::machine(why));
         }

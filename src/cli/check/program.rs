@@ -14,8 +14,9 @@ use sibcheck_simulator::{
 use super::{repeat, schedule::Rounds};
 use crate::cli::{
     Failure, bin,
+    kept_plans::KeptPlans,
     runs::{self, Budget},
-    selection::Selected,
+    selection::{Selected, Subjects},
     session::Session,
 };
 use crate::{
@@ -27,11 +28,11 @@ use crate::{
 /// Returns the jobs that repeat it.
 pub(super) fn check_programs(
     session: &Session<'_>,
-    programs: &[Selected],
+    subjects: &Subjects,
     logging: Option<Logging>,
     report: &mut Report,
 ) -> Result<Vec<Job>, Failure> {
-    let (budget, listening) = (session.budget, &session.listening);
+    let (budget, listening, programs) = (session.budget, &session.listening, &subjects.programs);
     let depth = budget.limits.map_or(Depth::Check, |_| Depth::Measure);
     let (mut repeats, mut is_sized) = (Vec::new(), true);
     for program in programs {
@@ -42,20 +43,23 @@ pub(super) fn check_programs(
             depth,
             &listening.interrupt,
         )?;
-        let dialects = probes.dialects()?;
+        let dialects = probes.dialects().map_err(bin::refusal(&program.profile))?;
         for (at, dialect) in dialects.iter().enumerate() {
-            let prepared = probes.prepare(dialect, logging)?;
+            let prepared = probes
+                .prepare(dialect, logging)
+                .map_err(bin::refusal(&program.profile))?;
             is_sized &= prepared.facts.topics[&Topic::Size] == Fact::Declared;
             let remaining = dialects[at..]
                 .iter()
                 .filter(|named| named.dialect.has_shared_state());
             // Programs share `--for`, but each has the default time.
-            let sharing = dialects.len() * budget.duration.map_or(1, |_| programs.len());
+            let sharing = dialects.len() * budget.duration.map_or(1, |_| subjects.len());
             let time = TimeBudget::of_check(began, sharing, remaining.count());
             let time = time.with_limit(budget.duration.map(|duration| time.share_of(*duration)));
             repeats.push(check_dialect(
                 session,
                 (program, dialect, &prepared),
+                at == 0,
                 time,
                 &mut refuted,
                 report,
@@ -76,7 +80,7 @@ pub(super) fn check_programs(
     }
     if is_sized && programs.iter().all(|program| program.has_file) {
         let mut typed = session.job.clone();
-        if let [only] = &repeats[..] {
+        if let ([only], 1) = (&repeats[..], subjects.len()) {
             typed.runs.clone_from(&only.runs);
         }
         return Ok(vec![typed]);
@@ -94,13 +98,14 @@ pub(super) fn check_programs(
 fn check_dialect(
     session: &Session<'_>,
     (program, dialect, prepared): (&Selected, &NamedDialect, &Prepared),
+    is_first_dialect: bool,
     time: TimeBudget,
     refuted: &mut Vec<Guarantee>,
     report: &mut Report,
 ) -> Result<Job, Failure> {
-    let budget = session.budget;
+    let (budget, requested) = (session.budget, session.budget.runs_or(program.profile.runs));
     runs::check(
-        &budget.runs,
+        &requested,
         "fault levels",
         prepared.settings.levels().iter().map(|level| level.name),
     )?;
@@ -113,11 +118,14 @@ fn check_dialect(
             settings.levels(),
             session.job.seed,
         );
-        set_effort(&mut campaign, budget, time)?;
+        set_effort(&mut campaign, budget, &requested, time)?;
         let name = Outside(program.profile.command_line()).to_string();
+        let mut kept =
+            KeptPlans::of_program(session, program, &prepared.subject, is_first_dialect)?;
+        kept.cases.retain(|_| first_repeat.is_none());
         let mut rounds = Rounds::new(session, campaign, name, time);
         rounds.has_deadline = prepared.facts.options.schedule.steady_for.is_some();
-        let (mut checked, result) = rounds.check(&settings)?;
+        let (mut checked, result) = rounds.check(&settings, kept, report)?;
         let campaign = &result.campaign;
         let repeat = match program.flags.as_ref().filter(|_| program.has_file) {
             Some(selection) => {
@@ -126,6 +134,7 @@ fn check_dialect(
             None => repeat::with_flags(&session.job, &dialect.name, prepared, &campaign.shape),
         };
         match &mut checked.proof {
+            _ if checked.basis.is_of_kept_plan => {}
             Some(proof) if program.has_file || !prepared.settings.guesses().is_empty() => {
                 proof.command = repeat.single_run(proof.seed).to_string();
             }
@@ -151,7 +160,7 @@ fn check_dialect(
             checked.shape = prepared.settings.shape.clone();
             report.checked.truncate(first);
             report.checked.push(checked);
-            runs.clone_from(&budget.runs);
+            runs.clone_from(&requested);
         }
         if runs.is_empty() {
             runs.extend(campaign.rungs.iter().map(|level| level.planned));
@@ -175,9 +184,10 @@ fn check_dialect(
 fn set_effort(
     campaign: &mut ProgramCampaign<'_>,
     budget: &Budget,
+    requested: &[u64],
     time: TimeBudget,
 ) -> Result<(), Failure> {
-    let Some(rounds) = budget.runs.iter().max() else {
+    let Some(rounds) = requested.iter().max() else {
         if budget.shard != Shard::WHOLE {
             return Err(Failure::usage(format!(
                 "--shard {} of a program needs --runs: how many runs fit in the time limit differs from machine to machine",
@@ -193,7 +203,7 @@ fn set_effort(
     let rounds = runs::share(budget.shard, *rounds)?;
     (campaign.effort, campaign.seed) = (Effort::Planned, campaign.seed.wrapping_add(rounds.start));
     for (position, level) in campaign.rungs.iter_mut().enumerate() {
-        let requested = runs::requested(&budget.runs, position).unwrap_or(0);
+        let requested = runs::requested(requested, position).unwrap_or(0);
         level.planned = requested.min(rounds.end).saturating_sub(rounds.start);
     }
     Ok(())
@@ -286,7 +296,12 @@ pub(in crate::cli) fn add_figures<'c>(
     checked.program.insert(ProgramFigures {
         command_line: subject.command_line().to_owned(),
         names_flag: details.program.names.flag(),
-        dialect: subject.dialect().clone(),
+        dialect: checked
+            .shape
+            .program
+            .as_ref()
+            .unwrap_or(subject.dialect())
+            .clone(),
         time: campaign.shape.time,
         clock_refused: details.clock_refused.clone(),
         leaks: subject.leaks(),

@@ -7,10 +7,7 @@ use sibcheck_simulator::{
     workloads::WorkloadName,
 };
 
-use crate::cli::{
-    selection::{flag, no_profile_flag},
-    session::Session,
-};
+use crate::cli::{flag, selection::no_profile_flag, session::Session};
 use crate::{
     profile::values::fault_names,
     settings::{Fact, Prepared, Topic},

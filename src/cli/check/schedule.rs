@@ -4,13 +4,15 @@ use std::{path::PathBuf, time::Duration};
 
 use sibcheck_campaign::{CampaignOn, Effort, FirstFailure, Purpose, RunError, Subject, TimeBudget};
 use sibcheck_checkers::outside::Outside;
-use sibcheck_reports::{Checked, words::count};
+use sibcheck_reports::{Checked, Report, words::count};
 use sibcheck_search::{Progress, ShouldStop};
 use sibcheck_simulator::plans::Guarantee;
 
 use crate::{
     cli::{
-        Failure, output,
+        Failure,
+        kept_plans::KeptPlans,
+        output,
         plans::{PlanSchedule, Plans},
         results::{SavedRuns, save},
         runs::Budget,
@@ -90,11 +92,16 @@ impl<'s, S: Subject> Rounds<'s, S> {
     }
 
     /// Runs an engine on them. Returns its result, without the figures of a program, and what became of them.
-    pub(super) fn check(self, settings: &'s Settings) -> Result<(Checked, Self), Failure> {
+    pub(super) fn check(
+        self,
+        settings: &'s Settings,
+        kept: KeptPlans<'s, S>,
+        report: &mut Report,
+    ) -> Result<(Checked, Self), Failure> {
         let session = self.session;
-        let mut engine = Plans::engine(session, settings, self);
+        let mut engine = Plans::engine(session, settings, self, kept);
         engine.run_to_end(|_| {})?;
-        let mut checked = Plans::take_results(&mut engine).remove(0);
+        let mut checked = Plans::take_results(&mut engine, &mut report.kept).remove(0);
         let rounds = engine.target.schedule;
         let has_passed =
             checked.proof.is_none() && rounds.error.is_none() && !session.rule.is_over();
@@ -110,6 +117,10 @@ impl<'s, S: Subject> PlanSchedule<'s> for Rounds<'s, S> {
 
     fn campaign(&self) -> &CampaignOn<'s, S> {
         &self.campaign
+    }
+
+    fn campaign_mut(&mut self) -> &mut CampaignOn<'s, S> {
+        &mut self.campaign
     }
 
     /// Makes all runs in one turn, since the campaign divides its time by itself.

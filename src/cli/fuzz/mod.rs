@@ -15,6 +15,7 @@ use sibcheck_stores::Store;
 use super::{
     Exit, Failure,
     check::{flags, store_settings},
+    kept_plans::KeptPlans,
     library::target::Scripts,
     output,
     plans::Plans,
@@ -63,12 +64,16 @@ The faults and the claim that a program is built for are inferred, unless given.
         .mut_arg("runs", |arg| {
             arg.help("Stop after this many runs of each store or dialect")
         })
+        .mut_arg("seed", |arg| {
+            arg.long_help(
+                "The seed of the first run; run k has the seed SEED + k [default: random]",
+            )
+        })
         .mut_arg("no_ladder", |arg| arg.hide(true))
         .mut_arg("save_first", |arg| arg.hide(true))
         .mut_arg("shard", |arg| {
             arg.help("Search with other seeds than the other machines, as in 2/3")
                 .conflicts_with(Resettable::Reset)
-                .requires(Resettable::Reset)
         })
 }
 
@@ -86,7 +91,9 @@ impl Lane for Engine<Scripts<'_>> {
 
 impl<'s> Lane for Engine<Plans<'s, OpenSearch<'s, Store>>> {
     fn report(&mut self, report: &mut Report) -> Option<Job> {
-        report.checked.extend(Plans::take_results(self));
+        report
+            .checked
+            .extend(Plans::take_results(self, &mut report.kept));
         None
     }
 }
@@ -120,12 +127,7 @@ pub(super) fn fuzz(arguments: &Arguments) -> Result<Exit, Failure> {
             "fuzz takes no --save-first, and one number for --runs; `sibcheck check` takes more",
         ));
     }
-    let libraries: Vec<_> = check.library.adapter().into_iter().collect();
-    let programs = if libraries.is_empty() {
-        check.programs()?
-    } else {
-        Vec::new()
-    };
+    let subjects = check.subjects()?;
     let mut session = Session::begin(Mode::Fuzz, check.subject_flags(), budget)?;
     session.rule.stops_at_first = arguments.first;
     let corpus = arguments
@@ -134,17 +136,11 @@ pub(super) fn fuzz(arguments: &Arguments) -> Result<Exit, Failure> {
         .unwrap_or_else(|| budget.results.join("corpus"));
     session.job.corpus = (!arguments.no_feedback).then_some(corpus);
     let mut report = Report::default();
-    let repeat = if programs.is_empty() && libraries.is_empty() {
+    let repeat = if subjects.is_empty() {
         fuzz_stores(&session, arguments, &mut report)?;
         None
     } else {
-        subjects::fuzz(
-            &session,
-            &libraries,
-            &programs,
-            arguments.mutate,
-            &mut report,
-        )?
+        subjects::fuzz(&session, &subjects, arguments.mutate, &mut report)?
     };
     let report = session.complete(report, &[repeat.unwrap_or_else(|| session.job.clone())]);
     print_report(&report, &check.format, check.verbose)
@@ -177,7 +173,12 @@ fn fuzz_stores(
             &refuted,
         )?;
         schedule.search.has_feedback = arguments.mutate;
-        Ok(Box::new(Plans::engine(session, settings, schedule)))
+        Ok(Box::new(Plans::engine(
+            session,
+            settings,
+            schedule,
+            KeptPlans::of_store(session, *store)?,
+        )))
     })?;
     for mut lane in lanes {
         lane.report(report);

@@ -93,6 +93,10 @@ impl<'s, S: Subject> PlanSchedule<'s> for OpenSearch<'s, S> {
         &self.search.campaign
     }
 
+    fn campaign_mut(&mut self) -> &mut CampaignOn<'s, S> {
+        &mut self.search.campaign
+    }
+
     /// Executes a batch, and saves its new plans.
     fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<FirstFailure>, Failure> {
         self.withdraw()?;

@@ -6,7 +6,6 @@ use std::{
 };
 
 use sibcheck_checkers::{Outcome, outside::Outside};
-use sibcheck_libraries::Adapter;
 use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::{Checked, Report};
 use sibcheck_search::{Engine, Job, Progress, Slot, Turns};
@@ -16,10 +15,11 @@ use crate::{
     cli::{
         Failure, bin,
         check::program::{add_figures, list_unchecked},
+        kept_plans::KeptPlans,
         library::target::Scripts,
         output,
         plans::{Plans, inference},
-        selection::Selected,
+        selection::{Selected, Subjects},
         session::Session,
     },
     settings::{Depth, Prepared},
@@ -51,7 +51,7 @@ impl Turns<Failure> for DialectLane<'_> {
 
 impl Lane for DialectLane<'_> {
     fn report(&mut self, report: &mut Report) -> Option<Job> {
-        for mut checked in Plans::take_results(&mut self.engine) {
+        for mut checked in Plans::take_results(&mut self.engine, &mut report.kept) {
             let campaign = &self.engine.target.schedule.search.campaign;
             add_figures(&mut checked, self.program, self.prepared, campaign);
             report.checked.push(checked);
@@ -77,8 +77,11 @@ const fn slot(dialect: usize) -> Slot {
 /// scripts.
 pub(super) fn fuzz(
     session: &Session<'_>,
-    libraries: &[Adapter],
-    programs: &[Selected],
+    Subjects {
+        libraries,
+        programs,
+        ..
+    }: &Subjects,
     mutates: bool,
     report: &mut Report,
 ) -> Result<Option<Job>, Failure> {
@@ -95,7 +98,7 @@ pub(super) fn fuzz(
         for evidence in &probes.extensions {
             output::tell(&format!("inferred {evidence}; --dialect replaces it"));
         }
-        let dialects = probes.dialects()?;
+        let dialects = probes.dialects().map_err(bin::refusal(&program.profile))?;
         targets.extend((0..dialects.len()).map(|dialect| (dialect, position)));
         detected.push((probes, dialects, Vec::new()));
     }
@@ -117,7 +120,9 @@ pub(super) fn fuzz(
         let (dialect, position) = targets[at];
         let ((probes, dialects, announced), program) =
             (&mut detected[position], &programs[position]);
-        let prepared = probes.prepare(&dialects[dialect], None)?;
+        let prepared = probes
+            .prepare(&dialects[dialect], None)
+            .map_err(bin::refusal(&program.profile))?;
         let prepared = cells[at].get_or_init(|| prepared);
         announce(program, prepared, announced);
         let Prepared {
@@ -137,7 +142,8 @@ pub(super) fn fuzz(
             &refuted[position],
         )?;
         schedule.search.has_feedback = mutates;
-        let engine = Plans::engine(session, settings, schedule);
+        let kept = KeptPlans::of_program(session, program, subject, dialect == 0)?;
+        let engine = Plans::engine(session, settings, schedule, kept);
         Ok(Box::new(DialectLane {
             engine,
             program,

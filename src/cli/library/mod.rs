@@ -9,39 +9,83 @@ use std::{
     time::Duration,
 };
 
-use clap::{Args, Command};
+use clap::{Args, Command, Id};
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_checkers::outside::{self, Outside, OutsideLines};
 use sibcheck_libraries::{Adapter, Contract, Host, Language, LibraryError};
 use sibcheck_process::GUARD_COMMAND;
 
-use super::{Exit, Failure, output, selection::flag};
-use crate::profile::values;
+use super::{Exit, Failure, flag, output};
+use crate::{profile::values, settings::Profile};
 
 /// The time after which a call is a hang, unless the command line gives one.
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The arguments of all commands that apply to libraries.
 const COMPATIBLE: &str = "library call_timeout seed runs duration shard jobs shrink_for results first verbose format \
-                          output shrink diagram paths finding name model force no_profile";
+                          output shrink diagram paths finding name model force no_profile profile program_name \
+                          no_kept known color require_profile";
 
 /// The flags that select a library.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[group(skip)]
 pub(super) struct LibraryFlags {
     /// The adapter of a clock, store or CRDT: a Python or JavaScript module, or a program that is its own host
     #[arg(long, value_name = "FILE")]
-    library: Option<PathBuf>,
+    pub(super) library: Option<PathBuf>,
 
     /// The time after which one call of a library is a hang [default: 2s]
-    #[arg(long, value_name = "TIME", requires = "library", value_parser = values::duration, hide_short_help = true)]
-    call_timeout: Option<Duration>,
+    #[arg(long, value_name = "TIME", value_parser = values::duration, hide_short_help = true)]
+    pub(super) call_timeout: Option<Duration>,
 }
 
-impl LibraryFlags {
-    /// The selected adapter, if there is one.
-    pub(super) fn adapter(&self) -> Option<Adapter> {
-        Some(adapter(self.library.clone()?, self.call_timeout))
+/// A library with all that is declared about it.
+#[derive(Clone, Debug)]
+pub(super) struct SelectedLibrary {
+    pub(super) adapter: Adapter,
+    /// The number of scripts that its profile asks of a check.
+    pub(super) runs: Option<u64>,
+    /// The flags that select it again, each after a space.
+    pub(super) flags: String,
+    /// The flag for its timeout, if that was given.
+    timeout_flag: String,
+}
+
+impl SelectedLibrary {
+    /// The library at a path, with the declarations of a profile that these flags select.
+    pub(super) fn new(
+        path: &Path,
+        profile: &Profile,
+        profile_flags: &str,
+        timeout: Option<Duration>,
+    ) -> Self {
+        let folder = profile.file.as_deref().and_then(Path::parent);
+        let timeout_flag = timeout.map(|timeout| {
+            flag(
+                "call-timeout",
+                &humantime::format_duration(timeout).to_string(),
+            )
+        });
+        Self {
+            adapter: Adapter {
+                folder: folder.unwrap_or(Path::new("")).to_owned(),
+                env: profile.env.clone(),
+                ..adapter(path.to_owned(), timeout.or(profile.call_timeout))
+            },
+            runs: profile.runs,
+            flags: profile_flags.to_owned() + &library_flag(path),
+            timeout_flag: timeout_flag.unwrap_or_default(),
+        }
+    }
+
+    /// The flags that run it in the same way, each after a space.
+    fn run_flags(&self) -> String {
+        self.flags.clone() + &self.timeout_flag
+    }
+
+    /// The folder of its kept scripts.
+    pub(super) fn scripts_folder(&self) -> PathBuf {
+        self.adapter.path.with_extension("scripts")
     }
 }
 
@@ -57,16 +101,24 @@ pub(super) fn adapter(path: PathBuf, timeout: Option<Duration>) -> Adapter {
     Adapter {
         path,
         timeout: timeout.unwrap_or(CALL_TIMEOUT),
+        folder: PathBuf::new(),
+        env: [].into(),
         guard: std::env::current_exe().map(guard).unwrap_or_default(),
         interrupt: Interrupt::default(),
     }
 }
 
+/// Whether an argument of any command applies to libraries.
+pub(super) fn applies_to_libraries(id: &Id) -> bool {
+    COMPATIBLE.split(' ').any(|own| id == own)
+}
+
 /// Lets a command's `--library`, if it has one, refuse the flags for stores and programs.
 pub(super) fn restrict(command: Command) -> Command {
     let ids = command.get_arguments().map(|arg| arg.get_id().clone());
+    let is_init = command.get_name() == "init";
     let others: Vec<_> = ids
-        .filter(|id| COMPATIBLE.split(' ').all(|own| id != own))
+        .filter(|id| !applies_to_libraries(id) || is_init && id == "profile")
         .collect();
     command.mut_args(|arg| {
         if arg.get_id() == "library" {
@@ -82,34 +134,18 @@ pub(super) fn library_flag(adapter: &Path) -> String {
     flag("library", &adapter.to_string_lossy())
 }
 
-/// The flags that run an adapter in the same way, each after a space.
-fn flags(adapter: &Adapter) -> String {
-    let timeout = (adapter.timeout != CALL_TIMEOUT).then(|| {
-        flag(
-            "call-timeout",
-            &humantime::format_duration(adapter.timeout).to_string(),
-        )
-    });
-    library_flag(&adapter.path) + &timeout.unwrap_or_default()
-}
-
-/// The folder of an adapter's kept scripts.
-pub(super) fn scripts_folder(adapter: &Path) -> PathBuf {
-    adapter.with_extension("scripts")
-}
-
 /// Loads an adapter, and warns of misspelt options.
 fn start(adapter: &Adapter) -> Result<Host, Failure> {
     use std::os::unix::fs::PermissionsExt;
 
     if adapter.timeout.is_zero() {
-        return Err(Failure::usage("--call-timeout must be more than 0s"));
+        return Err(Failure::usage("the call-timeout must be more than 0s"));
     }
     let file = outside::path(&adapter.path);
     let metadata = adapter.path.metadata().map_err(|error| {
         Failure::reading(
             &error,
-            format!("failed to read {file}: {error}; paths start at the working directory, and `sibcheck init --library` writes an adapter"),
+            format!("failed to read {file}: {error}; paths start at the working directory or at the profile's folder, and `sibcheck init --library` writes an adapter"),
         )
     })?;
     if !metadata.is_file()

@@ -1,18 +1,15 @@
 //! Replays saved scripts on a library.
 
-use std::{
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::path::{Path, PathBuf};
 
 use sibcheck_base::{files, stopwatch::Stopwatch};
 use sibcheck_checkers::{Outcome, outside};
-use sibcheck_libraries::{Adapter, Finding, Host, Replay, Script, replay};
+use sibcheck_libraries::{Finding, Host, Machine, Replay, Script, replay};
 use sibcheck_reports::cases::Judged;
 
-use super::{saved::SavedFinding, start, to_failure};
+use super::{SelectedLibrary, saved::SavedFinding, start, to_failure};
 use crate::{
-    cli::{Exit, Failure},
+    cli::{Exit, Failure, finding::Handling},
     corpus::SCRIPT_FILE,
 };
 
@@ -31,67 +28,84 @@ pub(in crate::cli) fn read_script(path: &Path) -> Result<Script, Failure> {
 
 /// A loaded adapter.
 pub(in crate::cli) struct ScriptRunner {
-    adapter: Adapter,
+    library: SelectedLibrary,
     host: Host,
 }
 
 impl ScriptRunner {
-    pub(in crate::cli) fn new(adapter: Adapter) -> Result<Self, Failure> {
+    pub(in crate::cli) fn new(library: &SelectedLibrary) -> Result<Self, Failure> {
         Ok(Self {
-            host: start(&adapter)?,
-            adapter,
+            host: start(&library.adapter)?,
+            library: library.clone(),
         })
     }
 
-    /// The verdict on a saved script, with the evidence of a violation.
+    fn replay(&mut self, script: &Script) -> Result<Replay, Failure> {
+        // An earlier case must not decide this one.
+        if self.host.has_thrown() {
+            self.host.restart();
+        }
+        replay(&mut self.host, script).map_err(|error| to_failure(&self.library.adapter, &error))
+    }
+
+    /// How a script fails, if it does.
+    pub(in crate::cli) fn failure(&mut self, script: &Script) -> Result<Option<Finding>, Failure> {
+        Ok(match self.replay(script)? {
+            Replay::Failed(finding) => Some(*finding),
+            Replay::Passed | Replay::Inconclusive(_) => None,
+        })
+    }
+
+    /// The verdict on a saved script, and its finding if it has failed.
     pub(in crate::cli) fn judge(
         &mut self,
         path: &Path,
-    ) -> Result<(Judged, Option<Finding>), Failure> {
-        let result = replay(&mut self.host, &read_script(path)?)
-            .map_err(|error| to_failure(&self.adapter, &error))?;
-        let (outcome, found, finding) = match result {
-            Replay::Passed => (Outcome::Valid, "valid".to_owned(), None),
-            Replay::Inconclusive(why) => (Outcome::Unknown, format!("unknown: {why}"), None),
-            Replay::Failed(finding) if finding.is_violation() => {
+    ) -> (Result<Judged, Failure>, Option<Finding>) {
+        let (outcome, found, finding) = match read_script(path)
+            .and_then(|script| self.replay(&script))
+        {
+            Err(failure) => return (Err(failure), None),
+            Ok(Replay::Passed) => (Outcome::Valid, "valid".to_owned(), None),
+            Ok(Replay::Inconclusive(why)) => (Outcome::Unknown, format!("unknown: {why}"), None),
+            Ok(Replay::Failed(finding)) if finding.is_violation() => {
                 (Outcome::Violated, finding.headline(), Some(*finding))
             }
-            Replay::Failed(finding) => {
+            Ok(Replay::Failed(finding)) => {
                 let message = format!("{}: {}\n{finding}", outside::path(path), finding.headline());
-                return Err(Failure {
-                    exit: Exit::Node,
-                    message,
-                });
+                return (
+                    Err(Failure {
+                        exit: Exit::Node,
+                        message,
+                    }),
+                    Some(*finding),
+                );
             }
         };
-        Ok((
-            Judged {
-                expected: None,
-                found,
-                outcome,
-                as_expected: outcome == Outcome::Valid,
-                evidence: None,
-                trace: String::new(),
-            },
-            finding,
-        ))
+        let judged = Judged {
+            expected: None,
+            found,
+            outcome,
+            as_expected: outcome == Outcome::Valid,
+            evidence: None,
+            trace: String::new(),
+        };
+        (Ok(judged), finding)
     }
 
     /// Shrinks a script if it fails, saves it as a finding with its page and test, and returns the new script's path.
     pub(in crate::cli) fn shrink(
         &mut self,
         path: &Path,
-        results: &Path,
-        limit: Option<Duration>,
+        handling: Handling<'_>,
     ) -> Option<PathBuf> {
-        let Ok(Replay::Failed(finding)) = replay(&mut self.host, &read_script(path).ok()?) else {
-            return None;
-        };
+        let finding = self.failure(&read_script(path).ok()?).ok()??;
         let watch = Stopwatch::start();
         let finding = finding.shrunk(&mut self.host, &|| {
-            watch.elapsed() >= limit.unwrap_or(Finding::SHRINK_TIME)
+            watch.elapsed() >= handling.shrink_for.unwrap_or(Finding::SHRINK_TIME)
+                || handling.listening.interrupt.is_raised()
         });
-        let saved = SavedFinding::save(results, &self.adapter, 0, finding, &mut self.host).finish();
+        let saved = SavedFinding::save(handling.results, &self.library, 0, finding, &mut self.host)
+            .finish();
         Some(saved.folder?.join(SCRIPT_FILE))
     }
 }

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use sibcheck_checkers::outside;
-use sibcheck_libraries::{Adapter, Finding, Host, Language, Script};
+use sibcheck_libraries::{Finding, Host, Language, Script};
 use sibcheck_reports::{LibraryFinding, page, words::count};
 
-use super::{flags, library_flag};
+use super::SelectedLibrary;
 use crate::{
     cli::{output, results::write_folder},
     corpus::{PAGE_FILE, SCRIPT_FILE},
@@ -22,11 +22,12 @@ impl SavedFinding {
     /// Saves the script, the page and the standalone test of a finding.
     pub(super) fn save(
         results: &Path,
-        adapter: &Adapter,
+        library: &SelectedLibrary,
         seed: u64,
         mut finding: Finding,
         host: &mut Host,
     ) -> Self {
+        let adapter = &library.adapter;
         let (path, language) = (adapter.path.to_string_lossy(), Language::of(&adapter.path));
         let mut files = Vec::new();
         if let Some(language) = language {
@@ -54,7 +55,13 @@ impl SavedFinding {
                 output::tell(&format!("saved in {}", outside::path(folder)));
                 let test = |language: Language| {
                     format!(
-                        "{} {}",
+                        "{}{} {}",
+                        adapter
+                            .env
+                            .iter()
+                            .map(|(name, value)| format!("{name}={} ", shell_words::quote(value)))
+                            .collect::<Vec<_>>()
+                            .concat(),
                         quoted(language.interpreter().as_ref()),
                         quoted(&folder.join(language.test_file()))
                     )
@@ -63,15 +70,11 @@ impl SavedFinding {
                 rows.extend(language.map(|language| ("test", test(language))));
                 rows.push((
                     "replay",
-                    format!("sibcheck replay{} {}", flags(adapter), quoted(folder)),
+                    format!("sibcheck replay{} {}", library.run_flags(), quoted(folder)),
                 ));
                 rows.push((
                     "keep",
-                    format!(
-                        "sibcheck keep{} {}",
-                        library_flag(&adapter.path),
-                        quoted(folder)
-                    ),
+                    format!("sibcheck keep{} {}", library.flags, quoted(folder)),
                 ));
             }
             Err(error) => rows.push(("not saved", error.to_string())),
@@ -84,6 +87,18 @@ impl SavedFinding {
             },
             variants: Vec::new(),
         }
+    }
+
+    /// Replaces the command that keeps it, if it is the script of this kept case.
+    pub(super) fn kept_in(mut self, case: Option<&Path>) -> Self {
+        if let Some(case) = case {
+            self.first.rows.retain(|(label, _)| *label != "keep");
+            self.first.rows.push((
+                "kept in",
+                format!("{}; --no-kept skips it", case.to_string_lossy()),
+            ));
+        }
+        self
     }
 
     /// Saves a further shrunk script, unless one with the same steps is known.

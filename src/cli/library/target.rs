@@ -1,63 +1,71 @@
 //! The scripts of a library as the target of an engine.
 
-use std::cell::Cell;
+use std::{
+    cell::Cell,
+    path::{Path, PathBuf},
+};
 
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::Shard;
-use sibcheck_checkers::outside::Outside;
-use sibcheck_libraries::{Adapter, Finding, Host, LibraryError, Machine, Search};
+use sibcheck_checkers::outside::{self, Outside};
+use sibcheck_libraries::{Finding, Host, LibraryError, Machine, Search, replay};
 use sibcheck_reports::{CheckedLibrary, Report};
-use sibcheck_search::{Engine, Identity, Job, Progress, ShouldStop, StopRule, Target};
+use sibcheck_search::{Engine, Identity, Job, Progress, Replay, ShouldStop, StopRule, Target};
 
-use super::{flags, saved::SavedFinding, start, to_failure};
+use super::{SelectedLibrary, replay::read_script, saved::SavedFinding, start, to_failure};
 use crate::cli::{Failure, output, runs, session::Session};
 
 /// The scripts of a library, and the hosts that run them.
 pub(in crate::cli) struct Scripts<'s> {
     session: &'s Session<'s>,
-    adapter: Adapter,
+    library: SelectedLibrary,
     hosts: Vec<Host>,
     search: Search,
     /// The number of scripts of all shards, if it is limited.
     planned: Option<u64>,
     /// Whether a call has hung. Each further hang would cost the whole timeout.
     has_hung: bool,
+    /// The kept script that has just run, until the new ones begin.
+    kept_case: Option<PathBuf>,
 }
 
 impl<'s> Scripts<'s> {
     /// Loads an adapter, and returns the engine for its scripts.
     pub(in crate::cli) fn engine(
         session: &'s Session<'s>,
-        mut adapter: Adapter,
+        mut library: SelectedLibrary,
         planned: Option<u64>,
         rule: StopRule,
     ) -> Result<Engine<Self>, Failure> {
-        adapter.interrupt = session.listening.interrupt.clone();
+        library.adapter.interrupt = session.listening.interrupt.clone();
         let runs = planned.map_or(Ok(0..u64::MAX), |all| runs::share(session.job.share(), all))?;
+        let kept = session.kept_cases(&library.scripts_folder())?;
         let scripts = Self {
             session,
-            hosts: start(&adapter)?.into_pool(session.budget.jobs()),
-            adapter,
+            hosts: start(&library.adapter)?.into_pool(session.budget.jobs()),
+            library,
             search: Search::new(session.job.first_seed(), runs),
             planned,
             has_hung: false,
+            kept_case: None,
         };
-        Ok(Engine::new(scripts, rule))
+        Ok(Engine::new(scripts, rule, kept))
     }
 
     /// Adds the results to a report, and returns the job that repeats the scripts.
     pub(in crate::cli) fn report(engine: &mut Engine<Self>, report: &mut Report) -> Job {
         let Self {
             session: Session { job, .. },
-            adapter,
+            library,
             hosts,
             search,
             planned,
             ..
         } = &engine.target;
         let progress = search.progress();
+        report.kept.append(&mut engine.kept);
         report.libraries.push(CheckedLibrary {
-            adapter: adapter.path.to_string_lossy().into_owned(),
+            adapter: library.adapter.path.to_string_lossy().into_owned(),
             contract: hosts[0].contract().clone(),
             seed: job.first_seed(),
             statistics: search.statistics,
@@ -70,7 +78,7 @@ impl<'s> Scripts<'s> {
         });
         let planned = planned.filter(|_| job.share() != Shard::WHOLE);
         Job {
-            subject: flags(adapter),
+            subject: library.run_flags(),
             options: Session::options_without(&["call-timeout"]),
             runs: vec![planned.unwrap_or(search.statistics.scripts.max(1))],
             ..job.clone()
@@ -93,11 +101,32 @@ impl Target for Scripts<'_> {
     type Finding = SavedFinding;
     type Error = Failure;
 
+    fn replay(&mut self, case: &Path) -> Result<Replay<Finding>, Failure> {
+        let script = read_script(case).map_err(|failure| Failure {
+            message: failure.message + "\ncorrect or remove this kept script, or add --no-kept",
+            ..failure
+        })?;
+        // Adapters that differ only in their extension share a folder, and a host may serve several models.
+        if script.model() != self.hosts[0].contract().model {
+            return Ok(Replay::Inconclusive(format!(
+                "not run, since it is for the model {}",
+                script.model()
+            )));
+        }
+        self.kept_case = Some(case.to_owned());
+        match replay(&mut self.hosts[0], &script) {
+            Ok(replay) => Ok(replay.into()),
+            Err(error @ LibraryError::Interrupted) => Ok(Replay::Inconclusive(error.to_string())),
+            Err(error) => Err(to_failure(&self.library.adapter, &error)),
+        }
+    }
+
     fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<Finding>, Failure> {
+        self.kept_case = None;
         match self.search.next_finding(&mut self.hosts, should_stop) {
             Ok(found) => Ok(found.into_iter().collect()),
             Err(LibraryError::Interrupted) => Ok(Vec::new()),
-            Err(error) => Err(to_failure(&self.adapter, &error)),
+            Err(error) => Err(to_failure(&self.library.adapter, &error)),
         }
     }
 
@@ -106,22 +135,23 @@ impl Target for Scripts<'_> {
     }
 
     fn follow_up(&mut self, finding: Finding, _: &mut Identity) -> SavedFinding {
-        output::tell(&format!(
-            "found in script {}: {}; shrinking",
-            self.search.statistics.scripts,
-            Outside(finding.cause())
-        ));
+        let (cause, script) = (Outside(finding.cause()), self.search.statistics.scripts);
+        output::tell(&match &self.kept_case {
+            Some(path) => format!("found in {}: {cause}", outside::path(path)),
+            None => format!("found in script {script}: {cause}; shrinking"),
+        });
         self.has_hung |= finding.is_hang();
         let (is_late, host) = (self.shrink_limit(), &mut self.hosts[0]);
-        let finding = finding.shrunk(host, &is_late);
+        let finding = finding.shrunk(host, &|| self.kept_case.is_some() || is_late());
         let Session { budget, job, .. } = self.session;
-        SavedFinding::save(
+        let saved = SavedFinding::save(
             &budget.results,
-            &self.adapter,
+            &self.library,
             job.first_seed(),
             finding,
             host,
-        )
+        );
+        saved.kept_in(self.kept_case.as_deref())
     }
 
     fn add_variant(&mut self, saved: &mut SavedFinding, finding: Finding) -> u64 {

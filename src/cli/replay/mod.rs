@@ -1,34 +1,37 @@
 //! `sibcheck replay`: judges saved cases.
 
+mod worker;
+
 use std::{
-    cell::Cell,
-    io,
+    ops::ControlFlow,
     path::{Path, PathBuf},
+    sync::RwLock,
 };
 
 use clap::Args;
-use sibcheck_base::files::{self, Temporary};
-use sibcheck_campaign::{Assumptions, FirstFailure, Purpose, RunError, Shard};
-use sibcheck_programs::{driver::NodeNames, program_under_test::ProgramUnderTest};
-use sibcheck_reports::{Replayed, ReportContent, cases::Kind};
-use sibcheck_simulator::plans::{PlanFile, Time};
+use sibcheck_base::files::Temporary;
+use sibcheck_campaign::Shard;
+use sibcheck_programs::driver::NodeNames;
+use sibcheck_reports::{Replayed, ReportContent};
+use sibcheck_search::pool;
 
 use super::{
     Exit, Failure,
     finding::Handling,
     format::GivenFormat,
-    library::{LibraryFlags, replay::ScriptRunner, scripts_folder},
+    library::LibraryFlags,
     output,
     profile_flags::NetworkFlags,
     programs::{Programs, Replayer},
-    selection::{Selected, Selection},
+    selection::{Selected, Selection, Subjects},
     signals::listen,
 };
 use crate::{
-    corpus::{CorpusError, find},
+    corpus::find,
     profile::PLANS_FOLDER,
     settings::{Options, Profile},
 };
+use worker::{Case, Source, Worker, to_failure};
 
 /// Rerun saved plans, histories, cases and fuzz inputs
 #[derive(Debug, Args)]
@@ -43,7 +46,7 @@ Examples:
   sibcheck replay --programs plans/programs.toml plans/
   sibcheck replay fuzz/artifacts/histories/crash-0123abcd")]
 pub(super) struct Arguments {
-    /// Files, or folders to be searched for them [default: the plans that `sibcheck keep` has kept]
+    /// Files, or folders to be searched for them [default: the cases that `sibcheck keep` has kept]
     paths: Vec<PathBuf>,
 
     #[command(flatten)]
@@ -79,6 +82,10 @@ pub(super) struct Arguments {
     )]
     results: PathBuf,
 
+    /// Cases that run in parallel. A plan in real time always runs alone
+    #[arg(long, default_value_t = 1, conflicts_with = "shrink", value_parser = clap::value_parser!(u16).range(1..=1_024))]
+    jobs: u16,
+
     #[command(flatten)]
     setup: NetworkFlags,
 
@@ -96,69 +103,27 @@ pub(super) struct Arguments {
     pub(super) format: GivenFormat,
 }
 
-/// Shrinks a plan further if it fails on the program, and returns the path of the smallest plan. Anything else is left to
-/// the replay, which reports what is wrong with it.
-fn shrink(
-    path: &Path,
-    replayer: &Replayer,
-    handling: Handling<'_>,
-) -> Option<Result<PathBuf, Failure>> {
-    let text = crate::text_file::read_text(path, files::Kind::Plan).ok()?;
-    let mut file = PlanFile::read(&text)
-        .ok()
-        .filter(|file| file.plan.program.is_some())?;
-    let mut program = replayer.adapt(&mut file);
-    program.interrupt = handling.listening.interrupt.clone();
-    let subject = ProgramUnderTest::for_replay(program, &file).ok()?;
-    let PlanFile { plan, setup, .. } = file;
-    let observed = match subject.run(&plan, Purpose::Search) {
-        Ok(observed) if observed.is_finding() => observed,
-        Err(RunError::Machine(why)) => return Some(Err(Failure::machine(why))),
-        _ => return None,
-    };
-    let needs = Assumptions::of_saved(setup.assumes);
-    let failure = FirstFailure {
-        seed: plan.network.seed,
-        command: String::new(),
-        plan,
-        observed,
-    };
-    let proof = handling.follow_up(&subject, failure, needs).proof;
-    let (before, after) = (proof.original, proof.shrunk.plan.operations());
-    output::tell(&format!("shrunk from {before} to {after} operations"));
-    Some(
-        proof
-            .saved
-            .map(|folder| folder.join("plan.json"))
-            .map_err(Failure::machine),
-    )
-}
-
 impl Arguments {
-    /// The paths to replay, each with the programs for its plans. Nodes get folders in `folder`.
-    fn sources(&self, folder: &Path) -> Result<Vec<(PathBuf, Programs)>, Failure> {
-        if let Some(adapter) = self.library.adapter() {
-            let kept = Some(scripts_folder(&adapter.path))
-                .filter(|kept| self.paths.is_empty() && kept.exists());
-            return Ok(self
-                .paths
-                .iter()
-                .cloned()
-                .chain(kept)
-                .map(|path| (path, Programs([].into())))
-                .collect());
-        }
+    /// The paths to replay, each with the subjects for its cases. Nodes get folders in `folder`.
+    fn sources(&self, folder: &Path) -> Result<Vec<Source>, Failure> {
         let overrides = Options {
             node_names: self.node_names.clone(),
             network: self.setup.network,
             start_patience: self.setup.start_patience,
             ..Options::default()
         };
-        let selected = match self.programs {
-            Some(_) => Vec::new(),
-            None => self.selection.programs(&overrides, None, &self.paths)?,
+        let Subjects {
+            programs: selected,
+            libraries,
+            ..
+        } = match self.programs {
+            Some(_) => Subjects::default(),
+            None => self
+                .selection
+                .subjects(&self.library, &overrides, None, &self.paths)?,
         };
-        if selected.is_empty() && (self.shrink || self.node_names.is_some()) {
+        if selected.is_empty() && libraries.is_empty() && (self.shrink || self.node_names.is_some())
+        {
             return Err(Selection::missing(if self.shrink {
                 "--shrink"
             } else {
@@ -206,6 +171,7 @@ impl Arguments {
                 }
                 kept
             }
+            ([], _) if !libraries.is_empty() => Vec::new(),
             ([], _) if Path::new(PLANS_FOLDER).exists() => vec![(PLANS_FOLDER.into(), &selected)],
             ([], _) => {
                 return Err(Failure::usage(
@@ -217,86 +183,91 @@ impl Arguments {
                 .map(|path| (path.clone(), &selected[..]))
                 .collect(),
         };
-        sources
+        let source = |(path, selected)| {
+            Ok(Source {
+                path,
+                programs: programs(selected)?,
+                library: libraries.first().filter(|_| libraries.len() == 1).cloned(),
+                has_only_scripts: self.library.library.is_some(),
+            })
+        };
+        let mut sources = sources
             .into_iter()
-            .map(|(path, selected)| Ok((path, programs(selected)?)))
-            .collect()
+            .map(source)
+            .collect::<Result<Vec<_>, Failure>>()?;
+        let kept = libraries
+            .into_iter()
+            .filter(|library| self.paths.is_empty() && library.scripts_folder().exists());
+        sources.extend(kept.map(|library| Source {
+            path: library.scripts_folder(),
+            programs: Programs::default(),
+            library: Some(library),
+            has_only_scripts: true,
+        }));
+        Ok(sources)
     }
 }
 
 pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
-    let folder = Temporary::of_process("replay");
+    let (folder, machine) = (Temporary::of_process("replay"), RwLock::new(()));
     let sources = arguments.sources(folder.path())?;
-    let mut library = arguments
-        .library
-        .adapter()
-        .map(ScriptRunner::new)
-        .transpose()?;
-    let listening = (arguments.shrink && library.is_none())
-        .then(listen)
-        .transpose()?;
+    let mut workers: Vec<_> = (0..arguments.jobs)
+        .map(|number| Worker::new(number, &machine))
+        .collect();
+    // An adapter that cannot be loaded is one error, not one for each script.
+    for source in sources.iter().filter(|source| source.has_only_scripts) {
+        source
+            .library
+            .as_ref()
+            .map(|library| workers[0].runner(library))
+            .transpose()?;
+    }
+    let listening = arguments.shrink.then(listen).transpose()?;
     let mut replayed = Replayed {
         shard: arguments.shard,
         ..Replayed::default()
     };
     let mut cases = Vec::new();
-    for (path, programs) in &sources {
-        match find(path) {
-            Ok(found) => cases.extend(
-                found
-                    .into_iter()
-                    .map(|case| (case.path == *path, programs.of(&case.path), case)),
-            ),
+    for source in &sources {
+        match find(&source.path) {
+            Ok(found) => cases.extend(found.into_iter().map(|saved| Case { saved, source })),
             // The first part tells it for all.
             Err(_) if arguments.shard.number() > 1 => {}
-            Err(error) => replayed.unreadable.push((path.clone(), to_failure(error))),
+            Err(error) => replayed
+                .unreadable
+                .push((source.path.clone(), to_failure(error))),
         }
     }
-    let has_traced = Cell::new(false);
     let share = arguments.shard.share(cases.len() as u64);
     let here = |(number, case)| share.contains(&number).then_some(case);
-    for (is_named, replayer, mut case) in (0..).zip(cases).filter_map(here) {
-        if let (Some(listening), Some(replayer), Kind::Plan, true) =
-            (&listening, replayer, case.kind, is_named)
-        {
-            let handling = Handling {
-                results: &arguments.results,
-                shrink_for: arguments.shrink_for.map(Into::into),
-                listening,
-            };
-            case.path = shrink(&case.path, replayer, handling).unwrap_or(Ok(case.path))?;
-        }
-        let verdict = if let Some(library) = &mut library {
-            if arguments.shrink {
-                case.path = library
-                    .shrink(
-                        &case.path,
-                        &arguments.results,
-                        arguments.shrink_for.map(Into::into),
-                    )
-                    .unwrap_or(case.path);
-            }
-            library.judge(&case.path).map(|(verdict, finding)| {
-                replayed
-                    .scripts
-                    .extend(finding.map(|finding| (case.path.clone(), finding)));
-                verdict
-            })
-        } else {
-            case.judge_on(&|file| {
-                let program = replayer?.adapt(file);
-                has_traced.set(has_traced.get() || file.plan.time == Time::Virtual);
-                Some(program)
-            })
-            .map_err(to_failure)
+    let mut cases: Vec<_> = (0..).zip(cases).filter_map(here).collect();
+    if let Some(listening) = &listening {
+        let handling = Handling {
+            results: &arguments.results,
+            shrink_for: arguments.shrink_for.map(Into::into),
+            listening,
         };
-        // One bad file must not hide the verdicts of the others.
-        match verdict {
-            Ok(verdict) => replayed.judged.push((case.into(), verdict)),
-            Err(failure) => replayed.unreadable.push((case.path, failure)),
+        for case in &mut cases {
+            workers[0].shrink(case, handling)?;
         }
     }
-    replayed.has_random_addresses = has_traced.get() && sibcheck_process::addresses_stay_random();
+    // One bad file must not hide the verdicts of the others.
+    let verdicts = pool::map(cases.iter(), &mut workers, Worker::judge, |_| {
+        ControlFlow::Continue(())
+    });
+    for (Case { saved, .. }, (verdict, finding)) in cases.into_iter().zip(verdicts) {
+        match verdict {
+            Ok(verdict) => {
+                replayed
+                    .scripts
+                    .extend(finding.map(|finding| (saved.path.clone(), finding)));
+                replayed.judged.push((saved.into(), verdict));
+            }
+            Err(failure) => replayed.unreadable.push((saved.path, failure)),
+        }
+    }
+    replayed.has_random_addresses =
+        workers.iter().any(|worker| worker.has_traced) && sibcheck_process::addresses_stay_random();
     let is_empty = replayed.judged.is_empty() && replayed.unreadable.is_empty();
     // There may be fewer cases than parts.
     if is_empty && arguments.shard == Shard::WHOLE {
@@ -317,28 +288,4 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
         output::complain(&failure.message);
     }
     Ok(replayed.exit())
-}
-
-/// The failure to report, with an exit code that says what was at fault.
-fn to_failure(failed: CorpusError) -> Failure {
-    let failed = match failed {
-        CorpusError::Node { path, failure } => CorpusError::Node {
-            path,
-            // The folder of the run is removed, so the message must not name it.
-            failure: failure.without_place(),
-        },
-        other => other,
-    };
-    let message = failed.to_string();
-    match failed {
-        CorpusError::Io { error, .. } if error.kind() == io::ErrorKind::NotFound => {
-            Failure::usage(message)
-        }
-        CorpusError::Io { .. } | CorpusError::Run { .. } => Failure::machine(message),
-        CorpusError::Node { .. } => Failure {
-            exit: Exit::Node,
-            message,
-        },
-        CorpusError::Malformed { .. } => Failure::usage(message),
-    }
 }

@@ -1,0 +1,262 @@
+//! Judges one saved case after the other, on a thread of the pool.
+
+use std::{
+    cell::{Cell, RefCell},
+    collections::{BTreeMap, btree_map::Entry},
+    io,
+    path::{Path, PathBuf},
+    sync::RwLock,
+};
+
+use sibcheck_base::files;
+use sibcheck_campaign::{Assumptions, FirstFailure, Purpose, RunError, kept};
+use sibcheck_checkers::{Outcome, outside};
+use sibcheck_libraries::Finding;
+use sibcheck_programs::program_under_test::ProgramUnderTest;
+use sibcheck_reports::cases::{Judged, Kind};
+use sibcheck_search::{KeptCase, KeptState};
+use sibcheck_simulator::plans::{PlanFile, Time};
+
+use crate::{
+    cli::{
+        Exit, Failure,
+        finding::Handling,
+        library::{
+            SelectedLibrary,
+            replay::{ScriptRunner, read_script},
+        },
+        output,
+        programs::{Programs, Replayer},
+    },
+    corpus::{CorpusError, Saved},
+};
+
+/// A file or folder to replay, with the subjects of its cases.
+pub(super) struct Source {
+    pub(super) path: PathBuf,
+    pub(super) programs: Programs,
+    /// The library for its scripts.
+    pub(super) library: Option<SelectedLibrary>,
+    /// Whether each of its cases has to be a script.
+    pub(super) has_only_scripts: bool,
+}
+
+/// A case of a source.
+pub(super) struct Case<'a> {
+    pub(super) saved: Saved,
+    pub(super) source: &'a Source,
+}
+
+impl<'a> Case<'a> {
+    /// The library that runs it, if it is a script.
+    fn library(&self) -> Option<&'a SelectedLibrary> {
+        let library = self.source.library.as_ref()?;
+        (self.source.has_only_scripts || read_script(&self.saved.path).is_ok()).then_some(library)
+    }
+
+    /// Whether it is in the folder that was given, and not named itself or made by shrinking.
+    fn is_in_folder(&self) -> bool {
+        self.saved.path != self.source.path && self.saved.path.starts_with(&self.source.path)
+    }
+}
+
+/// The verdict on a case, and the finding of a script that has failed.
+type Verdict = (Result<Judged, Failure>, Option<Finding>);
+
+/// What one thread needs to judge cases.
+pub(super) struct Worker<'a> {
+    number: u16,
+    /// Held by each run of a program, and exclusively by one in real time.
+    machine: &'a RwLock<()>,
+    /// The hosts that it has started, by their adapters.
+    runners: BTreeMap<PathBuf, ScriptRunner>,
+    /// Whether it has run a program in virtual time.
+    pub(super) has_traced: bool,
+}
+
+impl<'a> Worker<'a> {
+    pub(super) const fn new(number: u16, machine: &'a RwLock<()>) -> Self {
+        Self {
+            number,
+            machine,
+            runners: BTreeMap::new(),
+            has_traced: false,
+        }
+    }
+
+    /// The host of a library, which is started if necessary.
+    pub(super) fn runner(
+        &mut self,
+        library: &SelectedLibrary,
+    ) -> Result<&mut ScriptRunner, Failure> {
+        Ok(match self.runners.entry(library.adapter.path.clone()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(ScriptRunner::new(library)?),
+        })
+    }
+
+    /// Replaces a failing script, or a failing plan that was named, by a smaller one.
+    pub(super) fn shrink(
+        &mut self,
+        case: &mut Case<'_>,
+        handling: Handling<'_>,
+    ) -> Result<(), Failure> {
+        let path = &case.saved.path;
+        let smaller = match (case.library(), case.source.programs.of(path)) {
+            (Some(library), _) => self.runner(library)?.shrink(path, handling),
+            (_, Some(replayer)) if case.saved.kind == Kind::Plan && !case.is_in_folder() => {
+                shrink(path, replayer, handling).transpose()?
+            }
+            _ => None,
+        };
+        if let Some(smaller) = smaller {
+            case.saved.path = smaller;
+        }
+        Ok(())
+    }
+
+    /// Judges a case. A known bug is expected to fail, unless its file was named.
+    pub(super) fn judge(&mut self, case: &Case<'_>) -> Verdict {
+        let verdict = match case.library().map(|library| self.runner(library)) {
+            Some(Ok(runner)) => runner.judge(&case.saved.path),
+            Some(Err(failure)) => (Err(failure), None),
+            None => (self.judge_file(case), None),
+        };
+        if !case.is_in_folder() {
+            return verdict;
+        }
+        match KeptCase::at(case.saved.path.clone()) {
+            Ok(kept) if kept.known.is_some() => expect_failure(&kept, verdict),
+            Ok(_) => verdict,
+            Err(error) => {
+                let message = format!(
+                    "failed to read the mark of {}: {error}",
+                    outside::path(&case.saved.path)
+                );
+                (Err(Failure::reading(&error, message)), None)
+            }
+        }
+    }
+
+    fn judge_file(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
+        // A plan of a folder with its own program may have been replaced by one in the results.
+        let programs = &case.source.programs;
+        let replayer = programs
+            .of(&case.saved.path)
+            .or_else(|| programs.of(&case.source.path));
+        let (time, guards) = (Cell::new(None), RefCell::new((None, None)));
+        let verdict = case.saved.judge_on(&|file| {
+            let mut program = replayer?.adapt(file);
+            program.folder.push(self.number.to_string());
+            time.set(Some(file.plan.time));
+            guards.replace(if file.plan.time == Time::Real {
+                (None, self.machine.write().ok())
+            } else {
+                (self.machine.read().ok(), None)
+            });
+            Some(program)
+        });
+        self.has_traced |= time.get() == Some(Time::Virtual);
+        verdict.map_err(to_failure)
+    }
+}
+
+/// Compares the verdict on a known bug with its mark.
+fn expect_failure(case: &KeptCase, verdict: Verdict) -> Verdict {
+    let result = match &verdict {
+        (_, Some(finding)) => case.failed(&[finding.label()], finding.is_violation()),
+        (Err(failure), _) if failure.exit == Exit::Node => {
+            case.failed(&[kept::NODE_FAILURE.to_owned()], false)
+        }
+        (
+            Ok(Judged {
+                outcome: Outcome::Violated,
+                evidence: Some(evidence),
+                ..
+            }),
+            _,
+        ) => case.failed(&kept::invariants(&**evidence), true),
+        (
+            Ok(Judged {
+                outcome: Outcome::Valid,
+                ..
+            }),
+            _,
+        ) => case.passed(),
+        _ => return verdict,
+    };
+    if !matches!(result.state, KeptState::Known | KeptState::Fixed) {
+        return verdict;
+    }
+    let judged = Judged {
+        expected: Some("a failure".to_owned()),
+        found: result.detail,
+        outcome: verdict.0.map_or(Outcome::Violated, |judged| judged.outcome),
+        as_expected: result.state == KeptState::Known,
+        evidence: None,
+        trace: String::new(),
+    };
+    (Ok(judged), None)
+}
+
+/// Shrinks a plan further if it fails on the program, and returns the path of the smallest plan. Anything else is left to
+/// the replay, which reports what is wrong with it.
+fn shrink(
+    path: &Path,
+    replayer: &Replayer,
+    handling: Handling<'_>,
+) -> Option<Result<PathBuf, Failure>> {
+    let text = crate::text_file::read_text(path, files::Kind::Plan).ok()?;
+    let mut file = PlanFile::read(&text)
+        .ok()
+        .filter(|file| file.plan.program.is_some())?;
+    let mut program = replayer.adapt(&mut file);
+    program.interrupt = handling.listening.interrupt.clone();
+    let subject = ProgramUnderTest::for_replay(program, &file).ok()?;
+    let PlanFile { plan, setup, .. } = file;
+    let observed = match subject.run(&plan, Purpose::Search) {
+        Ok(observed) if observed.is_finding() => observed,
+        Err(RunError::Machine(why)) => return Some(Err(Failure::machine(why))),
+        _ => return None,
+    };
+    let needs = Assumptions::of_saved(setup.assumes);
+    let failure = FirstFailure {
+        seed: plan.network.seed,
+        command: String::new(),
+        plan,
+        observed,
+    };
+    let proof = handling.follow_up(&subject, failure, needs).proof;
+    let (before, after) = (proof.original, proof.shrunk.plan.operations());
+    output::tell(&format!("shrunk from {before} to {after} operations"));
+    Some(
+        proof
+            .saved
+            .map(|folder| folder.join("plan.json"))
+            .map_err(Failure::machine),
+    )
+}
+
+/// The failure to report, with an exit code that says what was at fault.
+pub(super) fn to_failure(failed: CorpusError) -> Failure {
+    let failed = match failed {
+        CorpusError::Node { path, failure } => CorpusError::Node {
+            path,
+            // The folder of the run is removed, so the message must not name it.
+            failure: failure.without_place(),
+        },
+        other => other,
+    };
+    let message = failed.to_string();
+    match failed {
+        CorpusError::Io { error, .. } if error.kind() == io::ErrorKind::NotFound => {
+            Failure::usage(message)
+        }
+        CorpusError::Io { .. } | CorpusError::Run { .. } => Failure::machine(message),
+        CorpusError::Node { .. } => Failure {
+            exit: Exit::Node,
+            message,
+        },
+        CorpusError::Malformed { .. } => Failure::usage(message),
+    }
+}
