@@ -136,13 +136,11 @@ fn the_shell_steps_of_the_page_work_in_a_project_of_ones_own() {
 
     install("vc_store.py", "node.py");
     shell(&folder, on_change).expect(0, &[]);
-    for report in ["replay.xml", "check.xml"] {
-        let xml = fs::read_to_string(folder.join(report)).unwrap();
-        assert!(
-            xml.contains("<testcase") && !xml.contains("<failure"),
-            "{xml}"
-        );
-    }
+    let xml = fs::read_to_string(folder.join("check.xml")).unwrap();
+    assert!(
+        xml.contains("<testcase name=\"kept cases\"") && !xml.contains("<failure"),
+        "{xml}"
+    );
     for (_, step) in PAGE.lines().filter_map(|line| line.split_once(" run: ")) {
         shell(&folder, step).expect(0, &[]);
     }

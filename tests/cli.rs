@@ -535,7 +535,12 @@ fn a_reader_that_goes_away_is_no_fault() {
         .unwrap();
     drop(child.stdout.take());
     let output = child.wait_with_output().unwrap();
-    assert_eq!((code(&output), stderr(&output).as_str()), (0, ""));
+    let told = stderr(&output);
+    assert_eq!(code(&output), 0);
+    assert!(
+        told.lines().all(|line| line.starts_with("checking ")),
+        "{told}"
+    );
 }
 
 #[test]

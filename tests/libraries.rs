@@ -505,3 +505,22 @@ fn the_script_in_the_manual_replays() {
         );
     }
 }
+
+#[test]
+fn kept_scripts_run_first_and_a_known_panic_is_excused() {
+    let folder = crate::support::empty_folder("libraries-kept");
+    let (buggy, correct) = (
+        Library::siblings::<Store<'p'>>,
+        Library::siblings::<Store<' '>>,
+    );
+    let problem = check().library(buggy()).unwrap_err();
+    std::fs::write(folder.join("panic.json"), problem.plan().unwrap()).unwrap();
+    let check = check().kept(&folder).runs(100);
+    let text = |library, check: &Check| check.library(library).unwrap_err().to_string();
+    assert!(text(buggy(), &check).contains("panic.json: fails with too many"));
+    assert!(!text(buggy(), &check.clone().no_kept()).contains("panic.json"));
+    check.library(correct()).unwrap();
+    std::fs::write(folder.join("panic.known"), "").unwrap();
+    assert!(check.library(buggy()).unwrap().failed > 0);
+    assert!(text(correct(), &check).contains("passes now"));
+}

@@ -30,6 +30,7 @@ mod regions;
 mod registry;
 mod released;
 mod reports;
+mod search;
 mod shrinking;
 mod testing;
 mod transactions;

@@ -236,7 +236,7 @@ fn fuzz_keeps_a_second_bug_of_the_same_kind() {
     }
     let source = format!("{PYTHON}def remove(replica, element): pass\n");
     let folder = project("variants", "a.py", &source.replace("BUG", "return"));
-    let said = run_line(&folder, "fuzz --library a.py --seed 1 --runs 30 --jobs 1")
+    let said = run_line(&folder, "fuzz --library a.py --seed 1 --runs 1000 --jobs 1")
         .expect(1, &["variants"]);
     follow(&folder, &said, "replay ").expect(1, &["must be present", "must be absent"]);
     run_line(

@@ -217,8 +217,8 @@ fn how_many_runs_and_nodes_there_are_is_said() {
         &[&store[..], &["--seed", "5", "--runs", runs]].concat(),
     );
     assert_eq!(timed.stdout, again.stdout);
-    let both = [&store[..], &["--for", "1s", "--runs", "5"]].concat();
-    assert_eq!(sibcheck("runs", &both).code, Some(2));
+    let both = [&store[..], &["--for", "1h", "--runs", "5"]].concat();
+    sibcheck("runs", &both).expect(0, &["VALID", "5 runs on"]);
     if have("python3") {
         let bin = node("gossip_store.py");
         let claimed = ["check", "--bin", &bin, "--seed", "1", "--claim", "eventual"];

@@ -105,7 +105,8 @@ fn a_kept_failure_fails_until_its_program_is_fixed() {
     )
     .unwrap();
     run_line(foreign, "replay .").expect(2, &["ignoring sibcheck.toml", "--bin"]);
-    run_line(foreign.parent().unwrap(), "replay bad").expect(2, &["--bin"]);
+    run_line(foreign.parent().unwrap(), "replay bad")
+        .expect(0, &["using the profile ../sibcheck.toml"]);
     assert!(!folder.join("started").exists());
 }
 
@@ -124,7 +125,7 @@ fn flags_override_the_file_and_paths_start_at_it() {
             &format!("check --seed 1 --runs 2 --shrink-for 0s {flags}"),
         )
     };
-    check("--ops 7 --verbose").expect(0, &["14 operations", "check --ops 7 --seed 1"]);
+    check("--ops 7 --verbose").expect(0, &["14 operations", "check --seed 1 --runs 2 --ops 7"]);
     check("--bin 'python3 ../storage.py KeepsFirstValue'").expect(1, &[]);
     check("--nodes 3").expect(1, &[]);
     check("--store dotted").expect(0, &["dotted: VALID"]);
