@@ -19,6 +19,7 @@ mod guide;
 mod libraries;
 mod mixed;
 mod namespaces;
+mod neighbours;
 mod node;
 mod page;
 mod parts;

@@ -22,6 +22,7 @@ mod leader_schedule;
 mod leaders;
 mod many_siblings;
 mod mutation;
+mod neighbours;
 mod rotation;
 mod scenarios;
 mod schedule;
@@ -50,6 +51,8 @@ pub(crate) use generate::LONG_TIMEOUT;
 pub use generate::generate;
 pub use leader_schedule::schedule_leaders;
 pub use mutation::mutate;
+#[doc(hidden)]
+pub use neighbours::neighbours;
 pub use scenarios::{condense, delay_retries, hold_messages, replace_disk, stall_commits};
 pub use schedule::Schedule;
 pub use servers::{NetworkKind, UnknownNetwork};

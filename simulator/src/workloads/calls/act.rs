@@ -94,6 +94,24 @@ impl Act {
         }
     }
 
+    /// A request of the same workload that sends no new value.
+    pub(crate) fn as_read(self) -> Self {
+        let read = match self.call {
+            Call::Broadcast | Call::Add => Call::Read,
+            Call::Send | Call::CommitOffsets => Call::Poll,
+            Call::Enqueue => Call::Dequeue,
+            _ if self.txn.is_empty() => return self,
+            _ => {
+                let read = self.txn.iter().take(1).map(|(_, key)| (Verb::Read, key));
+                return Self {
+                    fault_point: None,
+                    ..self.with_steps(read.collect())
+                };
+            }
+        };
+        Self::of(read, 0)
+    }
+
     /// The same act with other micro-operations.
     fn with_steps(self, txn: MicroOps) -> Self {
         Self {
