@@ -447,7 +447,23 @@ pub fn claim_of(header: &Header) -> Claim {
     header.claim.unwrap_or(Claim::Eventual)
 }
 
-fn compare(expected: Option<(Outcome, &[Invariant])>, judged: &Arc<dyn AnyJudged>) -> Judged {
+/// The result of a case that has to be valid, without evidence.
+pub(crate) fn plain(outcome: Outcome, found: String) -> Judged {
+    Judged {
+        expected: None,
+        found,
+        outcome,
+        as_expected: outcome == Outcome::Valid,
+        evidence: None,
+        trace: String::new(),
+    }
+}
+
+/// The result of a history, whose file may expect a verdict.
+pub(crate) fn compare(
+    expected: Option<(Outcome, &[Invariant])>,
+    judged: &Arc<dyn AnyJudged>,
+) -> Judged {
     let violations = judged.violations();
     let violated: Vec<_> = violations
         .iter()

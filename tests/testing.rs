@@ -191,3 +191,18 @@ fn a_program_and_a_history_are_checked() {
         .unwrap_err();
     assert_eq!(unreadable.outcome, Outcome::Unknown);
 }
+
+#[test]
+fn a_kept_plan_runs_first_with_its_neighbours() {
+    let folder = crate::support::empty_folder("testing-kept");
+    let problem = Check::new().replicas::<RegisterMap>().unwrap_err();
+    assert!(problem.to_string().contains("SIBCHECK_KEEP=1"), "{problem}");
+    std::fs::write(folder.join("lost.json"), problem.plan().unwrap()).unwrap();
+    let check = Check::new().kept(&folder).runs(50);
+    let again = check.replicas::<RegisterMap>().unwrap_err().to_string();
+    assert!(
+        again.contains("lost.json: fails with") && again.contains("the plan of the kept case"),
+        "{again}"
+    );
+    check.replicas::<DottedMap>().unwrap();
+}

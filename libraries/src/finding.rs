@@ -139,7 +139,7 @@ impl From<Replay> for sibcheck_search::Replay<Finding> {
     fn from(replay: Replay) -> Self {
         match replay {
             Replay::Passed => Self::Passed,
-            Replay::Inconclusive(why) => Self::Inconclusive(why),
+            Replay::Inconclusive(why) => Self::Stale(why),
             Replay::Failed(finding) => Self::Failed(*finding),
         }
     }
@@ -167,10 +167,20 @@ pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, Libr
             program.skipped.first(),
         ) {
             (Some(finding), _) => Replay::Failed(Box::new(finding)),
-            (None, Some(step)) => Replay::Inconclusive(format!(
-                "the adapter's functions and options do not allow step {}",
-                step + 1
-            )),
+            (None, Some(step)) => Replay::Inconclusive(match &script.steps[*step].action {
+                Action::Update { function, .. }
+                    if !contract.mutators().contains(&function.as_str()) =>
+                {
+                    format!(
+                        "step {} calls {function}, which the adapter no longer has",
+                        step + 1
+                    )
+                }
+                _ => format!(
+                    "the adapter's functions and options do not allow step {}",
+                    step + 1
+                ),
+            }),
             (None, None) if script.steps.is_empty() => {
                 Replay::Inconclusive("it has no steps".to_owned())
             }

@@ -445,7 +445,7 @@ impl Proof {
         )
     }
 
-    /// The command that keeps the shrunk plan as a regression test of a profile's program.
+    /// The command that keeps the shrunk plan as a regression test of a program.
     pub(super) fn keep_command(&self, checked: &Checked) -> Option<String> {
         let flags = checked
             .basis

@@ -70,6 +70,7 @@ pub use kept::{kept, kept_by_both};
 #[cfg(feature = "command-line")]
 pub use {
     basis::{Basis, Condition, Setting},
+    caveats::NO_VIRTUAL_TIME,
     checked::{Checked, Oddity, ProgramFigures, Proof, Report, SCHEMA_VERSION},
     format::{FORMATS, Format},
     library::{CheckedLibrary, LibraryFinding},

@@ -7,7 +7,7 @@ use sibcheck_libraries::Finding;
 
 use crate::{
     cases::{CaseFile, Judged},
-    caveats::RANDOM_ADDRESSES,
+    caveats::{NO_VIRTUAL_TIME, RANDOM_ADDRESSES},
     exit::{Exit, Failure},
 };
 
@@ -24,12 +24,16 @@ pub struct Replayed {
     pub shard: Shard,
     /// Whether a program ran in virtual time with random memory addresses.
     pub has_random_addresses: bool,
+    /// Whether a plan for virtual time ran in real time, since this machine has no other.
+    pub has_fallen_back: bool,
 }
 
 impl Replayed {
     /// Why the verdicts may be weaker than they seem.
     pub(super) fn caveats(&self) -> &'static [&'static str] {
-        if self.has_random_addresses {
+        if self.has_fallen_back {
+            &[NO_VIRTUAL_TIME]
+        } else if self.has_random_addresses {
             &[RANDOM_ADDRESSES]
         } else {
             &[]

@@ -216,7 +216,7 @@ pub(super) fn kept(report: &Report) -> Vec<Item> {
         name,
         end: match state {
             KeptState::Passed => End::Judged(Outcome::Valid),
-            KeptState::Known | KeptState::Inconclusive => End::Skipped,
+            KeptState::Known | KeptState::Stale | KeptState::Inconclusive => End::Skipped,
             KeptState::Violated => End::Judged(Outcome::Violated),
             KeptState::Failed | KeptState::Fixed => End::Failed,
         },

@@ -1,6 +1,6 @@
 //! The loop of every search: runs the kept cases and then new ones, groups the failures, and follows up the first of each bug.
 
-use std::{path::Path, time::Duration};
+use std::time::Duration;
 
 use sibcheck_base::stopwatch::Stopwatch;
 
@@ -19,6 +19,8 @@ pub enum Replay<F> {
     Passed,
     /// It failed.
     Failed(F),
+    /// It no longer exercises anything, for this reason.
+    Stale(String),
     /// It was not run or proved nothing, for this reason.
     Inconclusive(String),
     /// It is a case of another target.
@@ -32,6 +34,7 @@ impl<F> Replay<F> {
             Self::Passed => Replay::Passed,
             Self::Failed(failure) => Replay::Failed(convert(failure)),
             Self::Inconclusive(why) => Replay::Inconclusive(why),
+            Self::Stale(why) => Replay::Stale(why),
             Self::Foreign => Replay::Foreign,
         }
     }
@@ -46,12 +49,12 @@ pub trait Target {
     /// Why cases cannot be run.
     type Error;
 
-    /// Runs the case in a file.
+    /// Runs a kept case.
     ///
     /// # Errors
     ///
     /// When the file cannot be read, or as [`Target::run`].
-    fn replay(&mut self, case: &Path) -> Result<Replay<Self::Failure>, Self::Error>;
+    fn replay(&mut self, case: &KeptCase) -> Result<Replay<Self::Failure>, Self::Error>;
 
     /// Runs further cases, until some fail or it should stop.
     ///
@@ -208,9 +211,10 @@ impl<T: Target> Engine<T> {
 
     /// Runs a kept case. A failure that is not known is a finding like any other.
     fn replay(&mut self, case: &KeptCase) -> Result<(), T::Error> {
-        let result = match self.target.replay(&case.path)? {
+        let result = match self.target.replay(case)? {
             Replay::Foreign => return Ok(()),
             Replay::Passed => case.passed(),
+            Replay::Stale(why) => case.result(KeptState::Stale, format!("stale: {why}")),
             Replay::Inconclusive(why) => case.result(KeptState::Inconclusive, why),
             Replay::Failed(mut failure) => {
                 let identity = self.target.identify(&mut failure);

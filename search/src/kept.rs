@@ -1,6 +1,7 @@
 //! Kept cases: failures that the user has made regression tests.
 //!
 //! A case is a file `NAME.json`. If `NAME.known` lies beside it, it is expected to fail, in the way that this file names.
+//! `NAME.original.json` is the same case before shrinking.
 
 use std::{
     fs, io,
@@ -12,6 +13,9 @@ use sibcheck_base::files;
 
 /// The extension of the file that marks a case as a known bug.
 pub const KNOWN_EXTENSION: &str = "known";
+
+/// The extension of the file with a case before shrinking.
+const ORIGINAL_EXTENSION: &str = "original.json";
 
 /// A kept case.
 #[derive(Clone, Debug)]
@@ -58,23 +62,40 @@ impl KeptCase {
         for path in entries.iter().map(fs::DirEntry::path) {
             if path.is_dir() {
                 cases.extend(Self::all_in(&path)?);
-            } else if path.extension() == Some("json".as_ref()) {
+            } else if path.extension() == Some("json".as_ref()) && !Self::is_original(&path) {
                 cases.push(Self::at(path)?);
             }
         }
         Ok(cases)
     }
 
-    /// Saves the case with this text, and writes or removes its mark.
+    /// The file of the case before shrinking, which need not exist.
+    pub fn original(&self) -> PathBuf {
+        self.path.with_extension(ORIGINAL_EXTENSION)
+    }
+
+    /// Whether a file is the original of a case beside it.
+    pub fn is_original(path: &Path) -> bool {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let stem = name
+            .strip_suffix(ORIGINAL_EXTENSION)
+            .filter(|stem| stem.ends_with('.'));
+        stem.is_some_and(|stem| path.with_file_name(format!("{stem}json")).exists())
+    }
+
+    /// Saves the case with this text and its original, and writes or removes its mark.
     ///
     /// # Errors
     ///
     /// When a file cannot be written.
-    pub fn save(&self, text: &str) -> io::Result<()> {
+    pub fn save(&self, text: &str, original: Option<&str>) -> io::Result<()> {
         let mark = self.path.with_extension(KNOWN_EXTENSION);
         files::in_folder(self.path.parent().unwrap_or(Path::new(".")), || {
             files::write(&self.path, |out| out.write_all(text.as_bytes()))
         })?;
+        if let Some(original) = original.filter(|original| *original != text) {
+            files::write(&self.original(), |out| out.write_all(original.as_bytes()))?;
+        }
         match &self.known {
             Some(label) => files::write(&mark, |out| writeln!(out, "{label}")),
             None if mark.exists() => fs::remove_file(mark),
@@ -140,6 +161,8 @@ pub enum KeptState {
     Known,
     /// It passed although it is marked, which fails the run.
     Fixed,
+    /// It no longer exercises anything.
+    Stale,
     /// It was not run, or proved nothing.
     Inconclusive,
 }

@@ -1,17 +1,24 @@
 //! The program given with `--bin`: splits its command line, looks it up, and detects its dialect.
 
-use std::path::Path;
+use std::{
+    path::Path,
+    sync::atomic::{AtomicBool, Ordering},
+};
 
 use sibcheck_base::interrupt::Interrupt;
+use sibcheck_campaign::WantedFaults;
 use sibcheck_checkers::outside;
-use sibcheck_programs::driver::{FailureKind, Program};
-use sibcheck_simulator::workloads::Dialect;
+use sibcheck_programs::driver::{FailureKind, Program, why_no_virtual_time};
+use sibcheck_simulator::{plans::Time, simulation::FaultName, workloads::Dialect};
 
-use super::{Exit, Failure};
+use super::{Exit, Failure, output};
 use crate::{
     profile::in_own_words,
-    settings::{Depth, Probes, Profile, SettingsError},
+    settings::{Depth, Options, Probes, Profile, SettingsError},
 };
+
+/// Whether anything has had to do without virtual time.
+static HAS_FALLEN_BACK: AtomicBool = AtomicBool::new(false);
 
 /// The flag that gives a command line.
 const FLAG: &str = "--bin";
@@ -110,6 +117,48 @@ pub(super) fn refusal(profile: &Profile) -> impl Fn(SettingsError) -> Failure {
     }
 }
 
+/// Whether a saved plan or a profile that asks for virtual time has to do without, since this machine has none and no flag
+/// gives a time. The first fallback is announced.
+pub(super) fn falls_back(flags: &Options) -> bool {
+    let Some(why) = flags.time().is_none().then(why_no_virtual_time).flatten() else {
+        return false;
+    };
+    if !HAS_FALLEN_BACK.swap(true, Ordering::Relaxed) {
+        output::tell(&format!(
+            "warning: there is no virtual time here ({why}), so the machine's clock is used; --time virtual insists"
+        ));
+    }
+    true
+}
+
+/// Whether [`falls_back`] has been true.
+pub(super) fn has_fallen_back() -> bool {
+    HAS_FALLEN_BACK.load(Ordering::Relaxed)
+}
+
+/// The profile without what needs virtual time, if that falls back. Its time is then probed again.
+fn for_this_machine(profile: &Profile) -> Profile {
+    let mut profile = profile.clone();
+    for options in profile.by_dialect.values_mut().chain([&mut profile.shared]) {
+        if options.time() == Some(Time::Virtual) && falls_back(&profile.overrides) {
+            (
+                options.time,
+                options.period,
+                options.recovery,
+                options.agrees_first,
+            ) = (None, None, None, None);
+        }
+        let needs_virtual = |fault: &FaultName| fault.in_virtual_time().is_some();
+        if let Some(WantedFaults::Named(faults)) = &mut options.survives
+            && faults.iter().any(needs_virtual)
+            && falls_back(&profile.overrides)
+        {
+            faults.retain(|fault| !needs_virtual(fault));
+        }
+    }
+    profile
+}
+
 /// Starts to probe a profile's program.
 pub(super) fn probe(
     profile: &Profile,
@@ -121,7 +170,12 @@ pub(super) fn probe(
         interrupt: interrupt.clone(),
         ..program(profile, folder)?
     };
-    Probes::new(profile, program, depth).map_err(|error| match interrupt.signal() {
+    let own = if profile.file.is_some() {
+        for_this_machine(profile)
+    } else {
+        profile.clone()
+    };
+    Probes::new(&own, program, depth).map_err(|error| match interrupt.signal() {
         Some(signal) => Failure {
             exit: Exit::Interrupted(signal),
             message: "interrupted before the first run".to_owned(),

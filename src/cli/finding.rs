@@ -1,9 +1,6 @@
 //! Follows up a finding: announces it, shrinks it and saves it. What may not occur again is saved at once.
 
-use std::{
-    path::{Path, PathBuf},
-    time::Duration,
-};
+use std::{path::Path, time::Duration};
 
 use sibcheck_campaign::{Assumptions, CheckedRun, FirstFailure, Subject, reproduce_and_shrink};
 use sibcheck_checkers::outside::{self, Outside};
@@ -31,8 +28,8 @@ pub(super) struct Handling<'a> {
 pub(super) struct PlanFinding {
     pub(super) proof: Proof,
     pub(super) needs: Assumptions,
-    /// The file of its plan, if that was kept.
-    pub(super) kept: Option<PathBuf>,
+    /// Which plan of a kept case it is, if it is one.
+    pub(super) kept: Option<String>,
 }
 
 impl Handling<'_> {

@@ -1,29 +1,51 @@
 //! `sibcheck keep`: copies a failing plan or script into the folder that `check`, `fuzz` and a bare `replay` run.
 
-use std::path::{Path, PathBuf};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
 
 use clap::Args;
-use sibcheck_base::{files, random::stable_hash};
+use serde_json::Value as Json;
+use sibcheck_base::{
+    files::{self, Temporary},
+    random::stable_hash,
+};
+use sibcheck_campaign::kept::{KeptPlan, Reliability};
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_search::KeptCase;
-use sibcheck_simulator::plans::PlanFile;
 
 use super::{
     Exit, Failure,
+    kept_plans::{read_kept, read_plan},
     library::{
         LibraryFlags, SelectedLibrary,
         replay::{ScriptRunner, read_script},
     },
     output,
-    selection::Selection,
+    programs::Replayer,
+    results::{FIRST_SEEN, ORIGINAL_PLAN_FILE, PLAN_FILE},
+    runs::processors,
+    selection::{Selected, Selection, Subjects},
 };
-use crate::{corpus::SCRIPT_FILE, profile::PLANS_FOLDER, settings::Options};
+use crate::{
+    corpus::{SCRIPT_FILE, VERDICT_FILE},
+    profile::PLANS_FOLDER,
+    settings::Options,
+};
+
+/// The warning for a case that has passed every replay.
+const DOES_NOT_FAIL: &str =
+    "warning: this case does not fail; unless the bug is fixed already, it will not notice it";
+
+/// A case is called unreliable if fewer of its runs fail, apart from repeats of its plan.
+const MIN_FAILURES: u32 = 3;
 
 /// Keep a failure as a regression test, which check, fuzz and replay run
 #[derive(Debug, Args)]
 #[command(after_help = "Example: sibcheck keep sibcheck-results/program-seed-7 --name lost-gossip")]
 pub(super) struct Arguments {
-    /// The folder of a finding, or a plan
+    /// The folder of a finding or any file in it, a plan or script, or a results folder for all of its findings
     finding: PathBuf,
 
     /// The name of the test [default: the violated invariant and a hash of the plan]
@@ -44,13 +66,6 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
-    let file = |name| {
-        if arguments.finding.is_dir() {
-            arguments.finding.join(name)
-        } else {
-            arguments.finding.clone()
-        }
-    };
     let given = LibraryFlags {
         library: arguments.library.clone(),
         call_timeout: None,
@@ -58,30 +73,114 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
     let subjects = arguments
         .selection
         .subjects(&given, &Options::default(), None, &[])?;
-    if arguments.library.is_some() || read_script(&file(SCRIPT_FILE)).is_ok() {
-        let [library] = &subjects.libraries[..] else {
+    let mut files = case_files(&arguments.finding);
+    let is_script = |file: &PathBuf| read_script(file).is_ok();
+    if files.len() > 1 {
+        // A results folder may have findings of other subjects.
+        files.retain(|file| {
+            if is_script(file) {
+                subjects.programs.is_empty() || !subjects.libraries.is_empty()
+            } else {
+                arguments.library.is_none()
+            }
+        });
+    }
+    let place = outside::path(&arguments.finding);
+    if files.is_empty() {
+        return Err(Failure::usage(format!(
+            "{place} holds no finding to keep; give the folder that a report names"
+        )));
+    }
+    if files.len() > 1 && (arguments.name.is_some() || arguments.known) {
+        return Err(Failure::usage(format!(
+            "{place} holds {} findings; give the folder of one for --name or --known",
+            files.len()
+        )));
+    }
+    for file in &files {
+        if arguments.library.is_none() && !is_script(file) {
+            keep_plan(arguments, file, &subjects)?;
+        } else if let [library] = &subjects.libraries[..] {
+            keep_script(arguments, file, library)?;
+        } else {
             return Err(Failure::usage(
                 "this finding is about a library; add --library FILE",
             ));
-        };
-        return keep_script(arguments, &file(SCRIPT_FILE), library);
+        }
     }
-    let (folder, selection) = match &subjects.programs[..] {
-        [] => (PLANS_FOLDER.into(), None),
-        [program] => (program.plans(), program.flags.clone()),
+    Ok(Exit::Holds)
+}
+
+/// The plan or script of the finding in a folder.
+fn case_in(folder: &Path) -> Option<PathBuf> {
+    [PLAN_FILE, SCRIPT_FILE]
+        .into_iter()
+        .map(|name| folder.join(name))
+        .find(|file| file.is_file())
+}
+
+/// The plans and scripts that a path stands for.
+fn case_files(path: &Path) -> Vec<PathBuf> {
+    if !path.is_dir() {
+        let is_case = !path.exists() || read_plan(path).is_ok() || read_script(path).is_ok();
+        let folder = path
+            .ancestors()
+            .skip(1)
+            .find(|folder| !folder.ends_with(FIRST_SEEN));
+        return vec![
+            folder
+                .and_then(case_in)
+                .filter(|_| !is_case)
+                .unwrap_or_else(|| path.to_owned()),
+        ];
+    }
+    if let Some(file) = case_in(path) {
+        return vec![file];
+    }
+    let folders = fs::read_dir(path).into_iter().flatten().flatten();
+    let mut files: Vec<_> = folders
+        .filter_map(|folder| case_in(&folder.path()))
+        .filter(|file| !has_passed(file))
+        .collect();
+    files.sort();
+    files
+}
+
+/// Whether the verdict beside a plan is that of a run without a finding, as `--save-first` leaves it.
+fn has_passed(plan: &Path) -> bool {
+    let text =
+        files::read(&plan.with_file_name(VERDICT_FILE), files::Kind::Report).unwrap_or_default();
+    let verdict: Json = serde_json::from_slice(&text).unwrap_or_default();
+    verdict["violations"].as_array().is_some_and(Vec::is_empty) && verdict["node_failure"].is_null()
+}
+
+/// Keeps a plan with its original, and says how reliably it fails.
+fn keep_plan(arguments: &Arguments, path: &Path, subjects: &Subjects) -> Result<(), Failure> {
+    let program = match &subjects.programs[..] {
+        [] => None,
+        [program] => Some(program),
         _ => {
             return Err(Failure::usage(
                 "the profile has several programs; choose one with --program",
             ));
         }
     };
-    let path = file("plan.json");
-    let source = outside::path(&path);
-    let text = crate::text_file::read_text(&path, files::Kind::Plan)
-        .map_err(|error| Failure::reading(&error, format!("failed to read {source}: {error}")))?;
-    let file =
-        PlanFile::read(&text).map_err(|error| Failure::usage(format!("{source}: {error}")))?;
+    let (text, file) = read_plan(path)?;
+    let original = if path.ends_with(PLAN_FILE) {
+        path.with_file_name(ORIGINAL_PLAN_FILE)
+    } else {
+        KeptCase {
+            path: path.to_owned(),
+            known: None,
+        }
+        .original()
+    };
+    let original = original
+        .exists()
+        .then(|| read_plan(&original))
+        .transpose()?;
     let violated = file.plan.violated.map(|violated| violated.0.name());
+    let folder = program.map_or_else(|| PLANS_FOLDER.into(), Selected::plans);
     let case = KeptCase {
         path: path_in(
             &folder,
@@ -93,27 +192,84 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
             .known
             .then(|| violated.unwrap_or_default().to_owned()),
     };
-    let selection = selection.or_else(|| file.store.is_none().then(|| " --bin COMMAND".to_owned()));
-    write(&case, &text, "plans", &selection.unwrap_or_default())
+    let selection = match program {
+        Some(program) => program.flags_or_bin(),
+        None if file.store.is_none() => " --bin COMMAND".to_owned(),
+        None => String::new(),
+    };
+    write(
+        &case,
+        (&text, original.as_ref().map(|(text, _)| text.as_str())),
+        "plans",
+        &selection,
+    )?;
+    match read_kept(&case).and_then(|kept| kept.map(|kept| measure(kept, program)).transpose()) {
+        Ok(Some(reliability)) => report(reliability),
+        Ok(None) => Ok(()),
+        Err(failure) => {
+            output::tell(&format!(
+                "warning: the case was not replayed: {}",
+                failure.message
+            ));
+            Ok(())
+        }
+    }
 }
 
-/// Keeps a script. A known bug is run, to learn how it fails.
+/// Replays a plan on its store or on the program. The command in a plan's origin is never started.
+fn measure(mut kept: KeptPlan, program: Option<&Selected>) -> Result<Reliability, Failure> {
+    let reliability = match (kept.file.store, program) {
+        _ if kept.file.setup.test.is_some() => {
+            return Err(Failure::usage(
+                "it is for a Rust test, which keeps it under SIBCHECK_KEEP=1",
+            ));
+        }
+        (Some(store), _) => kept.reliability(&store, processors()),
+        (None, Some(program)) => {
+            let folder = Temporary::of_process("keep");
+            let subject = Replayer::new(program.profile.clone(), folder.path())?
+                .subject_for(&mut kept, |_| {})?;
+            kept.reliability(&subject, processors())
+        }
+        (None, None) => {
+            return Err(Failure::usage(
+                "to see how reliably it fails, add --bin COMMAND",
+            ));
+        }
+    };
+    reliability.map_err(|error| Failure::machine(error.to_string()))
+}
+
+/// Prints how often a case has failed, and warns if that is seldom.
+fn report(Reliability { plan, others }: Reliability) -> Result<(), Failure> {
+    output::print(&format!(
+        "it fails in {} of {} replays of its plan, and in {} of {} similar plans\n",
+        plan.failed, plan.runs, others.failed, others.runs
+    ))?;
+    if plan.failed + others.failed == 0 {
+        output::tell(DOES_NOT_FAIL);
+    } else if others.failed + u32::from(plan.failed == plan.runs) < MIN_FAILURES.min(others.runs) {
+        output::tell(
+            "warning: this case seldom fails, so it may miss the bug after a change; keep the findings of other seeds, too",
+        );
+    }
+    Ok(())
+}
+
+/// Keeps a script, and runs it to learn how it fails.
 fn keep_script(
     arguments: &Arguments,
     path: &Path,
     library: &SelectedLibrary,
-) -> Result<Exit, Failure> {
+) -> Result<(), Failure> {
     let script = read_script(path)?;
-    let text = script.to_json();
-    let label = || {
-        let finding = ScriptRunner::new(library)?.failure(&script)?;
-        let passes = || {
-            Failure::usage(format!(
-                "{} does not fail, so it is no known bug; leave --known out",
-                outside::path(path)
-            ))
-        };
-        finding.map(|finding| finding.label()).ok_or_else(passes)
+    let (text, source) = (script.to_json(), outside::path(path));
+    let label = ScriptRunner::new(library).and_then(|mut runner| runner.failure(&script));
+    let label = label.map(|finding| finding.map(|finding| finding.label()));
+    let passes = || {
+        Failure::usage(format!(
+            "{source} does not fail, so it is no known bug; leave --known out"
+        ))
     };
     let case = KeptCase {
         path: path_in(
@@ -122,9 +278,21 @@ fn keep_script(
             "script",
             &text,
         )?,
-        known: arguments.known.then(label).transpose()?,
+        known: arguments
+            .known
+            .then(|| label.clone()?.ok_or_else(passes))
+            .transpose()?,
     };
-    write(&case, &text, "scripts", &library.flags)
+    write(&case, (&text, None), "scripts", &library.flags)?;
+    match label {
+        Ok(Some(label)) => output::print(&format!("it fails with {}\n", Outside(label)))?,
+        Ok(None) => output::tell(DOES_NOT_FAIL),
+        Err(failure) => output::tell(&format!(
+            "warning: the case was not replayed: {}",
+            failure.message
+        )),
+    }
+    Ok(())
 }
 
 /// The path of a case in a folder. By default it is named after `what` it shows.
@@ -136,16 +304,25 @@ fn path_in(
 ) -> Result<PathBuf, Failure> {
     let name = name
         .unwrap_or_else(|| format!("{}-{:08x}", what.replace(' ', "-"), stable_hash(text) >> 32));
-    if name.is_empty() || name.starts_with('.') || name.contains('/') {
+    if name.is_empty()
+        || name.starts_with('.')
+        || name.contains('/')
+        || name.trim_end_matches(".json").ends_with(".original")
+    {
         return Err(Failure::usage(
-            "--name is a file name, without a slash or a leading dot",
+            "--name is a file name, without a slash, a leading dot or the ending .original",
         ));
     }
     Ok(folder.join(format!("{}.json", name.trim_end_matches(".json"))))
 }
 
-/// Saves a case, which `replay` runs with these flags like `all` others.
-fn write(case: &KeptCase, text: &str, all: &str, selection: &str) -> Result<Exit, Failure> {
+/// Saves a case and its original, which `replay` runs with these flags like `all` others.
+fn write(
+    case: &KeptCase,
+    (text, original): (&str, Option<&str>),
+    all: &str,
+    selection: &str,
+) -> Result<(), Failure> {
     let path = &case.path;
     let target = outside::path(path);
     if path.exists() && !files::holds(path, text.as_bytes()).unwrap_or(false) {
@@ -158,7 +335,7 @@ fn write(case: &KeptCase, text: &str, all: &str, selection: &str) -> Result<Exit
             "warning: this failure was kept before; a newer one is in the folder that its report names",
         );
     }
-    case.save(text)
+    case.save(text, original)
         .map_err(|error| Failure::machine(format!("failed to write {target}: {error}")))?;
     let known = if case.known.is_some() {
         " as a known bug"
@@ -168,6 +345,5 @@ fn write(case: &KeptCase, text: &str, all: &str, selection: &str) -> Result<Exit
     output::print(&format!(
         "kept {target}{known}\nrun all kept {all} with: sibcheck replay{}\n",
         Outside(selection)
-    ))?;
-    Ok(Exit::Holds)
+    ))
 }

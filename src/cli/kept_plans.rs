@@ -1,9 +1,12 @@
-//! Which kept plans the search in a store or a dialect runs first, and on what.
+//! Reads kept plans, and decides which of them the search in a store or a dialect runs first, and on what.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use sibcheck_base::files;
-use sibcheck_campaign::{FirstFailure, RunError, Subject, kept};
+use sibcheck_campaign::{
+    RunError, Subject,
+    kept::{KeptFailure, KeptPlan},
+};
 use sibcheck_checkers::outside;
 use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_search::{KeptCase, Replay};
@@ -14,7 +17,7 @@ use super::{Failure, flag, programs::Replayer, selection::Selected, session::Ses
 use crate::{profile::PLANS_FOLDER, settings::Settings};
 
 /// Returns the subject for a plan, and adapts the plan to it; `None` if the plan is for another one.
-type SubjectFor<'s, S> = Box<dyn Fn(&mut PlanFile) -> Result<Option<S>, Failure> + 's>;
+type SubjectFor<'s, S> = Box<dyn Fn(&mut KeptPlan) -> Result<Option<S>, Failure> + 's>;
 
 /// The kept plans of a target.
 pub(super) struct KeptPlans<'s, S> {
@@ -25,6 +28,7 @@ pub(super) struct KeptPlans<'s, S> {
     are_declared: bool,
     /// The flags with which `replay` runs them, each after a space.
     flags: String,
+    jobs: usize,
 }
 
 impl KeptPlans<'_, Store> {
@@ -32,9 +36,10 @@ impl KeptPlans<'_, Store> {
     pub(super) fn of_store(session: &Session<'_>, store: Store) -> Result<Self, Failure> {
         Ok(Self {
             cases: session.kept_cases(Path::new(PLANS_FOLDER))?,
-            subject_for: Box::new(move |file| Ok(file.store.filter(|own| *own == store))),
+            subject_for: Box::new(move |kept| Ok(kept.file.store.filter(|own| *own == store))),
             are_declared: false,
             flags: String::new(),
+            jobs: session.budget.jobs(),
         })
     }
 }
@@ -47,19 +52,20 @@ impl<'s> KeptPlans<'s, ProgramUnderTest> {
         subject: &'s ProgramUnderTest,
         is_first_dialect: bool,
     ) -> Result<Self, Failure> {
-        let subject_for = move |file: &mut PlanFile| {
+        let subject_for = move |kept: &mut KeptPlan| {
+            let file = &kept.file;
             let is_own = program.has_file
                 || file.plan.program.as_ref() == Some(subject.dialect())
                     && file.setup.network == subject.network();
             if !is_own || file.store.is_some() || file.plan.program.is_none() {
                 return Ok(None);
             }
-            let mut own =
-                Replayer::new(program.profile.clone(), &session.budget.nodes_folder())?.adapt(file);
-            own.interrupt = session.listening.interrupt.clone();
-            let own = ProgramUnderTest::for_replay(own, file)
-                .map_err(|error| Failure::usage(error.to_string()))?;
-            Ok(Some(own))
+            let replayer = Replayer::new(program.profile.clone(), &session.budget.nodes_folder())?;
+            replayer
+                .subject_for(kept, |own| {
+                    own.interrupt = session.listening.interrupt.clone();
+                })
+                .map(Some)
         };
         let has_cases = is_first_dialect || !program.has_file;
         Ok(Self {
@@ -70,65 +76,84 @@ impl<'s> KeptPlans<'s, ProgramUnderTest> {
             },
             subject_for: Box::new(subject_for),
             are_declared: program.has_file,
-            flags: program
-                .flags
-                .clone()
-                .unwrap_or_else(|| flag("bin", program.profile.command_line())),
+            jobs: session.budget.jobs(),
+            flags: program.flags_or_bin(),
         })
     }
 }
 
-/// A kept plan that has failed.
-pub(super) struct KeptFailure<S> {
-    pub(super) path: PathBuf,
-    /// The subject, as the plan sets it up.
-    pub(super) subject: S,
+/// Reads a plan.
+pub(super) fn read_plan(path: &Path) -> Result<(String, PlanFile), Failure> {
+    let source = outside::path(path);
+    let text = crate::text_file::read_text(path, files::Kind::Plan)
+        .map_err(|error| Failure::reading(&error, format!("failed to read {source}: {error}")))?;
+    let file =
+        PlanFile::read(&text).map_err(|error| Failure::usage(format!("{source}: {error}")))?;
+    Ok((text, file))
+}
+
+/// Reads a kept plan with its original. Returns `None` for a file of another kind.
+pub(super) fn read_kept(case: &KeptCase) -> Result<Option<KeptPlan>, Failure> {
+    let text = crate::text_file::read_text(&case.path, files::Kind::Plan);
+    if text.is_ok_and(|text| !text.contains("\"sibcheck_plan\"")) {
+        return Ok(None);
+    }
+    let (file, path) = (read_plan(&case.path)?.1, case.original());
+    let original = path
+        .exists()
+        .then(|| read_plan(&path))
+        .transpose()?
+        .map(|(_, original)| original);
+    if original.as_ref().is_some_and(|original| {
+        (&original.plan.program, original.store) != (&file.plan.program, file.store)
+    }) {
+        return Err(Failure::usage(format!(
+            "{} is for another store or dialect than the plan beside it; remove it",
+            outside::path(&path)
+        )));
+    }
+    Ok(Some(KeptPlan {
+        file,
+        original,
+        known: case.known.clone(),
+    }))
 }
 
 impl<S: Subject> KeptPlans<'_, S> {
-    /// Runs a plan before a search with these settings.
+    /// Runs a case before a search with these settings. A failure comes with the subject as its plan sets it up.
     pub(super) fn replay(
         &self,
-        path: &Path,
+        case: &KeptCase,
         settings: &Settings,
-    ) -> Result<Replay<(FirstFailure, KeptFailure<S>)>, Failure> {
-        let source = outside::path(path);
-        let refuse = |error: &dyn std::fmt::Display| {
-            format!("{source}: {error}; correct or remove it, or add --no-kept")
-        };
-        let text = crate::text_file::read_text(path, files::Kind::Plan)
-            .map_err(|error| Failure::reading(&error, refuse(&error)))?;
-        if !text.contains("\"sibcheck_plan\"") {
+    ) -> Result<Replay<(KeptFailure, S)>, Failure> {
+        let kept = read_kept(case).map_err(|failure| Failure {
+            message: failure.message + "\ncorrect or remove this kept plan, or add --no-kept",
+            ..failure
+        })?;
+        let Some(mut kept) = kept else {
             return Ok(if self.are_declared {
                 Replay::Inconclusive("not run, since it is no plan".to_owned())
             } else {
                 Replay::Foreign
             });
-        }
-        let mut file = PlanFile::read(&text).map_err(|error| Failure::usage(refuse(&error)))?;
-        let Some(subject) = (self.subject_for)(&mut file)? else {
+        };
+        let Some(subject) = (self.subject_for)(&mut kept)? else {
             return Ok(Replay::Foreign);
         };
         let certain = settings.certain();
         if !self.are_declared
-            && let Some(skipped) = kept::unless_within(&file.plan, &certain.shape, &certain.faults)
+            && let Some(skipped) = kept.restrict(&certain.shape, &certain.faults)
         {
             return Ok(skipped);
         }
-        let command = format!(
-            "sibcheck replay{} {}",
-            self.flags,
-            shell_words::quote(&path.to_string_lossy())
-        );
-        match kept::replay(&subject, file, command) {
-            Ok(replay) => Ok(replay.map(|failure| {
-                (
-                    failure,
-                    KeptFailure {
-                        path: path.to_owned(),
-                        subject,
-                    },
-                )
+        match kept.replay(&subject, self.jobs) {
+            Ok(replay) => Ok(replay.map(|mut failure| {
+                failure.first.command = format!(
+                    "sibcheck replay{}{}",
+                    self.flags,
+                    flag("only", &case.path.to_string_lossy())
+                );
+                (failure, subject)
             })),
             Err(error @ RunError::Interrupted) => Ok(Replay::Inconclusive(error.to_string())),
             Err(RunError::Machine(why)) => Err(Failure::machine(why)),

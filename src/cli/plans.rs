@@ -1,19 +1,20 @@
 //! Plans on a store or program as the target of an engine. `check` and `fuzz` give it different schedules.
 
-use std::{path::Path, time::Duration};
+use std::time::Duration;
 
 use sibcheck_campaign::{Assumptions, CampaignOn, FirstFailure, Subject, kept};
 use sibcheck_checkers::outside;
 use sibcheck_reports::{Basis, Checked, Condition, Setting};
 use sibcheck_search::{
-    Engine, FailureClass, Group, Identity, KeptResult, Progress, Replay, ShouldStop, Target,
+    Engine, FailureClass, Group, Identity, KeptCase, KeptResult, Progress, Replay, ShouldStop,
+    Target,
 };
 use sibcheck_simulator::plans::{Guarantee, Shape};
 
 use super::{
     Failure,
     finding::{Handling, PlanFinding},
-    kept_plans::{KeptFailure, KeptPlans},
+    kept_plans::KeptPlans,
     session::Session,
 };
 use crate::{
@@ -66,11 +67,12 @@ pub(super) struct Plans<'s, D: PlanSchedule<'s>> {
 pub(super) struct PlanFailure<S> {
     first: FirstFailure,
     needs: Assumptions,
-    kept: Option<KeptFailure<S>>,
+    /// If it is that of a kept case: which plan failed, and the subject as that sets it up.
+    kept: Option<(String, S)>,
 }
 
 impl<S> PlanFailure<S> {
-    fn new(first: FirstFailure, kept: Option<KeptFailure<S>>) -> Self {
+    fn new(first: FirstFailure, kept: Option<(String, S)>) -> Self {
         Self {
             first,
             needs: Assumptions::default(),
@@ -141,11 +143,17 @@ impl<'s, D: PlanSchedule<'s>> Target for Plans<'s, D> {
     type Finding = PlanFinding;
     type Error = Failure;
 
-    fn replay(&mut self, case: &Path) -> Result<Replay<Self::Failure>, Failure> {
+    fn replay(&mut self, case: &KeptCase) -> Result<Replay<Self::Failure>, Failure> {
         Ok(self
             .kept
             .replay(case, self.settings)?
-            .map(|(first, kept)| PlanFailure::new(first, Some(kept))))
+            .map(|(failure, subject)| {
+                let variant = failure
+                    .variant
+                    .map_or_else(String::new, |variant| variant + " of ");
+                let which = format!("{variant}the kept plan {}", outside::path(&case.path));
+                PlanFailure::new(failure.first, Some((which, subject)))
+            }))
     }
 
     fn run(&mut self, should_stop: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Failure> {
@@ -196,12 +204,12 @@ impl<'s, D: PlanSchedule<'s>> Target for Plans<'s, D> {
             listening: &session.listening,
         };
         identity.causes = kept::identity(&first.observed).causes;
-        let finding = if let Some(KeptFailure { path, subject }) = kept {
+        let finding = if let Some((which, subject)) = kept {
             self.schedule.campaign_mut().count_kept(&first);
-            // It was shrunk before it was kept.
+            // The case was shrunk before it was kept.
             handling.shrink_for = Some(Duration::ZERO);
             PlanFinding {
-                kept: Some(path),
+                kept: Some(which),
                 ..handling.follow_up(&subject, first, needs)
             }
         } else {
@@ -259,7 +267,7 @@ fn add_finding(
             checked.shape.claim = proof.shrunk.plan.claim;
         }
     }
-    if let Some(path) = kept {
+    if let Some(which) = kept {
         // It has bounds of its own.
         let plan = &proof.shrunk.plan;
         if let Some(dialect) = plan
@@ -270,10 +278,9 @@ fn add_finding(
             checked.shape = Shape::of_program(dialect, plan.nodes);
         }
         checked.shape.claim = plan.claim;
-        proof.notes.push(format!(
-            "this is the kept plan {}; --no-kept skips it",
-            outside::path(&path)
-        ));
+        proof
+            .notes
+            .push(format!("this is {which}; --no-kept skips it"));
         checked.basis.is_of_kept_plan = true;
     }
     checked.proof = Some(proof);

@@ -6,11 +6,15 @@ use std::{
 };
 
 use sibcheck_base::files;
+use sibcheck_campaign::kept::KeptPlan;
 use sibcheck_checkers::{Claim, outside};
-use sibcheck_programs::driver::Program;
-use sibcheck_simulator::plans::{Guarantee, PlanFile};
+use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
+use sibcheck_simulator::plans::{Guarantee, PlanFile, Time};
 
-use super::{Failure, bin};
+use super::{
+    Failure,
+    bin::{self, falls_back},
+};
 use crate::settings::{Claimed, Options, Profile};
 
 /// A program that runs saved plans.
@@ -43,8 +47,12 @@ impl Replayer {
             node_names: None,
             ..self.profile.options(plan.program.as_ref())
         };
-        if options.has_namespaces() {
-            *plan = plan.in_real_time();
+        let falls_back = plan.time == Time::Virtual && falls_back(flags);
+        match flags.time() {
+            _ if options.has_namespaces() || falls_back => *plan = plan.in_real_time(),
+            Some(Time::Real) => *plan = plan.in_real_time(),
+            Some(time) => plan.time = time,
+            None => {}
         }
         setup.assumes.retain(|guarantee| match guarantee {
             Guarantee::Quorum => !matches!(
@@ -60,6 +68,21 @@ impl Replayer {
         let mut program = self.program.clone();
         options.configure(&mut program);
         program
+    }
+
+    /// Adapts a kept plan and its original, and returns the subject for them, whose program `configure` may change.
+    pub(super) fn subject_for(
+        &self,
+        kept: &mut KeptPlan,
+        configure: impl FnOnce(&mut Program),
+    ) -> Result<ProgramUnderTest, Failure> {
+        if let Some(original) = &mut kept.original {
+            self.adapt(original);
+        }
+        let mut program = self.adapt(&mut kept.file);
+        configure(&mut program);
+        ProgramUnderTest::for_replay(program, &kept.file)
+            .map_err(|error| Failure::usage(error.to_string()))
     }
 }
 

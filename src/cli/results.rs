@@ -20,7 +20,11 @@ use super::{Exit, Failure, format::GivenFormat, output};
 type File = (String, Vec<u8>);
 
 /// The subfolder of a finding with the files of its first run.
-const FIRST_SEEN: &str = "first-seen";
+pub(super) const FIRST_SEEN: &str = "first-seen";
+
+/// The files of a finding with its plan, after and before shrinking.
+pub(super) const PLAN_FILE: &str = "plan.json";
+pub(super) const ORIGINAL_PLAN_FILE: &str = "original-plan.json";
 
 /// A plan, a run of it, and the undeclared guarantees that its failure needs.
 type SavedRun<'a> = (&'a Plan, &'a Observed, &'a [Guarantee]);
@@ -111,15 +115,13 @@ fn write(
         let (original, _, assumes) = found.first;
         files.extend(files_of(smallest, subject)?);
         files.push((
-            "original-plan.json".to_owned(),
+            ORIGINAL_PLAN_FILE.to_owned(),
             plan_file(original.clone(), assumes, subject)?,
         ));
     }
     // A complete folder of another run gets no first run.
     write_folder(results, name, &files, |folder| {
-        !found.is_repeatable
-            && folder.join("plan.json").exists()
-            && !folder.join(FIRST_SEEN).exists()
+        !found.is_repeatable && folder.join(PLAN_FILE).exists() && !folder.join(FIRST_SEEN).exists()
     })
 }
 
@@ -191,7 +193,7 @@ fn files_of(
         ..plan.clone()
     };
     let mut files: Vec<File> = vec![
-        ("plan.json".to_owned(), plan_file(plan, assumes, subject)?),
+        (PLAN_FILE.to_owned(), plan_file(plan, assumes, subject)?),
         ("history.jsonl".to_owned(), history),
         (TRACE_FILE.to_owned(), trace.clone().into_bytes()),
         (VERDICT_FILE.to_owned(), verdict),

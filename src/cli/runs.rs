@@ -70,7 +70,6 @@ pub(super) struct Budget {
 impl Budget {
     /// The number of parallel runs.
     pub(super) fn jobs(&self) -> usize {
-        let processors = || std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
         self.jobs.map_or_else(processors, usize::from)
     }
 
@@ -86,6 +85,11 @@ impl Budget {
     pub(super) fn nodes_folder(&self) -> PathBuf {
         self.results.join(format!("nodes-{}", std::process::id()))
     }
+}
+
+/// The number of processors.
+pub(super) fn processors() -> usize {
+    std::thread::available_parallelism().map_or(1, NonZeroUsize::get)
 }
 
 /// A random seed, short enough to be typed.

@@ -72,6 +72,13 @@ pub(super) struct Selected {
 }
 
 impl Selected {
+    /// The flags that select it again, each after a space.
+    pub(super) fn flags_or_bin(&self) -> String {
+        self.flags
+            .clone()
+            .unwrap_or_else(|| flag("bin", self.profile.command_line()))
+    }
+
     /// The folder of its kept plans.
     pub(super) fn plans(&self) -> PathBuf {
         self.profile

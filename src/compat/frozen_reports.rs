@@ -116,6 +116,7 @@ impl Replayed {
         current::Replayed {
             scripts: [].into(),
             has_random_addresses: false,
+            has_fallen_back: false,
             judged: cases.map(|(case, judged)| (case.into(), judged)).collect(),
             unreadable: self.unreadable.clone(),
             shard: self.shard,

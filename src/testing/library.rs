@@ -1,11 +1,9 @@
 //! Checks of a Rust type as a library.
 
-use std::path::Path;
-
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_libraries::{Finding, Library, Machine, Replay, Script, Search, Statistics, replay};
 use sibcheck_reports::page;
-use sibcheck_search::{self as search, Identity, Progress, ShouldStop, Target};
+use sibcheck_search::{self as search, Identity, KeptCase, Progress, ShouldStop, Target};
 
 use super::{Check, Outcome, Problem, ProblemKind, RUNS, SEED, given, read_case, unreadable};
 
@@ -22,13 +20,13 @@ impl Target for Scripts<'_> {
     type Finding = Problem;
     type Error = Problem;
 
-    fn replay(&mut self, case: &Path) -> Result<search::Replay<Finding>, Problem> {
-        let text = read_case(case)?;
+    fn replay(&mut self, case: &KeptCase) -> Result<search::Replay<Finding>, Problem> {
+        let text = read_case(&case.path)?;
         // A test may make several checks.
         if !Script::is_in(&text) {
             return Ok(search::Replay::Foreign);
         }
-        let script = Script::read(&text).map_err(|error| unreadable(case, error))?;
+        let script = Script::read(&text).map_err(|error| unreadable(&case.path, error))?;
         if script.model() != self.library.contract().model {
             return Ok(search::Replay::Foreign);
         }
@@ -53,7 +51,12 @@ impl Target for Scripts<'_> {
         let finding = finding.shrunk(&mut self.library, &|| {
             watch.elapsed() > Finding::SHRINK_TIME
         });
-        self.check.library_problem(Some(self.seed), &finding)
+        let problem = self.check.library_problem(Some(self.seed), &finding);
+        if self.search.statistics.scripts == 0 {
+            // It is that of a kept script.
+            return problem;
+        }
+        self.check.keep(problem, None)
     }
 
     fn progress(&self) -> Progress {

@@ -58,7 +58,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use sibcheck_base::{files, interrupt::Interrupt};
+use sibcheck_base::{files, interrupt::Interrupt, random::stable_hash};
 use sibcheck_campaign::{Assumptions, CampaignOn, Observed, Purpose, Subject, single_level};
 use sibcheck_checkers::{
     AnyJudged, Judged, Object, Promise,
@@ -86,6 +86,9 @@ const SEED: &str = "SIBCHECK_SEED";
 
 /// The environment variable with the number of runs.
 const RUNS: &str = "SIBCHECK_RUNS";
+
+/// The environment variable that lets a failing test keep its failure.
+const KEEP: &str = "SIBCHECK_KEEP";
 
 /// The usual number of runs of nodes in this process.
 const USUAL_RUNS: u64 = 500;
@@ -414,15 +417,31 @@ impl Check {
         Ok(tally)
     }
 
+    /// Keeps a new failure if the environment asks for that, and adds to its text how that went or is done.
+    fn keep(&self, problem: Problem, original: Option<&str>) -> Problem {
+        let (Some(folder), Some(text)) = (self.kept_folder(), &problem.plan) else {
+            return problem;
+        };
+        let case = KeptCase {
+            path: folder.join(format!("case-{:08x}.json", stable_hash(text) >> 32)),
+            known: None,
+        };
+        let is_asked =
+            std::env::var_os(KEEP).is_some_and(|value| !value.is_empty() && value != "0");
+        let line = match is_asked.then(|| case.save(text, original)) {
+            Some(Ok(())) => format!("it is kept in {}", outside::path(&case.path)),
+            Some(Err(error)) => format!("failed to keep it in {}: {error}", outside::path(&folder)),
+            None => format!("to keep it as a regression test, run this again with {KEEP}=1"),
+        };
+        Problem {
+            text: format!("{}\n  {line}", problem.text),
+            ..problem
+        }
+    }
+
     /// Saves the plan and the page of a failure, and says where.
     fn save(&self, subject: String, number: u64, plan: &[u8], html: &str) -> String {
         let name = file_name(&test().unwrap_or(subject));
-        let keep = self.kept_folder().map(|kept| {
-            format!(
-                "\n  to make it a regression test, copy that file into {}/",
-                outside::path(&kept)
-            )
-        });
         let folder = self
             .results
             .clone()
@@ -435,10 +454,9 @@ impl Check {
         });
         match saved {
             Ok(()) => format!(
-                "a picture of it is in {}\n  its plan, for Check::replay, is in {}{}",
+                "a picture of it is in {}\n  its plan, for Check::replay, is in {}",
                 outside::path(&page),
-                outside::path(&file),
-                keep.unwrap_or_default()
+                outside::path(&file)
             ),
             Err(error) => format!("its picture was not saved: {error}"),
         }
@@ -457,17 +475,20 @@ impl Check {
             text = format!("{failure}\n{text}");
         }
         plan.violated = observed.judged.gravest().map(InvariantName);
-        let mut json = Vec::new();
-        // Writing to memory cannot fail.
-        let _ = subject.plan_file(plan).write(&mut json);
-        let saved = self.save(subject.name(), number, &json, &page::of_run(observed));
+        let json = plan_text(subject, plan);
+        let saved = self.save(
+            subject.name(),
+            number,
+            json.as_bytes(),
+            &page::of_run(observed),
+        );
         Problem {
             kind: if observed.is_violation() {
                 ProblemKind::Violation
             } else {
                 ProblemKind::NodeFailure
             },
-            plan: String::from_utf8(json).ok(),
+            plan: Some(json),
             ..Problem::new(Outcome::Violated, format!("{text}  {saved}"))
         }
     }
@@ -476,6 +497,14 @@ impl Check {
 /// The verdict with its proof, without colours.
 fn verdict(judged: &dyn AnyJudged) -> String {
     uncoloured(&reports::verdict(judged, WIDTH))
+}
+
+/// The text of a saved plan.
+fn plan_text(subject: &impl Subject, plan: Plan) -> String {
+    let mut json = Vec::new();
+    // Writing to memory cannot fail.
+    let _ = subject.plan_file(plan).write(&mut json);
+    String::from_utf8_lossy(&json).into_owned()
 }
 
 /// A name without the characters that a file name should not have.

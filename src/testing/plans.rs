@@ -4,18 +4,20 @@ use std::{path::Path, time::Duration};
 
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_campaign::{
-    CampaignOn, Effort, FirstFailure, Gap, Subject, Tally, kept, reproduce_and_shrink,
+    CampaignOn, Effort, FirstFailure, Gap, Subject, Tally,
+    kept::{self, KeptPlan},
+    reproduce_and_shrink,
 };
-use sibcheck_search::{Identity, Progress, Replay, ShouldStop, Target};
+use sibcheck_search::{Identity, KeptCase, Progress, Replay, ShouldStop, Target};
 use sibcheck_simulator::plans::PlanFile;
 
-use super::{Check, Outcome, Problem, RUNS, SEED, given, read_case, unreadable};
+use super::{Check, Outcome, Problem, RUNS, SEED, given, plan_text, read_case, unreadable};
 
 /// How long a violation is shrunk at most.
 const SHRINKING: Duration = Duration::from_secs(10);
 
-/// Sets the subject up for a kept plan.
-type SubjectFor<'a, S> = &'a dyn Fn(&PlanFile) -> Result<S, Problem>;
+/// Sets the subject up for a kept plan, which it may adapt.
+type SubjectFor<'a, S> = &'a dyn Fn(&mut KeptPlan) -> Result<S, Problem>;
 
 struct Plans<'a, 's, S: Subject> {
     check: &'a Check,
@@ -25,28 +27,49 @@ struct Plans<'a, 's, S: Subject> {
 }
 
 impl<S: Subject> Target for Plans<'_, '_, S> {
-    /// With whether it is that of a kept plan.
-    type Failure = (FirstFailure, bool);
+    /// With which plan of a kept case it is, if it is one.
+    type Failure = (FirstFailure, Option<String>);
     type Finding = Problem;
     type Error = Problem;
 
-    fn replay(&mut self, case: &Path) -> Result<Replay<Self::Failure>, Problem> {
-        let (text, shape) = (read_case(case)?, &self.campaign.shape);
+    fn replay(&mut self, case: &KeptCase) -> Result<Replay<Self::Failure>, Problem> {
         // A test may make several checks.
-        if !text.contains("\"sibcheck_plan\"") {
+        if !read_case(&case.path)?.contains("\"sibcheck_plan\"") {
             return Ok(Replay::Foreign);
         }
-        let file = PlanFile::read(&text).map_err(|error| unreadable(case, error))?;
-        if file.plan.program != shape.program || file.plan.workload() != shape.workload() {
+        let read = |path: &Path| {
+            PlanFile::read(&read_case(path)?).map_err(|error| unreadable(path, error))
+        };
+        let shape = &self.campaign.shape;
+        let is_own = |file: &PlanFile| {
+            file.plan.program == shape.program && file.plan.workload() == shape.workload()
+        };
+        let original = case
+            .original()
+            .exists()
+            .then(|| read(&case.original()))
+            .transpose()?;
+        let mut kept = KeptPlan {
+            file: read(&case.path)?,
+            original: original.filter(is_own),
+            known: case.known.clone(),
+        };
+        if !is_own(&kept.file) {
             return Ok(Replay::Foreign);
         }
-        if let Some(skipped) = kept::unless_within(&file.plan, shape, &shape.faults) {
+        if let Some(skipped) = kept.restrict(shape, &shape.faults) {
             return Ok(skipped);
         }
-        let replay = kept::replay(&(self.subject_for)(&file)?, file, String::new());
-        Ok(replay
-            .map_err(Problem::unknown)?
-            .map(|failure| (failure, true)))
+        let subject = (self.subject_for)(&mut kept)?;
+        let replay = kept
+            .replay(&subject, self.campaign.jobs)
+            .map_err(Problem::unknown)?;
+        Ok(replay.map(|failure| {
+            (
+                failure.first,
+                Some(failure.variant.unwrap_or_else(|| "the plan".to_owned())),
+            )
+        }))
     }
 
     fn run(&mut self, _: ShouldStop<'_>) -> Result<Vec<Self::Failure>, Problem> {
@@ -55,19 +78,23 @@ impl<S: Subject> Target for Plans<'_, '_, S> {
             .campaign
             .run(&Interrupt::default(), |_, _| {})
             .map_err(Problem::unknown)?;
-        Ok(found.into_iter().map(|failure| (failure, false)).collect())
+        Ok(found.into_iter().map(|failure| (failure, None)).collect())
     }
 
     fn identify(&mut self, (first, _): &mut Self::Failure) -> Identity {
         kept::identity(&first.observed)
     }
 
-    fn follow_up(&mut self, (first, is_kept): Self::Failure, _: &mut Identity) -> Problem {
+    fn follow_up(&mut self, (first, variant): Self::Failure, _: &mut Identity) -> Problem {
         let subject = self.campaign.subject;
-        if is_kept {
-            return self
+        if let Some(variant) = variant {
+            let problem = self
                 .check
                 .problem(subject, first.seed, first.plan, &first.observed);
+            return Problem {
+                text: format!("{}\n  this is {variant} of the kept case", problem.text),
+                ..problem
+            };
         }
         let shrunk = reproduce_and_shrink(
             subject,
@@ -76,13 +103,15 @@ impl<S: Subject> Target for Plans<'_, '_, S> {
             &Interrupt::default(),
             &mut |_, _| {},
         );
+        let original = plan_text(subject, first.plan.clone());
         let (plan, observed) = shrunk.smallest.unwrap_or((first.plan, first.observed));
         let problem = self.check.problem(subject, first.seed, plan, &observed);
-        Problem {
+        let problem = Problem {
             text: format!("{}\n  repeat with: {}", problem.text, first.command),
             seed: Some(first.seed),
             ..problem
-        }
+        };
+        self.check.keep(problem, Some(&original))
     }
 
     fn progress(&self) -> Progress {

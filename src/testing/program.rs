@@ -3,8 +3,11 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use sibcheck_campaign::{CampaignOn, Tally, WantedFaults};
-use sibcheck_programs::{driver::Program, program_under_test::ProgramUnderTest};
-use sibcheck_simulator::plans::{Kinds, Shape};
+use sibcheck_programs::{
+    driver::{Program, why_no_virtual_time},
+    program_under_test::ProgramUnderTest,
+};
+use sibcheck_simulator::plans::{Kinds, PlanFile, Shape, Time};
 
 use super::{Check, Dialect, Outcome, Problem, ProblemKind};
 use crate::settings::{Claimed, Depth, NamedDialect, Options, Prepared, Probes, Profile};
@@ -35,12 +38,13 @@ impl Check {
             kind: ProblemKind::NodeFailure,
             ..Problem::new(Outcome::Violated, failure.to_string())
         })?;
-        if let Some(file) = self.saved_plan()? {
+        if let Some(mut file) = self.saved_plan()? {
             if file.plan.program.as_ref().map(Dialect::name) != Some(dialect.name()) {
                 return Err(Problem::unknown(format_args!(
                     "the plan to replay was not made for the dialect {dialect}"
                 )));
             }
+            fit_to_machine(&mut file);
             let subject = ProgramUnderTest::for_replay(program, &file).map_err(Problem::unknown)?;
             return self.run_saved(&subject, file);
         }
@@ -69,8 +73,19 @@ impl Check {
             subject, settings, ..
         } = prepared.map_err(Problem::unknown)?;
         let campaign = CampaignOn::new(&subject, settings.shape.clone(), settings.levels(), 1);
-        self.campaign(campaign, USUAL_RUNS_OF_PROGRAMS, &|file| {
-            ProgramUnderTest::for_replay(program.clone(), file).map_err(Problem::unknown)
+        self.campaign(campaign, USUAL_RUNS_OF_PROGRAMS, &|kept| {
+            kept.original
+                .iter_mut()
+                .chain([&mut kept.file])
+                .for_each(fit_to_machine);
+            ProgramUnderTest::for_replay(program.clone(), &kept.file).map_err(Problem::unknown)
         })
+    }
+}
+
+/// Lets a plan for virtual time run in real time, if this machine has no other.
+fn fit_to_machine(file: &mut PlanFile) {
+    if file.plan.time == Time::Virtual && why_no_virtual_time().is_some() {
+        file.plan = file.plan.in_real_time();
     }
 }

@@ -18,6 +18,7 @@ mod evidence;
 mod files;
 mod first_hour;
 mod formats;
+mod kept;
 mod leaders;
 mod library;
 mod lockstep;

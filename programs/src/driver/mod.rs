@@ -44,6 +44,8 @@ pub use probes::{
 };
 pub use program::Program;
 pub use sibcheck_campaign::{FailureKind, NodeFailure};
+#[doc(hidden)]
+pub use timers::why_no_virtual_time;
 pub use timers::{IsolatedBehaviour, PERIODS, probe_isolated};
 pub(crate) use timers::{MAX_IDLE_PERIOD, has_real_timers};
 use wire::Packet;

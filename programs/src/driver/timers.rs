@@ -6,15 +6,16 @@
 //! within `MAX_REACTION_TIME` of a message. This costs the start of one process, plus the program's own work during
 //! that time.
 
-use std::{fs, time::Duration};
+use std::{fs, sync::OnceLock, time::Duration};
 
 use serde_json::{Map, Value as Json, json};
+use sibcheck_base::files::Temporary;
 use sibcheck_base::time::nanos;
 use sibcheck_process::{ExternalError, Idle, Launch, Line, Process, Tracing, now};
 use sibcheck_simulator::{
     simulation::{Nanos, NodeClock},
     with_words,
-    workloads::{Codec, Request, Schema as _, Topology, Workload},
+    workloads::{Codec, Dialect, Request, Schema as _, Topology, Workload},
 };
 
 use crate::services::Services;
@@ -90,6 +91,28 @@ pub fn probe_isolated(program: &Program, nodes: u32) -> Result<IsolatedBehaviour
             answers: true,
         }),
     }
+}
+
+/// Why this machine cannot run programs in virtual time, if it cannot. That is tried once, on a shell.
+pub fn why_no_virtual_time() -> Option<&'static str> {
+    static REASON: OnceLock<Option<String>> = OnceLock::new();
+    let reason = REASON.get_or_init(|| {
+        let folder = Temporary::of_process("tracer");
+        let shell = Program::new(
+            vec!["/bin/sh".to_owned()],
+            Dialect::Vc,
+            folder.path().to_owned(),
+        );
+        match start(&shell, "n1", folder.path(), true) {
+            Err(ExternalError::System {
+                action: Process::TRACE,
+                source,
+                ..
+            }) => Some(source.to_string()),
+            _ => None,
+        }
+    });
+    reason.as_deref()
 }
 
 /// Whether an isolated node on the machine's clock writes something by itself, or may do so because it is never idle.

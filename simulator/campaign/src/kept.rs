@@ -1,13 +1,18 @@
-//! Kept plans in a search, and what tells the failures of plans apart.
+//! Runs kept plans, and tells the failures of plans apart.
 
-use sibcheck_checkers_core::{AnyJudged, Outcome};
-use sibcheck_search::{FailureClass, Identity, Replay};
+use std::ops::ControlFlow;
+
+use sibcheck_checkers_core::{
+    AnyJudged, Outcome,
+    history::{Fault, Status},
+};
+use sibcheck_search::{FailureClass, Identity, Replay, pool};
 use sibcheck_simulator::{
-    plans::{Plan, PlanFile, Shape},
+    plans::{Plan, PlanFile, Shape, Time, neighbours},
     simulation::FaultName,
 };
 
-use super::{Assumptions, FirstFailure, Observed, Purpose, RunError, Subject};
+use super::{Assumptions, CheckedRun, FirstFailure, Observed, Purpose, Repeats, RunError, Subject};
 
 /// The cause and the label of all failures of nodes.
 pub const NODE_FAILURE: &str = "node failure";
@@ -50,9 +55,8 @@ pub fn identity(observed: &Observed) -> Identity {
     }
 }
 
-/// The result of a plan that demands more than a search with these bounds and faults, and so could accuse its subject
-/// wrongly.
-pub fn unless_within<F>(plan: &Plan, shape: &Shape, faults: &[FaultName]) -> Option<Replay<F>> {
+/// Whether a plan demands no more than a search with these bounds and faults.
+fn is_within(plan: &Plan, shape: &Shape, faults: &[FaultName]) -> bool {
     // Shrinking replaces a fault that takes a node down by a milder one.
     let mildest_first = [
         FaultName::Pause,
@@ -68,57 +72,246 @@ pub fn unless_within<F>(plan: &Plan, shape: &Shape, faults: &[FaultName]) -> Opt
                 .skip_while(|other| **other != fault)
                 .any(|graver| faults.contains(graver))
     };
-    let is_within = plan.nodes <= shape.nodes
+    plan.nodes <= shape.nodes
         && (plan.claim == shape.claim || shape.claim.implies(plan.claim))
         && (shape.replica_monotonic || !plan.replica_monotonic)
         && plan
             .faults
             .iter()
-            .all(|fault| is_allowed(fault.what.name()));
-    let why = "not run, since it has more nodes, other faults or another claim than this search";
-    (!is_within).then(|| Replay::Inconclusive(why.to_owned()))
+            .all(|fault| is_allowed(fault.what.name()))
 }
 
-/// Runs a kept plan. `command` is what runs it again.
-///
-/// # Errors
-///
-/// As [`Subject::run`].
-pub fn replay(
-    subject: &impl Subject,
-    mut file: PlanFile,
-    command: String,
-) -> Result<Replay<FirstFailure>, RunError> {
-    if file
-        .plan
-        .expect
-        .as_ref()
-        .is_some_and(|expect| expect.verdict != Outcome::Valid)
-    {
-        return Ok(Replay::Inconclusive(
-            "not run, since it names its own verdict".to_owned(),
-        ));
+/// How often [`KeptPlan::reliability`] runs the plan itself.
+const REPLAYS: usize = 3;
+
+/// The most runs of a case on real servers, each of which takes many seconds.
+const MAX_LONG_RUNS: usize = 3;
+
+/// A kept plan, and the plans that are tried if it passes.
+#[derive(Debug)]
+pub struct KeptPlan {
+    /// The plan.
+    pub file: PlanFile,
+    /// The plan before shrinking, if it was kept.
+    pub original: Option<PlanFile>,
+    /// The label of its failure, if it is a known bug.
+    pub known: Option<String>,
+}
+
+/// The failure of a kept plan.
+#[derive(Debug)]
+pub struct KeptFailure {
+    /// The failing run. It has no command.
+    pub first: FirstFailure,
+    /// Which plan that was, unless it was the kept one itself.
+    pub variant: Option<String>,
+}
+
+/// How many runs of a case have failed.
+#[derive(Clone, Copy, Debug)]
+pub struct Reliability {
+    /// Those of the plan itself.
+    pub plan: Repeats,
+    /// Those of its original and its neighbours.
+    pub others: Repeats,
+}
+
+/// A plan to try, with its description unless it is the kept one.
+type Variant = (Option<String>, PlanFile);
+
+/// A run of a variant. Its file has only the assumptions that a failure needs.
+type Tried = (Variant, Observed);
+
+/// Whether a run has failed without an undeclared promise.
+fn has_failed(((_, file), observed): &Tried) -> bool {
+    observed.is_finding() && file.setup.assumes.is_empty()
+}
+
+impl KeptPlan {
+    /// Leaves out what demands more than a search with these bounds and faults, and so could accuse its subject wrongly.
+    /// Returns the result if that is the plan itself.
+    pub fn restrict<F>(&mut self, shape: &Shape, faults: &[FaultName]) -> Option<Replay<F>> {
+        self.original
+            .take_if(|original| !is_within(&original.plan, shape, faults));
+        let why =
+            "not run, since it has more nodes, other faults or another claim than this search";
+        (!is_within(&self.file.plan, shape, faults)).then(|| Replay::Inconclusive(why.to_owned()))
     }
-    let observed = Assumptions::replay(subject, &mut file, Purpose::Search)?;
-    let (plan, run) = (file.plan, &observed.judged);
-    Ok(if let Some(guarantee) = file.setup.assumes.first() {
-        Replay::Inconclusive(format!(
-            "fails only under {guarantee}, which no profile declares"
-        ))
-    } else if observed.is_finding() {
-        Replay::Failed(FirstFailure {
-            seed: plan.network.seed,
-            plan,
-            observed,
-            command,
+
+    /// The plan, the original and the neighbours.
+    fn variants(&self, subject: &impl Subject) -> Vec<Variant> {
+        let mut variants = vec![(None, self.file.clone())];
+        variants.extend(
+            self.original
+                .clone()
+                .map(|file| (Some("the original plan".to_owned()), file)),
+        );
+        // The original may need guarantees that shrinking has removed.
+        let original = self
+            .original
+            .as_ref()
+            .filter(|original| original.setup.assumes == self.file.setup.assumes);
+        for (name, plan) in neighbours(&self.file.plan, original.map(|file| &file.plan)) {
+            let mut file = self.file.clone();
+            file.plan = plan;
+            variants.push((Some(name), file));
+        }
+        variants.truncate(if subject.has_long_runs() {
+            MAX_LONG_RUNS
+        } else {
+            usize::MAX
+        });
+        variants
+    }
+
+    /// Runs variants with up to `jobs` threads, until one `is_last`. The first runs alone, since the others rely on
+    /// what it learns.
+    fn run<S: Subject>(
+        &self,
+        subject: &S,
+        variants: Vec<Variant>,
+        jobs: usize,
+        is_last: impl Fn(&Tried) -> bool + Sync,
+    ) -> Result<Vec<Tried>, RunError> {
+        let execute = |(): &mut (), (name, mut file): Variant| {
+            let observed = Assumptions::replay(subject, &mut file, Purpose::Search)?;
+            Ok(((name, file), observed))
+        };
+        let mut variants = variants.into_iter();
+        let mut all = variants
+            .next()
+            .map(|first| execute(&mut (), first))
+            .into_iter()
+            .collect::<Result<Vec<_>, _>>()?;
+        if !all.iter().any(&is_last) {
+            let is_alone =
+                self.file.plan.time == Time::Real || S::was_in_real_time(&subject.known());
+            let workers = &mut vec![(); if is_alone { 1 } else { jobs }];
+            let check = |result: &Result<Tried, RunError>| match result {
+                Ok(tried) if !is_last(tried) => ControlFlow::Continue(()),
+                _ => ControlFlow::Break(()),
+            };
+            for result in pool::map(variants, workers, execute, check) {
+                all.push(result?);
+            }
+        }
+        Ok(all)
+    }
+
+    /// Runs the plan, then the original, then the neighbours, until one fails. A known bug has to fail under its label.
+    ///
+    /// # Errors
+    ///
+    /// As [`Subject::run`].
+    pub fn replay(
+        &self,
+        subject: &impl Subject,
+        jobs: usize,
+    ) -> Result<Replay<KeptFailure>, RunError> {
+        if self
+            .file
+            .plan
+            .expect
+            .as_ref()
+            .is_some_and(|expect| expect.verdict != Outcome::Valid)
+        {
+            return Ok(Replay::Inconclusive(
+                "not run, since it names its own verdict".to_owned(),
+            ));
+        }
+        let known = self.known.as_ref().filter(|label| !label.is_empty());
+        let is_wanted = |tried: &Tried| {
+            has_failed(tried) && known.is_none_or(|label| identity(&tried.1).labels.contains(label))
+        };
+        let mut all = self.run(subject, self.variants(subject), jobs, is_wanted)?;
+        if let Some(at) = all
+            .iter()
+            .position(is_wanted)
+            .or_else(|| all.iter().position(has_failed))
+        {
+            let ((variant, PlanFile { plan, .. }), observed) = all.swap_remove(at);
+            let first = FirstFailure {
+                seed: plan.network.seed,
+                plan,
+                observed,
+                command: String::new(),
+            };
+            return Ok(Replay::Failed(KeptFailure { first, variant }));
+        }
+        if let Some(guarantee) = all
+            .iter()
+            .find_map(|((_, file), _)| file.setup.assumes.first())
+        {
+            return Ok(Replay::Inconclusive(format!(
+                "fails only under {guarantee}, which no profile declares"
+            )));
+        }
+        let runs: Vec<_> = all.iter().map(|(_, observed)| &observed.judged).collect();
+        Ok(why_stale(&self.file.plan, &runs)
+            .map_or(Replay::Passed, |why| Replay::Stale(why.to_owned())))
+    }
+
+    /// Runs the plan several times, and each of the others once.
+    ///
+    /// # Errors
+    ///
+    /// As [`Subject::run`].
+    pub fn reliability(
+        &self,
+        subject: &impl Subject,
+        jobs: usize,
+    ) -> Result<Reliability, RunError> {
+        let mut variants = self.variants(subject);
+        let again = if subject.has_long_runs() {
+            0
+        } else {
+            REPLAYS - 1
+        };
+        variants.extend(vec![(None, self.file.clone()); again]);
+        let all = self.run(subject, variants, jobs, |_| false)?;
+        let count = |is_plan: bool| {
+            let own = all
+                .iter()
+                .filter(|((name, _), _)| name.is_none() == is_plan);
+            own.fold(Repeats { failed: 0, runs: 0 }, |count, (_, observed)| {
+                Repeats {
+                    failed: count.failed + u32::from(observed.is_finding()),
+                    runs: count.runs + 1,
+                }
+            })
+        };
+        Ok(Reliability {
+            plan: count(true),
+            others: count(false),
         })
-    } else if run.told.outcome() == Outcome::Valid
-        || plan
-            .violated
-            .is_some_and(|violated| run.has_tested(violated.0))
-    {
-        Replay::Passed
+    }
+}
+
+/// Why the runs of a case prove nothing although none has failed, if they do not.
+fn why_stale(plan: &Plan, runs: &[&CheckedRun]) -> Option<&'static str> {
+    let has_success = |run: &&CheckedRun| {
+        run.operations()
+            .take(run.run.planned)
+            .any(|operation| operation.status == Status::Ok)
+    };
+    let has_effect = |run: &&CheckedRun| {
+        let mut faults = run.told.faults().iter();
+        run.run.faults.iter().any(|fault| fault.affected() > 0)
+            || faults.any(Fault::may_have_affected)
+    };
+    let has_verdict = |run: &&CheckedRun| {
+        run.told.outcome() == Outcome::Valid
+            || plan
+                .violated
+                .is_some_and(|violated| run.has_tested(violated.0))
+    };
+    if !runs.iter().any(has_success) {
+        Some("no request succeeds")
+    } else if !plan.faults.is_empty() && !runs.iter().any(has_effect) {
+        Some("no fault touches a message, in the plan or in a neighbour")
+    } else if !runs.iter().any(has_verdict) {
+        Some("no run tests enough for a verdict")
     } else {
-        Replay::Inconclusive("its run tested too little".to_owned())
-    })
+        None
+    }
 }

@@ -4,7 +4,7 @@ use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::{Effort, Shard, TimeBudget, WantedFaults};
 use sibcheck_checkers::outside::Outside;
 use sibcheck_programs::program_under_test::{Logging, ProgramCampaign};
-use sibcheck_reports::{Checked, Oddity, ProgramFigures, Report};
+use sibcheck_reports::{Checked, NO_VIRTUAL_TIME, Oddity, ProgramFigures, Report};
 use sibcheck_search::Job;
 use sibcheck_simulator::{
     plans::{Guarantee, Time},
@@ -290,6 +290,10 @@ pub(in crate::cli) fn add_figures<'c>(
             .warnings
             .push("not all declared faults can occur in this cluster".to_owned());
     }
+    checked
+        .basis
+        .warnings
+        .extend(bin::has_fallen_back().then(|| NO_VIRTUAL_TIME.to_owned()));
     checked.basis.inferred_faults = prepared.settings.inferred_faults();
     checked.basis.has_random_addresses =
         campaign.shape.time == Time::Virtual && sibcheck_process::addresses_stay_random();

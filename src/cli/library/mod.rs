@@ -24,7 +24,7 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 /// The arguments of all commands that apply to libraries.
 const COMPATIBLE: &str = "library call_timeout seed runs duration shard jobs shrink_for results first verbose format \
                           output shrink diagram paths finding name model force no_profile profile program_name \
-                          no_kept known color require_profile";
+                          no_kept known only list color require_profile";
 
 /// The flags that select a library.
 #[derive(Debug, Default, Args)]

@@ -10,7 +10,7 @@ use sibcheck_reports::cases::Judged;
 use super::{SelectedLibrary, saved::SavedFinding, start, to_failure};
 use crate::{
     cli::{Exit, Failure, finding::Handling},
-    corpus::SCRIPT_FILE,
+    corpus::{SCRIPT_FILE, plain},
 };
 
 /// Reads a saved script.
@@ -66,7 +66,7 @@ impl ScriptRunner {
         {
             Err(failure) => return (Err(failure), None),
             Ok(Replay::Passed) => (Outcome::Valid, "valid".to_owned(), None),
-            Ok(Replay::Inconclusive(why)) => (Outcome::Unknown, format!("unknown: {why}"), None),
+            Ok(Replay::Inconclusive(why)) => (Outcome::Unknown, format!("stale: {why}"), None),
             Ok(Replay::Failed(finding)) if finding.is_violation() => {
                 (Outcome::Violated, finding.headline(), Some(*finding))
             }
@@ -81,15 +81,7 @@ impl ScriptRunner {
                 );
             }
         };
-        let judged = Judged {
-            expected: None,
-            found,
-            outcome,
-            as_expected: outcome == Outcome::Valid,
-            evidence: None,
-            trace: String::new(),
-        };
-        (Ok(judged), finding)
+        (Ok(plain(outcome, found)), finding)
     }
 
     /// Shrinks a script if it fails, saves it as a finding with its page and test, and returns the new script's path.

@@ -1,16 +1,15 @@
 //! The scripts of a library as the target of an engine.
 
-use std::{
-    cell::Cell,
-    path::{Path, PathBuf},
-};
+use std::{cell::Cell, path::PathBuf};
 
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_campaign::Shard;
 use sibcheck_checkers::outside::{self, Outside};
 use sibcheck_libraries::{Finding, Host, LibraryError, Machine, Search, replay};
 use sibcheck_reports::{CheckedLibrary, Report};
-use sibcheck_search::{Engine, Identity, Job, Progress, Replay, ShouldStop, StopRule, Target};
+use sibcheck_search::{
+    Engine, Identity, Job, KeptCase, Progress, Replay, ShouldStop, StopRule, Target,
+};
 
 use super::{SelectedLibrary, replay::read_script, saved::SavedFinding, start, to_failure};
 use crate::cli::{Failure, output, runs, session::Session};
@@ -101,8 +100,8 @@ impl Target for Scripts<'_> {
     type Finding = SavedFinding;
     type Error = Failure;
 
-    fn replay(&mut self, case: &Path) -> Result<Replay<Finding>, Failure> {
-        let script = read_script(case).map_err(|failure| Failure {
+    fn replay(&mut self, case: &KeptCase) -> Result<Replay<Finding>, Failure> {
+        let script = read_script(&case.path).map_err(|failure| Failure {
             message: failure.message + "\ncorrect or remove this kept script, or add --no-kept",
             ..failure
         })?;
@@ -113,7 +112,7 @@ impl Target for Scripts<'_> {
                 script.model()
             )));
         }
-        self.kept_case = Some(case.to_owned());
+        self.kept_case = Some(case.path.clone());
         match replay(&mut self.hosts[0], &script) {
             Ok(replay) => Ok(replay.into()),
             Err(error @ LibraryError::Interrupted) => Ok(Replay::Inconclusive(error.to_string())),

@@ -11,32 +11,35 @@ use std::{
 use clap::Args;
 use sibcheck_base::files::Temporary;
 use sibcheck_campaign::Shard;
+use sibcheck_checkers::outside;
 use sibcheck_programs::driver::NodeNames;
 use sibcheck_reports::{Replayed, ReportContent};
-use sibcheck_search::pool;
+use sibcheck_search::{KeptCase, pool};
 
 use super::{
-    Exit, Failure,
+    Exit, Failure, bin,
     finding::Handling,
     format::GivenFormat,
     library::LibraryFlags,
     output,
     profile_flags::NetworkFlags,
     programs::{Programs, Replayer},
+    runs::processors,
     selection::{Selected, Selection, Subjects},
     signals::listen,
 };
 use crate::{
     corpus::find,
     profile::PLANS_FOLDER,
-    settings::{Options, Profile},
+    settings::{Options, Profile, TimeMode},
 };
 use worker::{Case, Source, Worker, to_failure};
 
 /// Rerun saved plans, histories, cases and fuzz inputs
 #[derive(Debug, Args)]
 #[command(after_help = "\
-A case that names the verdict it expects must get it; any other must be valid.
+A case that names the verdict it expects must get it; any other must be valid. A kept plan is
+followed by its original and its neighbours, unless you name its file.
 
 Examples:
   sibcheck replay
@@ -73,18 +76,27 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "TIME", requires = "shrink")]
     shrink_for: Option<humantime::Duration>,
 
-    /// Where shrunk plans are saved
-    #[arg(
-        long,
-        value_name = "DIR",
-        default_value = "sibcheck-results",
-        requires = "shrink"
-    )]
+    /// Where shrunk plans, and the failing neighbours of kept ones, are saved
+    #[arg(long, value_name = "DIR", default_value = "sibcheck-results")]
     results: PathBuf,
 
-    /// Cases that run in parallel. A plan in real time always runs alone
-    #[arg(long, default_value_t = 1, conflicts_with = "shrink", value_parser = clap::value_parser!(u16).range(1..=1_024))]
-    jobs: u16,
+    /// Cases that run in parallel. A plan in real time always runs alone [default: one, with its neighbours on all
+    /// processors]
+    #[arg(long, conflicts_with = "shrink", value_parser = clap::value_parser!(u16).range(1..=1_024))]
+    jobs: Option<u16>,
+
+    /// Only the case with this name or path
+    #[arg(long, value_name = "NAME")]
+    only: Option<PathBuf>,
+
+    /// Print the paths of the cases instead of running them
+    #[arg(long)]
+    list: bool,
+
+    /// How time passes for programs: virtual, real or lockstep [default: as in the plan, but real if this machine has no
+    /// virtual time]
+    #[arg(long)]
+    time: Option<TimeMode>,
 
     #[command(flatten)]
     setup: NetworkFlags,
@@ -104,10 +116,47 @@ pub(super) struct Arguments {
 }
 
 impl Arguments {
+    /// The programs for the plans of each folder: those of `--programs`, or else the selected ones.
+    fn replayers(
+        &self,
+        selected: &[Selected],
+        overrides: &Options,
+        folder: &Path,
+    ) -> Result<Programs, Failure> {
+        let listed = |line: &str| {
+            let command = Some((line.to_owned(), PathBuf::new()));
+            Replayer::new(
+                Profile {
+                    command,
+                    overrides: overrides.clone(),
+                    ..Profile::default()
+                },
+                folder,
+            )
+        };
+        if let Some(file) = &self.programs {
+            return Programs::read(file, listed);
+        }
+        let entry = |program: &Selected| {
+            let plans = if selected.len() == 1 {
+                "/".into()
+            } else {
+                program.plans().canonicalize().unwrap_or_default()
+            };
+            Ok((plans, Replayer::new(program.profile.clone(), folder)?))
+        };
+        selected
+            .iter()
+            .map(entry)
+            .collect::<Result<_, _>>()
+            .map(Programs)
+    }
+
     /// The paths to replay, each with the subjects for its cases. Nodes get folders in `folder`.
     fn sources(&self, folder: &Path) -> Result<Vec<Source>, Failure> {
         let overrides = Options {
             node_names: self.node_names.clone(),
+            time: self.time,
             network: self.setup.network,
             start_patience: self.setup.start_patience,
             ..Options::default()
@@ -130,49 +179,18 @@ impl Arguments {
                 "--node-names"
             }));
         }
-        let listed = |line: &str| {
-            let command = Some((line.to_owned(), PathBuf::new()));
-            Replayer::new(
-                Profile {
-                    command,
-                    overrides: overrides.clone(),
-                    ..Profile::default()
-                },
-                folder,
-            )
-        };
-        let programs = |selected: &[Selected]| -> Result<Programs, Failure> {
-            if let Some(file) = &self.programs {
-                return Programs::read(file, listed);
-            }
-            let entry = |program: &Selected| {
-                let plans = if selected.len() == 1 {
-                    "/".into()
-                } else {
-                    program.plans().canonicalize().unwrap_or_default()
-                };
-                Ok((plans, Replayer::new(program.profile.clone(), folder)?))
-            };
-            selected
-                .iter()
-                .map(entry)
-                .collect::<Result<_, _>>()
-                .map(Programs)
-        };
         let sources: Vec<(PathBuf, &[Selected])> = match (&self.paths[..], &selected[..]) {
             ([], [Selected { has_file: true, .. }, ..]) => {
                 let kept = selected.chunks(1).map(|one| (one[0].plans(), one));
                 let (kept, absent): (Vec<_>, Vec<_>) = kept.partition(|(plans, _)| plans.exists());
                 for (plans, _) in absent {
-                    output::tell(&format!(
-                        "no kept plans in {}",
-                        sibcheck_checkers::outside::path(&plans)
-                    ));
+                    output::tell(&format!("no kept plans in {}", outside::path(&plans)));
                 }
                 kept
             }
             ([], _) if !libraries.is_empty() => Vec::new(),
             ([], _) if Path::new(PLANS_FOLDER).exists() => vec![(PLANS_FOLDER.into(), &selected)],
+            ([], _) if self.list => Vec::new(),
             ([], _) => {
                 return Err(Failure::usage(
                     "give the <PATHS> to replay, or keep a failure with `sibcheck keep`",
@@ -183,10 +201,20 @@ impl Arguments {
                 .map(|path| (path.clone(), &selected[..]))
                 .collect(),
         };
-        let source = |(path, selected)| {
+        let source = |(path, own): (PathBuf, _)| {
+            let folders = selected
+                .iter()
+                .map(Selected::plans)
+                .chain([PLANS_FOLDER.into()]);
+            let whole = path.canonicalize().unwrap_or_default();
+            let is_kept = path.is_dir()
+                && folders
+                    .flat_map(|folder| folder.canonicalize())
+                    .any(|folder| whole.starts_with(folder));
             Ok(Source {
+                is_kept,
                 path,
-                programs: programs(selected)?,
+                programs: self.replayers(own, &overrides, folder)?,
                 library: libraries.first().filter(|_| libraries.len() == 1).cloned(),
                 has_only_scripts: self.library.library.is_some(),
             })
@@ -203,6 +231,7 @@ impl Arguments {
             programs: Programs::default(),
             library: Some(library),
             has_only_scripts: true,
+            is_kept: true,
         }));
         Ok(sources)
     }
@@ -211,8 +240,9 @@ impl Arguments {
 pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     let (folder, machine) = (Temporary::of_process("replay"), RwLock::new(()));
     let sources = arguments.sources(folder.path())?;
-    let mut workers: Vec<_> = (0..arguments.jobs)
-        .map(|number| Worker::new(number, &machine))
+    let threads = arguments.jobs.map_or_else(processors, |_| 1);
+    let mut workers: Vec<_> = (0..arguments.jobs.unwrap_or(1))
+        .map(|number| Worker::new(number, &machine, &arguments.results, threads))
         .collect();
     // An adapter that cannot be loaded is one error, not one for each script.
     for source in sources.iter().filter(|source| source.has_only_scripts) {
@@ -237,6 +267,28 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
                 .unreadable
                 .push((source.path.clone(), to_failure(error))),
         }
+    }
+    cases.retain(|case| !(case.source.is_kept && KeptCase::is_original(&case.saved.path)));
+    if let Some(only) = &arguments.only {
+        cases.retain(|Case { saved, .. }| {
+            saved.path == *only || saved.path.file_stem() == Some(only.as_os_str())
+        });
+        if cases.is_empty() && replayed.unreadable.is_empty() {
+            return Err(Failure::usage(format!(
+                "there is no case {}; --list prints them",
+                outside::path(only)
+            )));
+        }
+    }
+    if arguments.list {
+        let lines = cases
+            .iter()
+            .map(|case| format!("{}\n", outside::path(&case.saved.path)));
+        output::print(&lines.collect::<Vec<_>>().concat())?;
+        return replayed
+            .unreadable
+            .pop()
+            .map_or(Ok(Exit::Holds), |(_, failure)| Err(failure));
     }
     let share = arguments.shard.share(cases.len() as u64);
     let here = |(number, case)| share.contains(&number).then_some(case);
@@ -268,6 +320,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     }
     replayed.has_random_addresses =
         workers.iter().any(|worker| worker.has_traced) && sibcheck_process::addresses_stay_random();
+    replayed.has_fallen_back = bin::has_fallen_back();
     let is_empty = replayed.judged.is_empty() && replayed.unreadable.is_empty();
     // There may be fewer cases than parts.
     if is_empty && arguments.shard == Shard::WHOLE {

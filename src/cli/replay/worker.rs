@@ -1,7 +1,7 @@
 //! Judges one saved case after the other, on a thread of the pool.
 
 use std::{
-    cell::{Cell, RefCell},
+    cell::Cell,
     collections::{BTreeMap, btree_map::Entry},
     io,
     path::{Path, PathBuf},
@@ -9,26 +9,31 @@ use std::{
 };
 
 use sibcheck_base::files;
-use sibcheck_campaign::{Assumptions, FirstFailure, Purpose, RunError, kept};
+use sibcheck_campaign::{
+    Assumptions, FirstFailure, Purpose, RunError, Subject,
+    kept::{self, KeptFailure, KeptPlan},
+};
 use sibcheck_checkers::{Outcome, outside};
 use sibcheck_libraries::Finding;
 use sibcheck_programs::program_under_test::ProgramUnderTest;
 use sibcheck_reports::cases::{Judged, Kind};
-use sibcheck_search::{KeptCase, KeptState};
+use sibcheck_search::{KeptCase, KeptState, Replay};
 use sibcheck_simulator::plans::{PlanFile, Time};
 
 use crate::{
     cli::{
         Exit, Failure,
         finding::Handling,
+        kept_plans::read_kept,
         library::{
             SelectedLibrary,
             replay::{ScriptRunner, read_script},
         },
         output,
         programs::{Programs, Replayer},
+        results::{SavedRuns, save},
     },
-    corpus::{CorpusError, Saved},
+    corpus::{CorpusError, Saved, compare, plain},
 };
 
 /// A file or folder to replay, with the subjects of its cases.
@@ -39,6 +44,8 @@ pub(super) struct Source {
     pub(super) library: Option<SelectedLibrary>,
     /// Whether each of its cases has to be a script.
     pub(super) has_only_scripts: bool,
+    /// Whether it is a folder of kept cases.
+    pub(super) is_kept: bool,
 }
 
 /// A case of a source.
@@ -68,6 +75,10 @@ pub(super) struct Worker<'a> {
     number: u16,
     /// Held by each run of a program, and exclusively by one in real time.
     machine: &'a RwLock<()>,
+    /// The folder in which failing neighbours are saved.
+    results: &'a Path,
+    /// The number of threads for the neighbours of a plan.
+    threads: usize,
     /// The hosts that it has started, by their adapters.
     runners: BTreeMap<PathBuf, ScriptRunner>,
     /// Whether it has run a program in virtual time.
@@ -75,10 +86,17 @@ pub(super) struct Worker<'a> {
 }
 
 impl<'a> Worker<'a> {
-    pub(super) const fn new(number: u16, machine: &'a RwLock<()>) -> Self {
+    pub(super) const fn new(
+        number: u16,
+        machine: &'a RwLock<()>,
+        results: &'a Path,
+        threads: usize,
+    ) -> Self {
         Self {
             number,
             machine,
+            results,
+            threads,
             runners: BTreeMap::new(),
             has_traced: false,
         }
@@ -117,25 +135,121 @@ impl<'a> Worker<'a> {
 
     /// Judges a case. A known bug is expected to fail, unless its file was named.
     pub(super) fn judge(&mut self, case: &Case<'_>) -> Verdict {
-        let verdict = match case.library().map(|library| self.runner(library)) {
-            Some(Ok(runner)) => runner.judge(&case.saved.path),
-            Some(Err(failure)) => (Err(failure), None),
-            None => (self.judge_file(case), None),
-        };
-        if !case.is_in_folder() {
-            return verdict;
-        }
-        match KeptCase::at(case.saved.path.clone()) {
-            Ok(kept) if kept.known.is_some() => expect_failure(&kept, verdict),
-            Ok(_) => verdict,
+        let kept = case
+            .is_in_folder()
+            .then(|| KeptCase::at(case.saved.path.clone()))
+            .transpose();
+        let kept = match kept {
+            Ok(kept) => kept,
             Err(error) => {
                 let message = format!(
                     "failed to read the mark of {}: {error}",
                     outside::path(&case.saved.path)
                 );
-                (Err(Failure::reading(&error, message)), None)
+                return (Err(Failure::reading(&error, message)), None);
             }
+        };
+        let verdict = match case.library().map(|library| self.runner(library)) {
+            Some(Ok(runner)) => runner.judge(&case.saved.path),
+            Some(Err(failure)) => (Err(failure), None),
+            None => {
+                let as_kept = kept
+                    .as_ref()
+                    .filter(|_| case.source.is_kept && case.saved.kind == Kind::Plan);
+                let verdict = as_kept
+                    .and_then(|kept| self.judge_kept(kept, &case.source.programs).transpose());
+                (verdict.unwrap_or_else(|| self.judge_file(case)), None)
+            }
+        };
+        match kept {
+            Some(kept) if kept.known.is_some() => expect_failure(&kept, verdict),
+            _ => verdict,
         }
+    }
+
+    /// Waits until a plan in this kind of time may run, and returns what lets it.
+    fn reserve_machine(&self, time: Time) -> impl Sized + use<'a> {
+        if time == Time::Real {
+            (None, self.machine.write().ok())
+        } else {
+            (self.machine.read().ok(), None)
+        }
+    }
+
+    /// Runs a kept plan with its original and its neighbours. Returns `None` for a case that is judged as a plain file.
+    fn judge_kept(
+        &mut self,
+        case: &KeptCase,
+        programs: &Programs,
+    ) -> Result<Option<Judged>, Failure> {
+        let is_plain =
+            |kept: &KeptPlan| kept.file.plan.expect.is_some() || kept.file.setup.test.is_some();
+        let Some(mut kept) = read_kept(case)?.filter(|kept| !is_plain(kept)) else {
+            return Ok(None);
+        };
+        match (kept.file.store, programs.of(&case.path)) {
+            (Some(store), _) if kept.file.plan.program.is_none() || store.dialect().is_some() => {
+                self.run_kept(case, &kept, &store).map(Some)
+            }
+            (_, Some(replayer)) => {
+                let subject = replayer.subject_for(&mut kept, |program| {
+                    program.folder.push(self.number.to_string());
+                })?;
+                self.has_traced |= kept.file.plan.time == Time::Virtual;
+                let _machine = self.reserve_machine(kept.file.plan.time);
+                self.run_kept(case, &kept, &subject).map(Some)
+            }
+            _ => Ok(None),
+        }
+    }
+
+    fn run_kept(
+        &self,
+        case: &KeptCase,
+        kept: &KeptPlan,
+        subject: &impl Subject,
+    ) -> Result<Judged, Failure> {
+        let path = outside::path(&case.path);
+        let replay = kept
+            .replay(subject, self.threads)
+            .map_err(|error| Failure::machine(format!("{path}: {error}")))?;
+        let KeptFailure { first, variant } = match replay {
+            Replay::Failed(failure) => failure,
+            Replay::Passed | Replay::Foreign => {
+                return Ok(plain(Outcome::Valid, "valid".to_owned()));
+            }
+            Replay::Stale(why) => return Ok(plain(Outcome::Unknown, format!("stale: {why}"))),
+            Replay::Inconclusive(why) => return Ok(plain(Outcome::Unknown, why)),
+        };
+        let run = (&first.plan, &first.observed, &[][..]);
+        let runs = SavedRuns {
+            first: run,
+            is_repeatable: true,
+            smallest: Some(run),
+        };
+        let which = variant.filter(|_| case.known.is_none()).map(|variant| {
+            match save(self.results, subject, first.seed, &runs) {
+                Ok(folder) => format!("; in {variant}, saved in {}", outside::path(&folder)),
+                Err(why) => format!("; in {variant}; {why}"),
+            }
+        });
+        let (which, is_violation, observed) = (
+            which.unwrap_or_default(),
+            first.observed.is_violation(),
+            first.observed,
+        );
+        if let Some(failure) = observed.failure.filter(|_| !is_violation) {
+            return Err(Failure {
+                exit: Exit::Node,
+                message: format!("{path}{which}: {}", failure.without_place()),
+            });
+        }
+        let judged = compare(None, &observed.judged.told);
+        Ok(Judged {
+            found: judged.found + &which,
+            trace: observed.trace,
+            ..judged
+        })
     }
 
     fn judge_file(&mut self, case: &Case<'_>) -> Result<Judged, Failure> {
@@ -144,16 +258,12 @@ impl<'a> Worker<'a> {
         let replayer = programs
             .of(&case.saved.path)
             .or_else(|| programs.of(&case.source.path));
-        let (time, guards) = (Cell::new(None), RefCell::new((None, None)));
+        let (time, machine) = (Cell::new(None), Cell::new(None));
         let verdict = case.saved.judge_on(&|file| {
             let mut program = replayer?.adapt(file);
             program.folder.push(self.number.to_string());
             time.set(Some(file.plan.time));
-            guards.replace(if file.plan.time == Time::Real {
-                (None, self.machine.write().ok())
-            } else {
-                (self.machine.read().ok(), None)
-            });
+            machine.set(Some(self.reserve_machine(file.plan.time)));
             Some(program)
         });
         self.has_traced |= time.get() == Some(Time::Virtual);
