@@ -9,15 +9,17 @@ a switch; False and None omit it. A list is joined with commas, but for `bin` it
 
 from __future__ import annotations
 
+import importlib
 import importlib.metadata
 import os
 import shlex
 import shutil
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
-__all__ = ["CheckFailed", "check", "executable", "replay", "verify"]
+__all__ = ["CheckFailed", "check", "executable", "fuzz", "keep", "kept_tests", "replay", "verify"]
 
 
 class CheckFailed(AssertionError):
@@ -41,6 +43,34 @@ def check(*, seed: int | None = 1, **flags: object) -> str:
     """Checks a `library`, a `bin` or the subjects of sibcheck.toml. Returns the report, or raises `CheckFailed`."""
     __tracebackhide__ = True
     return _run("check", (), {"seed": seed, **flags})
+
+
+def fuzz(**flags: object) -> str:
+    """Searches with a new seed, for a minute unless `for_` or `runs` is given. Returns the report, or raises `CheckFailed`."""
+    __tracebackhide__ = True
+    has_limit = flags.get("for_") or flags.get("runs")
+    return _run("fuzz", (), flags if has_limit else {**flags, "for_": "1m"})
+
+
+def keep(finding: str | os.PathLike[str] = "sibcheck-results", **flags: object) -> str:
+    """Keeps a finding, by default all of them. Returns what was kept and any warnings, or raises `CheckFailed`."""
+    __tracebackhide__ = True
+    return _run("keep", (finding,), flags)
+
+
+def kept_tests(**flags: object) -> Callable[[str], None]:
+    """A pytest function with a test for each kept case, as in `test_kept = sibcheck.kept_tests(library="clock.py")`."""
+    pytest = importlib.import_module("pytest")
+    cases = _run("replay", (), {**flags, "list": True}).splitlines()
+
+    def test(case: str) -> None:
+        __tracebackhide__ = True
+        replay(only=case, **flags)
+        if Path(case).with_suffix(".known").exists():
+            pytest.xfail("a known bug")
+
+    parametrized: Callable[[str], None] = pytest.mark.parametrize("case", cases, ids=lambda case: Path(case).stem)(test)
+    return parametrized
 
 
 def replay(*paths: str | os.PathLike[str], **flags: object) -> str:
@@ -76,7 +106,7 @@ def _run(command: str, paths: tuple[str | os.PathLike[str], ...], flags: dict[st
         if value is not None and value is not False:
             words.append(flag if value is True else f"{flag}={value}")
     has_subject = any(flags.get(name) for name in ("library", "bin", "store", "profile"))
-    if command == "check" and not has_subject:
+    if command in ("check", "fuzz") and not has_subject:
         # Without a profile, the command would check the reference stores and pass.
         words.append("--require-profile")
     environment = {"SIBCHECK_PYTHON": sys.executable, **os.environ}
@@ -90,4 +120,4 @@ def _run(command: str, paths: tuple[str | os.PathLike[str], ...], flags: dict[st
         error = CheckFailed(report.strip() or f"sibcheck exited with {done.returncode}: {done.stderr}")
         error.exit_code = done.returncode
         raise error
-    return done.stdout
+    return done.stdout + done.stderr if command == "keep" else done.stdout
