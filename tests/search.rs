@@ -123,7 +123,7 @@ fn project(name: &str) -> PathBuf {
 fn for_each_subject(promise: &str, test: impl Fn(&Subject, &Path) + Sync) {
     if have("python3") {
         of_each(&SUBJECTS, |subject| {
-            test(subject, &project(&format!("{promise}-{}", subject.name)))
+            test(subject, &project(&format!("{promise}-{}", subject.name)));
         });
     }
 }
@@ -449,6 +449,7 @@ fn a_known_exception_excuses_only_itself() {
     assert_eq!(merged(folder, line, 0), report(folder, line, 0));
     touch(folder, "rare");
     run_line(folder, line).expect(4, &["ValueError: rare"]);
+    fs::remove_file(folder.join("rare")).unwrap();
     fs::write(
         folder.join("throws.py"),
         THROWS.replace("return [0]", "return 1 / 0"),
@@ -457,6 +458,14 @@ fn a_known_exception_excuses_only_itself() {
     run_line(folder, line).expect(4, &["but is known for ValueError"]);
     run_line(folder, "replay --library throws.py").expect(4, &["ZeroDivisionError"]);
     fs::write(folder.join("throws.py"), THROWS).unwrap();
+    run_line(folder, &keep.replace("throws.py --known", "clock.py"))
+        .expect(2, &["for the model counter"]);
+    let gone = r#"{"sibcheck_script": 1, "model": "counter", "steps": [
+        {"replica": 0, "key": 0, "action": {"update": {"function": "decrement", "n": 0, "context": "current"}}}]}"#;
+    fs::write(folder.join("throws.scripts/gone.json"), gone).unwrap();
+    for line in [line, "replay --library throws.py"] {
+        run_line(folder, line).expect(3, &["stale: step 1 calls decrement"]);
+    }
     touch(folder, "fixed");
     run_line(folder, &keep).expect(2, &["does not fail"]);
 }
@@ -491,6 +500,19 @@ fn one_profile_serves_all_subjects_from_a_subfolder() {
     fs::write(root.join("sibcheck.toml"), profile).unwrap();
     let found = report(folder, "check --shrink-for 0s", 1);
     assert_eq!(found["seed"], 7);
+    let said = run_line(folder, "check --shrink-for 0s");
+    let test = said
+        .stdout
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("test "))
+        .unwrap();
+    Said::by(
+        Command::new("sh")
+            .args(["-c", test])
+            .env("PATH", path())
+            .current_dir(folder),
+    )
+    .expect(1, &["AssertionError"]);
     for result in [&found["libraries"][0], &found] {
         run_line(folder, &format!("keep {}", saved(result))).expect(0, &["kept ../../"]);
     }

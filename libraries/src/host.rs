@@ -67,11 +67,19 @@ impl Language {
         }
     }
 
+    /// The environment variable that selects its interpreter.
+    const fn variable(self) -> &'static str {
+        match self {
+            Self::Python => "SIBCHECK_PYTHON",
+            Self::JavaScript => "SIBCHECK_NODE",
+        }
+    }
+
     /// The user's interpreter. `ENV/bin/sibcheck` uses the Python of that virtual environment, even if it is not active.
     pub fn interpreter(self) -> OsString {
-        let (variable, usual) = match self {
-            Self::Python => ("SIBCHECK_PYTHON", "python3"),
-            Self::JavaScript => ("SIBCHECK_NODE", "node"),
+        let usual = match self {
+            Self::Python => "python3",
+            Self::JavaScript => "node",
         };
         let of_environment = || {
             // Not the resolved path: pipx links to an environment without the user's packages.
@@ -80,7 +88,7 @@ impl Language {
             (started.with_file_name("../pyvenv.cfg").is_file() && sibling.is_file())
                 .then(|| sibling.into())
         };
-        std::env::var_os(variable)
+        std::env::var_os(self.variable())
             .or_else(of_environment)
             .unwrap_or_else(|| usual.into())
     }
@@ -101,6 +109,17 @@ pub struct Adapter {
     pub guard: Vec<OsString>,
     /// Ends every wait once it is raised.
     pub interrupt: Interrupt,
+}
+
+impl Adapter {
+    /// The interpreter of its language, which its own variables may select.
+    pub fn interpreter(&self, language: Language) -> OsString {
+        match self.env.get(language.variable()) {
+            Some(path) if path.contains('/') => self.folder.join(path).into(),
+            Some(name) => name.into(),
+            None => language.interpreter(),
+        }
+    }
 }
 
 /// Why there is no response.
@@ -133,7 +152,7 @@ impl Process {
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]);
         if let Some(language) = Language::of(&adapter.path) {
-            let interpreter = language.interpreter();
+            let interpreter = adapter.interpreter(language);
             command.arg(match Path::new(&interpreter) {
                 path if path.iter().count() > 1 => std::path::absolute(path)?,
                 name => name.to_owned(),
@@ -440,7 +459,7 @@ impl Host {
                         Language::Python => "SIBCHECK_PYTHON selects another, and PYTHONPATH adds folders to import from",
                         Language::JavaScript => "SIBCHECK_NODE selects another",
                     };
-                    format!("\nthe interpreter was {}; {remedy}", outside::path(language.interpreter().as_ref()))
+                    format!("\nthe interpreter was {}; {remedy}", outside::path(adapter.interpreter(language).as_ref()))
                 });
                 Err(LibraryError::Adapter(format!(
                     "it could not be loaded: {message}\n{traceback}{hint}"

@@ -96,10 +96,9 @@ impl From<Outcome> for Exit {
 impl From<KeptState> for Exit {
     fn from(state: KeptState) -> Self {
         match state {
-            KeptState::Passed | KeptState::Known | KeptState::Stale | KeptState::Inconclusive => {
-                Self::Holds
-            }
+            KeptState::Passed | KeptState::Known | KeptState::Inconclusive => Self::Holds,
             KeptState::Violated | KeptState::Fixed => Self::Violation,
+            KeptState::Stale => Self::Inconclusive,
             KeptState::Failed => Self::Node,
         }
     }

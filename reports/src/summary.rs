@@ -216,9 +216,10 @@ pub(super) fn kept(report: &Report) -> Vec<Item> {
         name,
         end: match state {
             KeptState::Passed => End::Judged(Outcome::Valid),
-            KeptState::Known | KeptState::Stale | KeptState::Inconclusive => End::Skipped,
-            KeptState::Violated => End::Judged(Outcome::Violated),
-            KeptState::Failed | KeptState::Fixed => End::Failed,
+            KeptState::Known | KeptState::Inconclusive => End::Skipped,
+            KeptState::Stale => End::Judged(Outcome::Unknown),
+            KeptState::Violated | KeptState::Fixed => End::Judged(Outcome::Violated),
+            KeptState::Failed => End::Failed,
         },
         line,
         details: String::new(),

@@ -75,13 +75,13 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
         .subjects(&given, &Options::default(), None, &[])?;
     let mut files = case_files(&arguments.finding);
     let is_script = |file: &PathBuf| read_script(file).is_ok();
-    if files.len() > 1 {
+    if files.len() > 1 && !subjects.is_empty() {
         // A results folder may have findings of other subjects.
         files.retain(|file| {
             if is_script(file) {
-                subjects.programs.is_empty() || !subjects.libraries.is_empty()
+                library_of(file, &subjects).is_some()
             } else {
-                arguments.library.is_none()
+                !subjects.programs.is_empty()
             }
         });
     }
@@ -100,7 +100,11 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
     for file in &files {
         if arguments.library.is_none() && !is_script(file) {
             keep_plan(arguments, file, &subjects)?;
-        } else if let [library] = &subjects.libraries[..] {
+        } else if let Some(library) = library_of(file, &subjects).or(subjects
+            .libraries
+            .first()
+            .filter(|_| subjects.libraries.len() == 1))
+        {
             keep_script(arguments, file, library)?;
         } else {
             return Err(Failure::usage(
@@ -109,6 +113,20 @@ pub(super) fn keep(arguments: &Arguments) -> Result<Exit, Failure> {
         }
     }
     Ok(Exit::Holds)
+}
+
+/// The only library after whose adapter the folder of a finding's script is named.
+fn library_of<'s>(script: &Path, subjects: &'s Subjects) -> Option<&'s SelectedLibrary> {
+    let (stem, _) = script
+        .parent()?
+        .file_name()?
+        .to_str()?
+        .rsplit_once("-seed-")?;
+    let mut named = subjects
+        .libraries
+        .iter()
+        .filter(|library| library.adapter.path.file_stem() == Some(stem.as_ref()));
+    named.next().filter(|_| named.next().is_none())
 }
 
 /// The plan or script of the finding in a folder.
@@ -264,7 +282,11 @@ fn keep_script(
 ) -> Result<(), Failure> {
     let script = read_script(path)?;
     let (text, source) = (script.to_json(), outside::path(path));
-    let label = ScriptRunner::new(library).and_then(|mut runner| runner.failure(&script));
+    // An adapter that cannot be loaded here does not prevent keeping. One that refuses the script does.
+    let label = match ScriptRunner::new(library) {
+        Ok(mut runner) => Ok(runner.failure(&script)?),
+        Err(failure) => Err(failure),
+    };
     let label = label.map(|finding| finding.map(|finding| finding.label()));
     let passes = || {
         Failure::usage(format!(
@@ -330,7 +352,10 @@ fn write(
             "{target} holds another plan; choose another --name"
         )));
     }
-    if path.exists() {
+    let was_known = KeptCase::at(path.clone()).is_ok_and(|kept| kept.known.is_some());
+    if was_known && case.known.is_none() {
+        output::tell("this case is no longer marked as a known bug");
+    } else if path.exists() && was_known == case.known.is_some() {
         output::tell(
             "warning: this failure was kept before; a newer one is in the folder that its report names",
         );

@@ -147,6 +147,10 @@ impl<S: Subject> KeptPlans<'_, S> {
             return Ok(skipped);
         }
         match kept.replay(&subject, self.jobs) {
+            // It may be the case of another program.
+            Ok(Replay::Stale(why)) if !self.are_declared => {
+                Ok(Replay::Inconclusive(format!("stale: {why}")))
+            }
             Ok(replay) => Ok(replay.map(|mut failure| {
                 failure.first.command = format!(
                     "sibcheck replay{}{}",

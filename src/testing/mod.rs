@@ -377,7 +377,7 @@ impl Check {
             None if engine
                 .kept
                 .iter()
-                .any(|case| case.state == KeptState::Fixed) =>
+                .any(|case| matches!(case.state, KeptState::Fixed | KeptState::Stale)) =>
             {
                 Err(Problem::new(Outcome::Unknown, listed))
             }

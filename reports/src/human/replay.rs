@@ -75,7 +75,11 @@ pub(super) fn write_replay(
             && judged.outcome == Outcome::Violated
     }) && cases.iter().any(|(case, _)| case.kind == Kind::Plan);
     let cases = count(cases.len() as u64, "case");
-    writeln!(out, "{cases} checked, {good} as expected")?;
+    write!(out, "{cases} checked, {good} as expected")?;
+    match replayed.unreadable.len() {
+        0 => writeln!(out)?,
+        errors => writeln!(out, "; {errors} more ended with an error")?,
+    }
     if has_recorded_failure {
         writeln!(
             out,

@@ -1,9 +1,9 @@
 //! Saves the findings in a library.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use sibcheck_checkers::outside;
-use sibcheck_libraries::{Finding, Host, Language, Script};
+use sibcheck_libraries::{Adapter, Finding, Host, Language, Script};
 use sibcheck_reports::{LibraryFinding, page, words::count};
 
 use super::SelectedLibrary;
@@ -32,7 +32,14 @@ impl SavedFinding {
         let mut files = Vec::new();
         if let Some(language) = language {
             finding.permitted_by = finding.permitted_by.map(|option| language.spell(&option));
-            files.push((language.test_file(), language.test(&finding, host, &path)));
+            files.push((
+                language.test_file(),
+                language.test(
+                    &finding,
+                    host,
+                    &from_folder(adapter, &adapter.path).to_string_lossy(),
+                ),
+            ));
         }
         files.extend([
             (SCRIPT_FILE, finding.script.to_json()),
@@ -48,26 +55,14 @@ impl SavedFinding {
             .unwrap_or_default()
             .to_string_lossy();
         let folder = write_folder(results, &format!("{stem}-seed-{seed}"), &files, |_| false);
-        let quoted = |path: &Path| shell_words::quote(&path.to_string_lossy()).into_owned();
         let mut rows = Vec::new();
         match &folder {
             Ok(folder) => {
                 output::tell(&format!("saved in {}", outside::path(folder)));
-                let test = |language: Language| {
-                    format!(
-                        "{}{} {}",
-                        adapter
-                            .env
-                            .iter()
-                            .map(|(name, value)| format!("{name}={} ", shell_words::quote(value)))
-                            .collect::<Vec<_>>()
-                            .concat(),
-                        quoted(language.interpreter().as_ref()),
-                        quoted(&folder.join(language.test_file()))
-                    )
-                };
                 rows.push(("report", quoted(&folder.join(PAGE_FILE))));
-                rows.extend(language.map(|language| ("test", test(language))));
+                rows.extend(
+                    language.map(|language| ("test", test_command(adapter, language, folder))),
+                );
                 rows.push((
                     "replay",
                     format!("sibcheck replay{} {}", library.run_flags(), quoted(folder)),
@@ -129,4 +124,41 @@ impl SavedFinding {
         }
         self.first
     }
+}
+
+fn quoted(path: &Path) -> String {
+    shell_words::quote(&path.to_string_lossy()).into_owned()
+}
+
+/// A path from the working directory as one from the folder of an adapter's host.
+fn from_folder(adapter: &Adapter, path: &Path) -> PathBuf {
+    let within = path.strip_prefix(&adapter.folder).map(Path::to_owned);
+    within
+        .or_else(|_| std::path::absolute(path))
+        .unwrap_or_default()
+}
+
+/// The command that runs the standalone test in `saved`, with the folder and the variables of the adapter's host.
+fn test_command(adapter: &Adapter, language: Language, saved: &Path) -> String {
+    let mut interpreter = PathBuf::from(adapter.interpreter(language));
+    if interpreter.is_relative() && interpreter.iter().count() > 1 {
+        interpreter = from_folder(adapter, &interpreter);
+    }
+    let variables = adapter
+        .env
+        .iter()
+        .map(|(name, value)| shell_words::quote(&format!("{name}={value}")).into_owned());
+    let mut words: Vec<_> = (!adapter.env.is_empty())
+        .then(|| "env".to_owned())
+        .into_iter()
+        .chain(variables)
+        .collect();
+    words.extend([
+        quoted(&interpreter),
+        quoted(&from_folder(adapter, &saved.join(language.test_file()))),
+    ]);
+    if adapter.folder.as_os_str().is_empty() {
+        return words.join(" ");
+    }
+    format!("(cd {} && {})", quoted(&adapter.folder), words.join(" "))
 }
