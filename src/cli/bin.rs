@@ -125,7 +125,7 @@ pub(super) fn falls_back(flags: &Options) -> bool {
     };
     if !HAS_FALLEN_BACK.swap(true, Ordering::Relaxed) {
         output::tell(&format!(
-            "warning: there is no virtual time here ({why}), so the machine's clock is used; --time virtual insists"
+            "warning: there is no virtual time here ({why}), so the machine's clock is used; add --time virtual to make this an error"
         ));
     }
     true

@@ -357,7 +357,7 @@ fn write(
         output::tell("this case is no longer marked as a known bug");
     } else if path.exists() && was_known == case.known.is_some() {
         output::tell(
-            "warning: this failure was kept before; a newer one is in the folder that its report names",
+            "warning: this failure was kept before; if you meant another one, give the folder that its report names",
         );
     }
     case.save(text, original)
