@@ -280,9 +280,14 @@ fn text_from_outside_is_printed_in_one_place() {
             let (code, _tests) = text
                 .split_once("#[cfg(test)]\nmod tests")
                 .unwrap_or((&text, ""));
-            let found = code.lines().find(|line| line.contains(what));
-            // The choice of colours is made where the command line is parsed.
-            let found = found.filter(|line| !line.contains("anstream::ColorChoice"));
+            // The choice of colours is made where the command line is parsed. What a Rust test has not checked is a list
+            // of our own constants.
+            let is_exempt = |line: &str| {
+                line.contains("anstream::ColorChoice") || line.contains("{not_checked}")
+            };
+            let found = code
+                .lines()
+                .find(|line| line.contains(what) && !is_exempt(line));
             assert_eq!(found, None, "{file} has {what}, which belongs in {place}");
         }
     }

@@ -1,13 +1,25 @@
 //! Compares what a library returned with what its model expects.
 
-use std::rc::Rc;
+use std::{cmp::Ordering, rc::Rc};
 
 use serde_json::{Value as Json, json};
 
-use crate::contract::Model;
+use crate::{
+    contract::{Contract, Model, Values},
+    siblings::ExpectedSiblings,
+};
 
 /// The results of `compare`.
 const ORDERS: [&str; 4] = ["before", "after", "equal", "concurrent"];
+
+/// The law that equal clocks have equal hashes.
+pub(crate) const CLOCK_HASH: &str = "clock hash";
+
+/// The law that a call changes nothing but its first argument.
+pub(crate) const ALIASING: &str = "aliasing";
+
+/// The name of a law, and what it means if it is violated.
+pub(crate) type Law = (&'static str, &'static str);
 
 /// What is known of one result.
 #[derive(Clone, Debug, Default)]
@@ -20,12 +32,22 @@ pub(crate) struct Assertion {
 /// The value that a model predicts.
 #[derive(Clone, Debug)]
 pub(crate) enum Expected {
-    Order(&'static str),
-    /// The current values of a key, and all that were written to it.
-    Siblings {
-        current: Vec<Rc<str>>,
-        written: Rc<Vec<Rc<str>>>,
+    Order(&'static str, &'static Law),
+    Truth(bool, &'static Law),
+    /// The order that follows from earlier results: the inverse of one, or that which two others imply.
+    Consistent {
+        inverse: Option<usize>,
+        chain: Option<[usize; 2]>,
     },
+    /// `compare` finds an object equal to the copy that was made in this step, or `descends` finds it to descend.
+    Unchanged {
+        step: usize,
+        what: &'static str,
+        by: &'static str,
+    },
+    /// The wall time of a stamp.
+    WallTime(u64),
+    Siblings(ExpectedSiblings),
     Count(i64),
     /// For the elements or keys that are certain: the current values, none if it is absent.
     Entries(Vec<(Rc<str>, Vec<Rc<str>>)>),
@@ -53,19 +75,63 @@ pub(crate) enum Test {
     SameAs(usize),
     /// It has this element or key, or does not.
     Has(String, bool),
+    /// It has this value at least and at most so many times.
+    Count(Json, usize, usize),
     /// The value of this key is among these.
     OneOf(String, Json),
 }
 
-/// Checks the type of a result, and sorts what has no order.
-pub(crate) fn normalize(model: Model, result: &mut Json) -> bool {
+/// Checks the type of a function's result, and gives it its usual form.
+pub(crate) fn normalize(contract: &Contract, function: &str, result: &mut Json) -> bool {
+    match (function, &mut *result) {
+        ("read", _) => normalize_read(contract, result),
+        ("compare", Json::String(order)) => {
+            order.make_ascii_lowercase();
+            ORDERS.contains(&order.as_str())
+        }
+        ("compare", Json::Number(sign))
+            if !contract.detects_concurrency && contract.model == Model::ProcessClock =>
+        {
+            *result = order_word(sign.as_f64().and_then(|sign| sign.partial_cmp(&0.0))).into();
+            true
+        }
+        ("descends" | "equal", Json::Bool(_)) | ("physical", Json::Number(_)) | ("hash_of", _) => {
+            true
+        }
+        _ => false,
+    }
+}
+
+/// The result of `compare` for an ordering.
+pub(crate) const fn order_word(order: Option<Ordering>) -> &'static str {
+    match order {
+        Some(Ordering::Less) => "before",
+        Some(Ordering::Greater) => "after",
+        Some(Ordering::Equal) => "equal",
+        None => "concurrent",
+    }
+}
+
+/// The ordering for a result of `compare`.
+fn ordering(word: &Json) -> Option<Ordering> {
+    [Ordering::Less, Ordering::Equal, Ordering::Greater]
+        .into_iter()
+        .find(|order| word == order_word(Some(*order)))
+}
+
+/// Checks the type of a read's result, and sorts what has no order. Null is an empty collection.
+fn normalize_read(contract: &Contract, result: &mut Json) -> bool {
     let sort =
         |items: &mut Vec<Json>| items.sort_by(|one, other| one.as_str().cmp(&other.as_str()));
-    match (model, result) {
-        (Model::Clock, Json::String(order)) => ORDERS.contains(&order.as_str()),
+    match contract.model {
+        Model::Siblings | Model::Set | Model::List if result.is_null() => *result = json!([]),
+        Model::Map if result.is_null() => *result = json!({}),
+        _ => {}
+    }
+    match (contract.model, result) {
         (Model::Siblings | Model::Set, Json::Array(items)) => {
             sort(items);
-            items.iter().all(Json::is_string)
+            contract.sibling_values() == Values::Json || items.iter().all(Json::is_string)
         }
         (Model::Map, Json::Object(entries)) => {
             entries
@@ -90,6 +156,15 @@ fn mismatch(law: &'static str, why: impl Into<String>, expected: Json) -> Mismat
     }
 }
 
+impl From<Expected> for Assertion {
+    fn from(value: Expected) -> Self {
+        Self {
+            same_as: None,
+            value: Some(value),
+        }
+    }
+}
+
 impl Assertion {
     /// Whether it can fail.
     pub(crate) const fn is_effective(&self) -> bool {
@@ -104,18 +179,52 @@ impl Assertion {
                 && (!actual.is_number() || earlier[*at].as_f64() != actual.as_f64())
         };
         if let Some((at, law)) = self.same_as.filter(differs) {
-            let mismatch = mismatch(law, "the same updates gave two values", earlier[at].clone());
+            let mismatch = mismatch(
+                law,
+                if law == CLOCK_HASH {
+                    "two equal clocks have different hashes"
+                } else {
+                    "the same updates gave two values"
+                },
+                earlier[at].clone(),
+            );
             return Some(Mismatch {
                 test: Test::SameAs(at),
                 ..mismatch
             });
         }
         match self.value.as_ref()? {
-            Expected::Order(order) => (actual != order).then(|| {
+            Expected::Order(order, (law, why)) => {
+                (actual != order).then(|| mismatch(law, *why, json!(order)))
+            }
+            Expected::Truth(truth, (law, why)) => {
+                (actual != truth).then(|| mismatch(law, *why, json!(truth)))
+            }
+            Expected::Consistent { inverse, chain } => {
+                check_consistent(actual, earlier, *inverse, *chain)
+            }
+            Expected::Unchanged { step, what, by } => {
+                (actual != "equal" && actual != true).then(|| {
+                    let why = format!(
+                        "{by} has changed the {what} of step {}, which was not its first argument",
+                        step + 1
+                    );
+                    mismatch(
+                        ALIASING,
+                        why,
+                        if actual.is_boolean() {
+                            json!(true)
+                        } else {
+                            json!("equal")
+                        },
+                    )
+                })
+            }
+            Expected::WallTime(time) => (actual.as_f64() != json!(time).as_f64()).then(|| {
                 mismatch(
-                    "clock order",
-                    "two clocks compare differently from the events that they have seen",
-                    json!(order),
+                    "physical time",
+                    "a stamp's time is not the greatest wall time of its event and its causes",
+                    json!(time),
                 )
             }),
             Expected::Count(count) => (actual.as_f64() != json!(count).as_f64()).then(|| {
@@ -125,8 +234,11 @@ impl Assertion {
                     json!(count),
                 )
             }),
-            Expected::Siblings { current, written } => {
-                check_siblings(actual.as_array()?, current, written)
+            Expected::Siblings(expected) => {
+                expected.check(actual.as_array()?).map(|wrong| Mismatch {
+                    test: Test::Count(wrong.value, wrong.times.0, wrong.times.1),
+                    ..mismatch(wrong.law, wrong.why, expected.values())
+                })
             }
             Expected::Entries(entries) => entries
                 .iter()
@@ -135,39 +247,33 @@ impl Assertion {
     }
 }
 
-fn check_siblings(actual: &[Json], current: &[Rc<str>], written: &[Rc<str>]) -> Option<Mismatch> {
-    let returned = || actual.iter().filter_map(Json::as_str);
-    if returned().eq(current.iter().map(AsRef::as_ref)) {
-        return None;
-    }
-    let is_among = |values: &[Rc<str>], value: &str| values.iter().any(|other| **other == *value);
-    let missing = current
-        .iter()
-        .find(|value| returned().all(|other| *other != ***value));
-    let (kept, extra): (Vec<_>, Vec<_>) = returned().partition(|value| is_among(current, value));
-    let (law, why) = match (missing, kept.first(), extra.first()) {
-        (Some(lost), Some(kept), _) => (
-            "sibling preservation",
-            format!("{lost:?} and {kept:?} are concurrent, but {lost:?} was dropped"),
-        ),
-        (Some(lost), None, _) => (
-            "no lost update",
-            format!("{lost:?} is missing, although nothing has superseded it"),
-        ),
-        (None, _, Some(old)) if is_among(written, old) => (
-            "dominance",
-            format!("{old:?} is returned, although it was superseded or never received"),
-        ),
-        (None, _, Some(other)) => (
-            "garbage read",
-            format!("{other:?} was never written to this key"),
-        ),
-        (None, _, None) => (
-            "duplicate sibling",
-            "one write is returned twice".to_owned(),
-        ),
-    };
-    Some(mismatch(law, why, json!(current)))
+/// Checks the order of two stamps against that of the same two the other way round, and of each with a third one.
+fn check_consistent(
+    actual: &Json,
+    earlier: &[Json],
+    inverse: Option<usize>,
+    chain: Option<[usize; 2]>,
+) -> Option<Mismatch> {
+    let inverse = inverse.map(|at| {
+        (
+            ordering(&earlier[at]).map(Ordering::reverse),
+            "two stamps compare inconsistently in the two directions",
+        )
+    });
+    let chain = chain.and_then(|[first, second]| {
+        let (first, second) = (ordering(&earlier[first])?, ordering(&earlier[second])?);
+        (first.is_eq() || first != second.reverse()).then(|| {
+            (
+                Some(first.then(second)),
+                "the order of three stamps is not transitive",
+            )
+        })
+    });
+    let (order, why) = inverse
+        .into_iter()
+        .chain(chain)
+        .find(|(order, _)| actual != order_word(*order))?;
+    Some(mismatch("consistent order", why, json!(order_word(order))))
 }
 
 /// Checks an element of a set, or a key of a map. A map may show one of the current values, or the list of all.

@@ -10,6 +10,21 @@ pub(crate) const MAX_REPLICAS: usize = 64;
 /// The most keys, or elements of a set, in a script.
 pub(crate) const MAX_KEYS: usize = 4;
 
+/// The options that only adapters of edition 2 have. An older one may use these names for something else.
+#[cfg(feature = "hosts")]
+pub(crate) const OPTIONS_OF_EDITION_2: [&str; 7] = [
+    "aliasing",
+    "values",
+    "names",
+    "max_entries",
+    "detects_concurrency",
+    "receive_ticks",
+    "max_drift_ms",
+];
+
+/// The function with which a built-in host prints a value as its library does.
+pub(crate) const SHOW: &str = "__show__";
+
 /// The kind of data type.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -31,6 +46,8 @@ pub enum Model {
     /// Any replicated type, with operations of its own.
     #[default]
     Opaque,
+    /// A vector, Lamport or hybrid clock that belongs to one node.
+    ProcessClock,
 }
 
 impl fmt::Display for Model {
@@ -76,6 +93,30 @@ pub enum Policy {
     RemoveWins,
 }
 
+/// The values that are written to a store with siblings. Each kind includes those before it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Values {
+    /// A new plain string for each write.
+    Distinct,
+    /// Also equal, empty and non-ASCII strings.
+    Strings,
+    /// Also numbers, booleans, lists and objects.
+    Json,
+}
+
+/// The names of nodes and actors.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Names {
+    /// `n1` to `n64`.
+    Numbered,
+    /// Addresses, UUIDs, and names that are prefixes of each other.
+    Any,
+}
+
 /// What a library offers and promises. Each field is a variable of the same name in an adapter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -117,6 +158,22 @@ pub struct Contract {
     pub max_keys: usize,
     /// The largest counter of a clock.
     pub max_counter: u64,
+    /// 1 or 2. Edition 2 turns on the checks that could accuse an older adapter wrongly.
+    pub edition: u32,
+    /// Whether clocks, stamps and contexts are passed without a copy; by default from edition 2 on.
+    pub aliasing: Option<bool>,
+    /// The values of siblings; by default distinct ones, and any strings from edition 2 on.
+    pub values: Option<Values>,
+    /// The names of nodes and actors.
+    pub names: Names,
+    /// The number of entries above which a clock may be pruned.
+    pub max_entries: Option<usize>,
+    /// Whether the stamps of a process clock tell concurrent events from ordered ones.
+    pub detects_concurrency: bool,
+    /// Whether a receipt is an event of a process clock, with a stamp.
+    pub receive_ticks: bool,
+    /// The greatest difference between wall clocks that a process clock accepts.
+    pub max_drift_ms: Option<u64>,
 }
 
 impl Default for Contract {
@@ -124,161 +181,6 @@ impl Default for Contract {
         Self::new(Model::default(), &[])
     }
 }
-
-/// A function of a model: its name, its parameters, and what it does.
-type Signature = (&'static str, &'static str, &'static str);
-
-const CLOCK: &[Signature] = &[
-    ("new", "", "returns an empty clock"),
-    (
-        "increment",
-        "clock, actor",
-        "returns the clock with one more event of the actor",
-    ),
-    ("merge", "a, b", "returns the clock with the events of both"),
-    (
-        "compare",
-        "a, b",
-        "returns \"before\", \"after\", \"equal\" or \"concurrent\"",
-    ),
-    (
-        "from_counters",
-        "counters",
-        "returns the clock of a map from actors to counters",
-    ),
-    ("save", "clock", "returns the serialized clock"),
-    ("load", "saved", "returns the clock that was saved"),
-];
-
-const SIBLINGS: &[Signature] = &[
-    (
-        "write",
-        "replica, key, value, context",
-        "changes the replica; a blind write has a null context",
-    ),
-    (
-        "read",
-        "replica, key",
-        "returns the list of the key's values, as in [\"v1\", \"v2\"]",
-    ),
-    (
-        "state",
-        "replica, key",
-        "returns what is replicated of the key",
-    ),
-    (
-        "merge",
-        "replica, key, state",
-        "changes the replica by another one's state",
-    ),
-    (
-        "context",
-        "replica, key",
-        "returns what a client passes to a later write",
-    ),
-    (
-        "delete",
-        "replica, key, context",
-        "supersedes values as a write does",
-    ),
-];
-
-const COUNTER: &[Signature] = &[
-    (
-        "increment",
-        "replica, amount",
-        "adds to the counter, and returns the update",
-    ),
-    ("read", "replica", "returns a number"),
-    (
-        "decrement",
-        "replica, amount",
-        "subtracts from the counter, and returns the update",
-    ),
-];
-
-const SET: &[Signature] = &[
-    (
-        "add",
-        "replica, element",
-        "adds a string, and returns the update",
-    ),
-    (
-        "read",
-        "replica",
-        "returns the list of elements, as in [\"k1\"]",
-    ),
-    (
-        "remove",
-        "replica, element",
-        "removes it, and returns the update",
-    ),
-];
-
-const MAP: &[Signature] = &[
-    (
-        "put",
-        "replica, key, value",
-        "sets a key, and returns the update",
-    ),
-    (
-        "read",
-        "replica",
-        "returns a map from keys to values, as in {\"k1\": \"v1\"}",
-    ),
-    (
-        "remove",
-        "replica, key",
-        "removes a key, and returns the update",
-    ),
-];
-
-const LIST: &[Signature] = &[
-    (
-        "read",
-        "replica",
-        "returns the value as plain data that JSON can hold",
-    ),
-    (
-        "insert",
-        "replica, n, value",
-        "inserts at n modulo (length + 1), and returns the update",
-    ),
-    (
-        "remove",
-        "replica, n",
-        "removes the item at n modulo length, if any, and returns the update",
-    ),
-];
-
-const REPLICATION: &[Signature] = &[
-    ("state", "replica", "returns all that is replicated"),
-    (
-        "merge",
-        "replica, state",
-        "changes the replica by another one's state or diff",
-    ),
-    (
-        "apply",
-        "replica, update",
-        "changes the replica by what an operation has returned",
-    ),
-    (
-        "diff",
-        "replica, other",
-        "returns what the other replica lacks",
-    ),
-];
-
-const REPLICA: &[Signature] = &[
-    (
-        "new",
-        "node",
-        "returns an empty replica for a name such as \"n1\"",
-    ),
-    ("save", "replica", "returns the serialized replica"),
-    ("load", "node, saved", "returns the replica that was saved"),
-];
 
 impl FromStr for Model {
     type Err = serde::de::value::Error;
@@ -289,37 +191,9 @@ impl FromStr for Model {
 }
 
 impl Model {
-    /// Its functions, of which the first so many are required.
-    pub(crate) fn signatures(self) -> (Vec<Signature>, usize) {
-        let (own, required) = match self {
-            Self::Clock => return (CLOCK.to_vec(), 4),
-            Self::Siblings => return ([&REPLICA[..1], SIBLINGS, &REPLICA[1..]].concat(), 3),
-            Self::Counter => (COUNTER, 3),
-            Self::Set => (SET, 3),
-            Self::Map => (MAP, 3),
-            Self::List => (LIST, 3),
-            Self::Opaque => (&LIST[..1], 2),
-        };
-        (
-            [&REPLICA[..1], own, REPLICATION, &REPLICA[1..]].concat(),
-            required,
-        )
-    }
-
-    /// Describes a right function of this name.
-    pub(crate) fn describe(self, function: &str) -> String {
-        match self
-            .signatures()
-            .0
-            .into_iter()
-            .find(|(name, ..)| *name == function)
-        {
-            Some((name, parameters, what)) => format!("{name}({parameters}) {what}"),
-            None if function == "copy" => "copy(value) returns a deep copy".to_owned(),
-            None => {
-                format!("{function}(replica, n, value) changes the replica, and returns the update")
-            }
-        }
+    /// Whether it is one of the two models of clocks.
+    pub(crate) const fn is_clock(self) -> bool {
+        matches!(self, Self::Clock | Self::ProcessClock)
     }
 }
 
@@ -345,18 +219,49 @@ impl Contract {
             max_replicas: MAX_REPLICAS,
             max_keys: MAX_KEYS,
             max_counter: (1 << 31) - 1,
+            // No older adapter has this model.
+            edition: if model == Model::ProcessClock { 2 } else { 1 },
+            aliasing: None,
+            values: None,
+            names: Names::Numbered,
+            max_entries: None,
+            detects_concurrency: true,
+            receive_ticks: true,
+            max_drift_ms: None,
         }
     }
 
+    /// Whether the adapter has a function, and may get calls of it.
     pub(crate) fn has(&self, function: &str) -> bool {
-        self.functions.iter().any(|name| name == function)
+        let defines = |function| self.functions.iter().any(|name| name == function);
+        defines(function)
+            && (self.edition >= 2
+                || !self.model.needs_edition_2(function)
+                || function == "descends" && !defines("compare"))
+    }
+
+    /// Whether clocks, stamps and contexts are passed without a copy.
+    pub(crate) fn shares_objects(&self) -> bool {
+        self.aliasing.unwrap_or(self.edition >= 2)
+            && (self.model.is_clock() || self.model == Model::Siblings)
+    }
+
+    /// The values that writes of siblings get.
+    pub(crate) fn sibling_values(&self) -> Values {
+        match self.values {
+            _ if self.model != Model::Siblings => Values::Distinct,
+            Some(values) => values,
+            None if self.edition >= 2 => Values::Strings,
+            None => Values::Distinct,
+        }
     }
 
     /// The functions that change a replica, the model's main one first.
     pub(crate) fn mutators(&self) -> Vec<&str> {
         let own: &[&str] = match self.model {
             Model::Clock => &["increment"],
-            Model::Siblings => &["write", "delete"],
+            Model::ProcessClock => &["tick", "set_time"],
+            Model::Siblings => &["write", "delete", "reconcile"],
             Model::Counter => &["increment", "decrement"],
             Model::Set => &["add", "remove"],
             Model::Map => &["put", "remove"],
@@ -372,16 +277,57 @@ impl Contract {
 
     /// What a valid result says nothing about, since the adapter leaves it out.
     pub fn not_checked(&self) -> Vec<&'static str> {
-        let functions = self.model.signatures().0.into_iter().map(|(name, ..)| name);
         let values = match self.model {
             Model::Set | Model::Map if self.policy.is_none() => Some("exact values (no policy)"),
             Model::List | Model::Opaque => Some("exact values"),
             _ => None,
         };
+        let functions = self.model.signatures().0.into_iter().map(|(name, ..)| name);
+        // Either of these two gives the order.
+        let is_missing = |name: &&str| {
+            !self.has(name)
+                && !["descends", "compare"].contains(name)
+                && (self.edition >= 2 || !self.model.needs_edition_2(name))
+        };
+        let of_edition = match self.model {
+            _ if self.edition >= 2 => None,
+            Model::Clock => Some("shared objects, equality and hashes (edition = 2)"),
+            Model::Siblings => Some("shared contexts and unusual values (edition = 2)"),
+            _ => None,
+        };
         values
             .into_iter()
-            .chain(functions.filter(|name| !self.has(name)))
+            .chain(functions.filter(is_missing))
+            .chain(of_edition)
             .collect()
+    }
+
+    /// The adapter's functions that are never called although they resemble one that it lacks, a phrase each.
+    pub fn unused(&self) -> Vec<String> {
+        let known: Vec<_> = self
+            .model
+            .signatures()
+            .0
+            .into_iter()
+            .map(|(name, ..)| name)
+            .collect();
+        let plain = |name: &str| name.to_lowercase().replace('_', "");
+        let describe = |own: &String| {
+            if known.contains(&own.as_str()) {
+                return (!self.has(own)).then(|| format!("{own} (needs edition = 2)"));
+            }
+            let is_lacking = |name: &&&str| {
+                !self.functions.iter().any(|other| other == **name) && **name != "compare"
+            };
+            let meant = known
+                .iter()
+                .filter(is_lacking)
+                .find(|name| plain(own).contains(&plain(name)))?;
+            // A capital letter marks a class.
+            (own.starts_with(char::is_lowercase) && !self.operations.contains(own))
+                .then(|| format!("{own} (is it {meant}?)"))
+        };
+        self.functions.iter().filter_map(describe).collect()
     }
 
     /// Checks that no function is missing and no option is out of place.
@@ -391,12 +337,22 @@ impl Contract {
             .iter()
             .map(|(name, ..)| *name)
             .collect();
+        needed.retain(|name| {
+            *name != "compare" || self.model != Model::Clock || !self.has("descends")
+        });
+        if self.model == Model::Siblings {
+            needed.extend(self.has("reconcile").then_some("context"));
+            needed.extend(self.has("clock_of").then_some("compare"));
+        }
+        needed.extend(
+            (self.model == Model::ProcessClock && self.has("physical")).then_some("set_time"),
+        );
         needed.extend(self.operations.iter().map(String::as_str));
         if self.has("save") || self.has("load") {
             needed.extend(["save", "load"]);
         }
         let has_states = match self.model {
-            Model::Clock => false,
+            Model::Clock | Model::ProcessClock => false,
             Model::Siblings => self.max_replicas > 1,
             _ => {
                 self.has("state") || !self.has("diff") && (self.has("merge") || !self.has("apply"))
@@ -411,6 +367,19 @@ impl Contract {
             ));
         }
         let errors = [
+            (
+                !(1..=2).contains(&self.edition),
+                "this build knows the editions 1 and 2",
+            ),
+            (
+                self.max_entries
+                    .is_some_and(|max| max == 0 || self.model != Model::Clock),
+                "max_entries is for the model clock, and at least 1",
+            ),
+            (
+                self.values.is_some() && self.model != Model::Siblings,
+                "values is for the model siblings; remove or rename it",
+            ),
             (
                 self.mutators().is_empty(),
                 "an opaque type needs operations, as in operations = [\"insert_node\"]",
@@ -434,10 +403,33 @@ impl Contract {
             .map_or(Ok(()), |(_, what)| Err(what.to_owned()))
     }
 
+    /// The same contract with the values that the options of edition 2 have for its model.
+    fn in_effect(&self) -> Self {
+        Self {
+            aliasing: Some(self.shares_objects()),
+            values: Some(self.sibling_values()),
+            detects_concurrency: self.detects_concurrency || self.model != Model::ProcessClock,
+            receive_ticks: self.receive_ticks || self.model != Model::ProcessClock,
+            ..self.clone()
+        }
+    }
+
     /// The contracts that promise one thing less, the mildest first, each with its option and that option's value.
     pub(crate) fn relaxations(&self) -> Vec<(&'static str, Self)> {
         type Relax = fn(&mut Contract);
-        let all: [(&str, Relax); 12] = [
+        let all: [(&str, Relax); 18] = [
+            ("aliasing = false", |it| it.aliasing = Some(false)),
+            ("values = \"strings\"", |it| {
+                it.values = Some(it.sibling_values().min(Values::Strings));
+            }),
+            ("values = \"distinct\"", |it| {
+                it.values = Some(Values::Distinct);
+            }),
+            ("names = \"numbered\"", |it| it.names = Names::Numbered),
+            ("detects_concurrency = false", |it| {
+                it.detects_concurrency = false;
+            }),
+            ("receive_ticks = false", |it| it.receive_ticks = false),
             ("zero_counters = false", |it| it.zero_counters = false),
             ("saves_pending = false", |it| it.saves_pending = false),
             ("exports_pending = false", |it| it.exports_pending = false),
@@ -460,6 +452,8 @@ impl Contract {
             relax(&mut contract);
             (option, contract)
         });
-        relaxed.filter(|(_, contract)| contract != self).collect()
+        relaxed
+            .filter(|(_, contract)| contract.in_effect() != self.in_effect())
+            .collect()
     }
 }

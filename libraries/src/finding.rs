@@ -3,32 +3,22 @@
 use std::{fmt, time::Duration};
 
 use serde_json::Value as Json;
-use sibcheck_base::{
-    outside::{Outside, OutsideLines},
-    stopwatch::Stopwatch,
-};
+use sibcheck_base::outside::{Outside, OutsideLines};
 
 use sibcheck_search::{FailureClass, Identity};
 
 use crate::{
     assertion::{Mismatch, Test, check_distinct, normalize},
-    contract::{Contract, MAX_REPLICAS, Model},
-    generate::{COVERING_RUNS, Size, generate, seeded},
+    contract::Contract,
+    describe::{event, shown, source},
     models::{compile, name},
-    program::{Argument, Call, Crash, Event, LibraryError, Machine, Origin, Program, Target},
-    script::{Action, Context, Script},
+    program::{Argument, Call, Crash, Event, LibraryError, Machine, Origin, Program},
+    script::{Action, Script},
     shrink::shrink,
 };
 
 /// How often a shrunk script is run again, since libraries use time and randomness.
 const REPLAYS: u32 = 5;
-
-/// An option is suggested if so many scripts pass under it; once the time is over, those that cover each size suffice.
-const OPTION_SCRIPTS: u64 = 200;
-const OPTION_TIME: Duration = Duration::from_secs(1);
-
-/// The most characters of a value in a message.
-const MAX_SHOWN: usize = 200;
 
 /// What went wrong in a call.
 #[derive(Clone, Debug)]
@@ -70,8 +60,8 @@ impl Run {
         let execution = machine.execute(&program.calls, expects_hang)?;
         let (mut results, model) = (execution.results, machine.contract().model);
         for (at, (call, assertion)) in program.assertions.iter().enumerate().take(results.len()) {
-            if !normalize(model, &mut results[at]) {
-                let function = program.calls[*call].function;
+            let function = program.calls[*call].function;
+            if !normalize(machine.contract(), function, &mut results[at]) {
                 return Err(LibraryError::Adapter(format!(
                     "{function} returned {}, but {}",
                     shown(&results[at]),
@@ -116,6 +106,8 @@ pub struct Finding {
     pub traceback: String,
     /// The option of the contract under which the script passes.
     pub permitted_by: Option<String>,
+    /// What else may help to understand it.
+    pub notes: Vec<String>,
     /// The number of steps before shrinking.
     pub original_steps: usize,
     /// In how many of how many replays it occurred again.
@@ -241,6 +233,7 @@ impl Finding {
             values,
             traceback,
             permitted_by: None,
+            notes: Vec::new(),
             original_steps: call.step + 1,
             replays: None,
             failure: (at, failure),
@@ -279,10 +272,10 @@ impl Finding {
         }
     }
 
-    /// Shrinks it, replays it in a new process, and looks for an option that permits it.
+    /// Shrinks it, and replays it in a new process.
     #[must_use]
-    pub fn shrunk(self, machine: &mut dyn Machine, is_over: &dyn Fn() -> bool) -> Self {
-        let (contract, is_hang) = (machine.contract().clone(), self.is_hang());
+    pub(crate) fn confirmed(self, machine: &mut dyn Machine, is_over: &dyn Fn() -> bool) -> Self {
+        let is_hang = self.is_hang();
         let smallest = self.minimized(machine, is_over);
         machine.restart();
         let runs = if is_hang { 1 } else { REPLAYS };
@@ -299,27 +292,7 @@ impl Finding {
                 .next()
                 .unwrap_or(if is_hang { self.clone() } else { smallest });
         (finding.original_steps, finding.replays) = (self.original_steps, Some((failed, runs)));
-        let passes =
-            |(_, relaxed): &(_, Contract)| failed == runs && finding.is_permitted(machine, relaxed);
-        finding.permitted_by = contract
-            .relaxations()
-            .into_iter()
-            .find(passes)
-            .map(|(option, _)| option.to_owned());
         finding
-    }
-
-    /// Whether another contract lets this script pass, and others too.
-    fn is_permitted(&self, machine: &mut dyn Machine, contract: &Contract) -> bool {
-        let watch = Stopwatch::start();
-        let seeds = (0..OPTION_SCRIPTS)
-            .take_while(|seed| *seed < COVERING_RUNS || watch.elapsed() < OPTION_TIME);
-        let others = seeds.map(|seed| generate(contract, &mut seeded(seed), Size::of_run(seed)).1);
-        std::iter::once(compile(&self.script, contract))
-            .chain(others)
-            .all(|program| {
-                Run::of(machine, &program, self.is_hang()).is_ok_and(|run| run.failure.is_none())
-            })
     }
 
     /// Whether the library returned a wrong result, as opposed to none.
@@ -402,6 +375,9 @@ impl fmt::Display for Finding {
         if let Some(option) = &self.permitted_by {
             writeln!(f, "  permitted   by {option}, if the library means that")?;
         }
+        for note in &self.notes {
+            writeln!(f, "  note        {}", Outside(note))?;
+        }
         if self.original_steps > self.events.len() {
             writeln!(
                 f,
@@ -417,102 +393,5 @@ impl fmt::Display for Finding {
             )?;
         }
         Ok(())
-    }
-}
-
-fn shown(value: &Json) -> String {
-    let text = value.to_string();
-    text.char_indices()
-        .nth(MAX_SHOWN)
-        .map_or(text.clone(), |(end, _)| format!("{}…", &text[..end]))
-}
-
-/// The name of a variable: that of a replica, or one with the number of the step that set it.
-pub(crate) fn variable_name(variable: usize, model: Model) -> String {
-    match (variable.checked_sub(MAX_REPLICAS), model) {
-        _ if variable == crate::models::TEMPORARY => "received".to_owned(),
-        (None, Model::Clock) => "empty".to_owned(),
-        (None, _) => format!("n{}", variable + 1),
-        (Some(step), Model::Clock) => format!("clock{}", step + 1),
-        (Some(step), _) => format!("step{}", step + 1),
-    }
-}
-
-/// A call as source code, given how values are written.
-pub(crate) fn source(call: &Call<'_>, model: Model, literal: &dyn Fn(&Json) -> String) -> String {
-    let argument = |argument: &Argument| match argument {
-        Argument::Variable(variable) => variable_name(*variable, model),
-        Argument::Text(text) => format!("{text:?}"),
-        Argument::Value([value]) => literal(value),
-    };
-    let arguments: Vec<_> = call.arguments.iter().map(argument).collect();
-    format!("{}({})", call.function, arguments.join(", "))
-}
-
-/// Describes a step.
-fn event(script: &Script, at: usize, program: &Program<'_>) -> Event {
-    let (step, model) = (&script.steps[at], script.model);
-    let of_key = if model == Model::Siblings {
-        format!(" of {}", name('k', step.key))
-    } else {
-        String::new()
-    };
-    let values_of = |function: &str| {
-        let call = program.calls.iter().find(|call| {
-            call.step == at && call.function == function && call.target != Target::Report
-        });
-        call.cloned().map_or_else(String::new, |mut call| {
-            call.arguments.retain(|argument| {
-                !matches!(
-                    argument,
-                    Argument::Variable(_) | Argument::Value([Json::Null])
-                )
-            });
-            source(&call, model, &Json::to_string)
-        })
-    };
-    let text = match &step.action {
-        _ if program.skipped.contains(&at) => "(not allowed by the adapter)".to_owned(),
-        Action::Update { n: n @ 1.., .. } if model == Model::Clock => {
-            format!("increment {} times", n + 1)
-        }
-        Action::Update {
-            function, context, ..
-        } => match context {
-            Context::Current => values_of(function),
-            Context::Blind => format!("{} with no context", values_of(function)),
-            Context::Of(source) => format!(
-                "{} with the context of step {}",
-                values_of(function),
-                source + 1
-            ),
-        },
-        Action::Context => format!("take the context{of_key}"),
-        Action::Export => format!("take the state{of_key}"),
-        Action::Deliver(source) if model == Model::Clock => format!("merge clock{}", source + 1),
-        Action::Deliver(source) if script.steps[*source].action == Action::Export => {
-            format!("merge the state of step {}", source + 1)
-        }
-        Action::Deliver(source) => format!("apply the update of step {}", source + 1),
-        Action::Merge(peer) if model == Model::Clock => format!("merge n{}'s clock", peer + 1),
-        Action::Merge(peer) => format!("merge n{}'s state{of_key}", peer + 1),
-        Action::Diff(peer) => format!("merge a diff from n{}", peer + 1),
-        Action::Reload => "save and load".to_owned(),
-        Action::Decode(_) => values_of("from_counters"),
-    };
-    let source = match step.action {
-        Action::Deliver(source)
-        | Action::Update {
-            context: Context::Of(source),
-            ..
-        } => Some((script.steps[source].replica, source)),
-        Action::Merge(peer) | Action::Diff(peer) => Some((peer, at)),
-        _ => None,
-    };
-    Event {
-        replica: step.replica,
-        text,
-        source,
-        result: (model == Model::Clock).then(|| format!("clock{}", at + 1)),
     }
 }

@@ -5,10 +5,10 @@
 use sibcheck_base::random::{Purpose, Random};
 
 use crate::{
-    contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model},
+    contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model, Values},
     models::Compiler,
     program::Program,
-    script::{Action, Context, MAX_RUN, Script, Step},
+    script::{Action, Context, FIRST_UNUSUAL_VALUE, MAX_RUN, Script, Step},
 };
 
 /// So many runs have a script of each size that a valid verdict needs.
@@ -78,6 +78,8 @@ struct Generator<'a, 'c> {
     mutators: Vec<&'c str>,
     /// How many of four writes are blind, where that is allowed.
     blind: usize,
+    /// How many of four writes have an unusual value.
+    unusual: usize,
 }
 
 /// Draws a script, and returns it with its program.
@@ -120,6 +122,10 @@ pub(crate) fn generate<'c>(
         range: [2, 4, 12, usize::try_from(MAX_RUN).unwrap_or(1)][choose(4)],
         mutators,
         blind: [0, 1, 1, 4][choose(4)],
+        unusual: match contract.sibling_values() {
+            Values::Distinct => 0,
+            _ => [0, 0, 2, 4][choose(4)],
+        },
         choose,
     };
     let kinds = generator.kinds();
@@ -149,19 +155,29 @@ impl Generator<'_, '_> {
     fn kinds(&mut self) -> Vec<Kind> {
         let mut kinds = vec![Kind::Update; [4, 4, 8, 24][(self.choose)(4)]];
         for (kind, functions, weight) in [
-            (Kind::Deliver, &["apply", "merge"][..], 4),
-            (Kind::Merge, &["state", "compare"], 3),
+            (Kind::Deliver, &["apply", "merge", "receive"][..], 4),
+            (Kind::Merge, &["state", "compare", "descends"], 3),
             (Kind::Diff, &["diff"], 2),
             (Kind::Export, &["state"], 1),
             (Kind::Context, &["context"], 2),
             (Kind::Reload, &["load"], 1),
             (Kind::Decode, &["from_counters"], 1),
         ] {
-            if functions.iter().any(|name| self.contract.has(name)) {
+            if functions.iter().any(|name| self.uses(name)) {
                 kinds.extend(vec![kind; weight * [1, 0, 2][(self.choose)(3)]]);
             }
         }
         kinds
+    }
+
+    /// Whether the adapter has a function, and not only a helper with a name that another model gives meaning to.
+    fn uses(&self, function: &str) -> bool {
+        let own = match function {
+            "receive" => Model::ProcessClock,
+            "descends" => Model::Clock,
+            _ => self.contract.model,
+        };
+        own == self.contract.model && self.contract.has(function)
     }
 
     fn push(&mut self, replica: usize, key: usize, action: Action) -> bool {
@@ -184,10 +200,7 @@ impl Generator<'_, '_> {
     }
 
     fn draw(&mut self, kind: Kind, replica: usize) -> Option<bool> {
-        let (mut key, is_clock) = (
-            (self.choose)(self.keys),
-            self.contract.model == Model::Clock,
-        );
+        let (mut key, is_clock) = ((self.choose)(self.keys), self.contract.model.is_clock());
         let peer = (replica + 1 + (self.choose)((self.replicas - 1).max(1))) % self.replicas;
         let action = match kind {
             Kind::Update => return Some(self.update(replica % self.authors, key)),
@@ -223,8 +236,23 @@ impl Generator<'_, '_> {
     fn update(&mut self, replica: usize, key: usize) -> bool {
         let function = self.mutators[(self.choose)(self.mutators.len())];
         let n = match self.contract.model {
+            Model::Siblings
+                if self.unusual > 0 && function != "delete" && (self.choose)(4) < self.unusual =>
+            {
+                // Half of them are the first, so that equal values meet.
+                let count = if self.contract.sibling_values() == Values::Json {
+                    7
+                } else {
+                    3
+                };
+                FIRST_UNUSUAL_VALUE + ((self.choose)(2) * (self.choose)(count)) as u64
+            }
             Model::Siblings | Model::Set | Model::Map => 0,
-            Model::Clock if (self.choose)(4) < 3 => 0,
+            Model::Clock | Model::ProcessClock
+                if function != "set_time" && (self.choose)(4) < 3 =>
+            {
+                0
+            }
             _ => (self.choose)(self.range) as u64,
         };
         let context = match (self.choose)(4) {

@@ -10,26 +10,47 @@
 //!
 //! This crate is internal: users depend on `sibcheck`.
 
+#[cfg(feature = "hosts")]
+mod adapter;
 mod assertion;
 mod contract;
+mod describe;
+mod explain;
 mod finding;
 mod generate;
 #[cfg(feature = "hosts")]
 mod host;
 mod models;
 mod native;
+#[cfg(feature = "hosts")]
+mod process;
 mod program;
 mod script;
 mod search;
 mod shrink;
+mod siblings;
+mod signatures;
 #[cfg(feature = "hosts")]
 mod standalone;
+mod step_set;
+#[cfg(feature = "hosts")]
+mod templates;
+#[cfg(feature = "hosts")]
+mod toolchain;
+mod traits;
 
-pub use contract::{Contexts, Contract, Delivery, Model, Policy};
+#[cfg(feature = "hosts")]
+pub use adapter::{Adapter, Language};
+pub use contract::{Contexts, Contract, Delivery, Model, Names, Policy, Values};
 pub use finding::{Finding, Replay, replay};
 #[cfg(feature = "hosts")]
-pub use host::{Adapter, Host, Language};
-pub use native::{Crdt, Library, Operation, SiblingStore};
+pub use host::Host;
+pub use native::Library;
 pub use program::{Event, LibraryError, Machine};
 pub use script::{Script, ScriptError};
 pub use search::{Search, Statistics};
+#[cfg(feature = "hosts")]
+pub use templates::template;
+#[cfg(feature = "hosts")]
+pub use toolchain::Toolchain;
+pub use traits::{Crdt, Operation, ProcessClock, SiblingStore};

@@ -2,120 +2,23 @@
 
 use std::{
     any::Any,
-    cmp::Ordering,
     collections::BTreeMap,
+    hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash},
     panic::{AssertUnwindSafe, catch_unwind},
 };
 
-use serde::Serialize;
 use serde_json::Value as Json;
 use sibcheck_base::stopwatch::Stopwatch;
 use sibcheck_clocks::contract::{ACTORS, Clock};
 
 use crate::{
-    contract::{Contract, Model},
+    assertion::order_word,
+    contract::{Contract, Model, SHOW, Values},
     finding::Finding,
     program::{Argument, Call, Crash, Execution, LibraryError, Machine, Origin, Target, Variable},
     search::check_bytes,
+    traits::{Crdt, Operation, ProcessClock, SiblingStore},
 };
-
-/// A change of a replica. Which fields matter depends on the model.
-#[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
-pub struct Operation<'a> {
-    /// `increment`, `decrement`, `add`, `put`, `insert`, `remove`, or one of [`Contract::operations`].
-    pub name: &'a str,
-    /// The element of a set, or the key of a map.
-    pub key: &'a str,
-    /// The amount for a counter. Otherwise any number, to be taken modulo a length.
-    pub n: usize,
-    /// A value that no other operation has.
-    pub value: &'a str,
-}
-
-/// A replicated counter, set, map, list or other type. Only the methods that its contract names are called.
-#[allow(unused_variables, reason = "the names document the parameters")]
-pub trait Crdt: Sized + 'static {
-    /// What an operation sends to other replicas; `()` if only states are exchanged.
-    type Update: Clone + 'static;
-    /// A state or a diff; `()` if only updates are exchanged.
-    type State: Clone + 'static;
-
-    /// The model, the optional operations and methods, and the options.
-    fn contract() -> Contract;
-    /// An empty replica for a name such as `n1`.
-    fn new(node: &str) -> Self;
-    /// Changes the replica.
-    fn update(&mut self, operation: Operation<'_>) -> Self::Update;
-    /// The value: a number, a list of elements, a map, or any other data.
-    fn read(&self) -> impl Serialize;
-    /// Applies another replica's update.
-    fn apply(&mut self, update: Self::Update) {
-        unimplemented!("the contract names apply")
-    }
-    /// All that is replicated.
-    fn state(&self) -> Self::State {
-        unimplemented!("the contract names state")
-    }
-    /// What the other replica lacks.
-    fn diff(&self, other: &Self) -> Self::State {
-        unimplemented!("the contract names diff")
-    }
-    /// Merges a state or a diff.
-    fn merge(&mut self, state: Self::State) {
-        unimplemented!("the contract names merge")
-    }
-    /// Serializes the replica.
-    fn save(&self) -> Vec<u8> {
-        unimplemented!("the contract names save")
-    }
-    /// The replica that was saved.
-    fn load(node: &str, saved: &[u8]) -> Self {
-        unimplemented!("the contract names load")
-    }
-}
-
-/// A store that keeps concurrent writes of a key. Only the methods that its contract names are called.
-#[allow(unused_variables, reason = "the names document the parameters")]
-pub trait SiblingStore: Sized + 'static {
-    /// What is replicated of a key.
-    type State: Clone + 'static;
-    /// What a client passes to a later write; `()` if a write supersedes all that its replica holds.
-    type Context: Clone + 'static;
-
-    /// The optional methods and the options. By default there are no contexts, deletes or saves.
-    fn contract() -> Contract {
-        Contract::new(Model::Siblings, &["state", "merge"])
-    }
-    /// An empty replica for a name such as `n1`.
-    fn new(node: &str) -> Self;
-    /// Writes a value, or deletes if there is none. The client's name is empty without [`Contract::client_names`].
-    fn write(
-        &mut self,
-        key: &str,
-        value: Option<&str>,
-        context: Option<Self::Context>,
-        client: &str,
-    );
-    /// The values of a key.
-    fn read(&self, key: &str) -> Vec<String>;
-    /// What is replicated of a key.
-    fn state(&self, key: &str) -> Self::State;
-    /// Merges another replica's state.
-    fn merge(&mut self, key: &str, state: Self::State);
-    /// The context of a key's values.
-    fn context(&self, key: &str) -> Self::Context {
-        unimplemented!("the contract names context")
-    }
-    /// Serializes the replica.
-    fn save(&self) -> Vec<u8> {
-        unimplemented!("the contract names save")
-    }
-    /// The replica that was saved.
-    fn load(node: &str, saved: &[u8]) -> Self {
-        unimplemented!("the contract names load")
-    }
-}
 
 type Object = Box<dyn Any>;
 
@@ -145,6 +48,16 @@ impl<'a> Frame<'a> {
         Some(Box::new(self.get::<T>(0)?.clone()))
     }
 
+    fn list<T: Clone + 'static>(&self, at: usize) -> Option<Vec<T>> {
+        let Argument::List { variables } = self.call.arguments.get(at)? else {
+            return None;
+        };
+        variables
+            .iter()
+            .map(|variable| self.variables.get(variable)?.downcast_ref().cloned())
+            .collect()
+    }
+
     fn text(&self, at: usize) -> &'a str {
         match self.call.arguments.get(at) {
             Some(Argument::Text(text)) => text,
@@ -158,6 +71,12 @@ impl<'a> Frame<'a> {
             _ => &Json::Null,
         }
     }
+}
+
+/// A result for the harness.
+#[expect(clippy::unnecessary_wraps, reason = "the result of a dispatch")]
+fn report(result: impl Into<Json>) -> Option<Object> {
+    Some(Box::new(result.into()))
 }
 
 fn call_clock<C: Clock + 'static>(frame: &mut Frame<'_>) -> Option<Object> {
@@ -178,17 +97,42 @@ fn call_clock<C: Clock + 'static>(frame: &mut Frame<'_>) -> Option<Object> {
                     .collect::<Vec<_>>(),
             )?;
         }
-        "compare" => {
-            return Some(Box::new(Json::from(match clock.compare(frame.get(1)?) {
-                Some(Ordering::Less) => "before",
-                Some(Ordering::Greater) => "after",
-                Some(Ordering::Equal) => "equal",
-                None => "concurrent",
-            })));
-        }
+        "compare" => return report(order_word(clock.compare(frame.get(1)?))),
+        SHOW => return report(format!("{clock:?}")),
         _ => {}
     }
     Some(Box::new(clock))
+}
+
+fn call_hashed_clock<C: Clock + Eq + Hash + 'static>(frame: &mut Frame<'_>) -> Option<Object> {
+    match frame.call.function {
+        "equal" => report(frame.get::<C>(0)? == frame.get(1)?),
+        "hash_of" => {
+            report(BuildHasherDefault::<DefaultHasher>::default().hash_one(frame.get::<C>(0)?))
+        }
+        _ => call_clock::<C>(frame),
+    }
+}
+
+fn call_process_clock<C: ProcessClock>(frame: &mut Frame<'_>) -> Option<Object> {
+    Some(match frame.call.function {
+        "new" => Box::new(C::new(frame.text(0))),
+        "copy" => frame.copy::<C::Stamp>()?,
+        "tick" => Box::new(frame.replica::<C>()?.tick()),
+        "receive" => {
+            let stamp = frame.get(1).cloned()?;
+            Box::new(frame.replica::<C>()?.receive(&stamp))
+        }
+        "set_time" => {
+            let time = frame.value(1).as_u64()?;
+            Box::new(frame.replica::<C>().map(|clock| clock.set_time(time)))
+        }
+        "save" => Box::new(frame.get::<C>(0)?.save()),
+        "load" => Box::new(C::load(frame.text(0), frame.get::<Vec<u8>>(1)?)),
+        "compare" => report(order_word(C::compare(frame.get(0)?, frame.get(1)?)))?,
+        "physical" => report(C::physical(frame.get(0)?))?,
+        _ => report(format!("{:?}", frame.get::<C::Stamp>(0)?))?,
+    })
 }
 
 fn call_store<S: SiblingStore>(frame: &mut Frame<'_>) -> Option<Object> {
@@ -201,6 +145,16 @@ fn call_store<S: SiblingStore>(frame: &mut Frame<'_>) -> Option<Object> {
         "read" => Box::new(Json::from(frame.get::<S>(0)?.read(key))),
         "state" => Box::new(frame.get::<S>(0)?.state(key)),
         "context" => Box::new(frame.get::<S>(0)?.context(key)),
+        "clock_of" => Box::new(frame.get::<S>(0)?.clock_of(key, frame.text(2))),
+        "compare" => report(order_word(S::compare(frame.get(0)?, frame.get(1)?)))?,
+        "reconcile" => {
+            let (value, contexts, client) = (frame.text(2), frame.list(3)?, frame.text(4));
+            Box::new(
+                frame
+                    .replica::<S>()
+                    .map(|store| store.reconcile(key, value, contexts, client)),
+            )
+        }
         "save" => Box::new(frame.get::<S>(0)?.save()),
         "load" => Box::new(S::load(frame.text(0), frame.get::<Vec<u8>>(1)?)),
         "merge" => {
@@ -265,7 +219,7 @@ impl Library {
         let decodes = C::from_counters(&[0; ACTORS]).map(|_| "from_counters");
         let contract = Contract {
             max_replicas: actors,
-            ..Contract::new(Model::Clock, decodes.as_slice())
+            ..Contract::new(Model::Clock, &[decodes.as_slice(), &[SHOW]].concat())
         };
         Self {
             contract,
@@ -273,10 +227,41 @@ impl Library {
         }
     }
 
+    /// Like [`Library::clock`], and equality and hashing must agree with the order.
+    pub fn hashed_clock<C: Clock + Eq + Hash + 'static>(actors: usize) -> Self {
+        let mut contract = Self::clock::<C>(actors).contract;
+        contract.edition = 2;
+        contract
+            .functions
+            .extend(["equal", "hash_of"].map(str::to_owned));
+        Self {
+            contract,
+            dispatch: call_hashed_clock::<C>,
+        }
+    }
+
+    /// A clock that belongs to one node.
+    pub fn process_clock<C: ProcessClock>() -> Self {
+        let mut contract = C::contract();
+        contract.model = Model::ProcessClock;
+        contract
+            .functions
+            .extend(Contract::new(Model::ProcessClock, &[SHOW]).functions);
+        Self {
+            contract,
+            dispatch: call_process_clock::<C>,
+        }
+    }
+
     /// A store with siblings.
     pub fn siblings<S: SiblingStore>() -> Self {
+        let mut contract = S::contract();
+        // The trait takes only strings.
+        if contract.values == Some(Values::Json) {
+            contract.values = Some(Values::Strings);
+        }
         Self {
-            contract: S::contract(),
+            contract,
             dispatch: call_store::<S>,
         }
     }

@@ -20,6 +20,8 @@ pub(crate) enum Argument {
     Text(Rc<str>),
     /// Any other value, in an array that tells it from a variable.
     Value([Json; 1]),
+    /// A list of the objects in these variables.
+    List { variables: Vec<Variable> },
 }
 
 impl Argument {

@@ -11,6 +11,9 @@ pub(crate) const MAX_STEPS: usize = 512;
 /// The longest run of increments in one step.
 pub(crate) const MAX_RUN: u64 = 300;
 
+/// From this number on, the `n` of a write of siblings selects an unusual value instead of a new string.
+pub(crate) const FIRST_UNUSUAL_VALUE: u64 = 256;
+
 /// The version of the file format.
 const VERSION: u32 = 1;
 

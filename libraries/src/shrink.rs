@@ -6,7 +6,7 @@ use sibcheck_base::random::stable_hash;
 
 use crate::{
     contract::Model,
-    script::{Action, Context, Script, Step},
+    script::{Action, Context, MAX_RUN, Script, Step},
 };
 
 /// Edits that cost the square of a script's length are tried up to this many steps.
@@ -31,7 +31,8 @@ pub(crate) fn shrink(script: Script, fails: Fails<'_>, is_over: &dyn Fn() -> boo
         tried: BTreeSet::new(),
     };
     while !is_over()
-        && (shrinker.remove_ranges()
+        && (shrinker.fold_events()
+            || shrinker.remove_ranges()
             || shrinker.rename()
             || shrinker.simplify()
             || shrinker.write_locally()
@@ -133,6 +134,31 @@ impl Shrinker<'_> {
             })
     }
 
+    /// Replaces a long script of a clock by one run of events and a further event, which is enough to wrap a counter.
+    fn fold_events(&mut self) -> bool {
+        let script = self.best.clone();
+        let function = match script.model {
+            _ if script.steps.len() <= MAX_STEPS_FOR_PAIRS => return false,
+            Model::Clock => "increment",
+            Model::ProcessClock => "tick",
+            _ => return false,
+        };
+        let run = |n| Step {
+            replica: 0,
+            key: 0,
+            action: Action::Update {
+                function: function.to_owned(),
+                n,
+                context: Context::Current,
+            },
+        };
+        (0..MAX_RUN).any(|n| {
+            let mut folded = script.clone();
+            folded.steps = vec![run(n), run(0)];
+            self.attempt(&folded)
+        })
+    }
+
     /// Removes a step, and removes or changes another one to make up for it.
     fn remove_and_edit(&mut self) -> bool {
         let script = self.best.clone();
@@ -196,7 +222,7 @@ fn alternatives(step: &Step) -> impl Iterator<Item = Step> {
         } => {
             let numbers = [0, 1, 2, n + 1, 2 * n + 1]
                 .into_iter()
-                .filter(|n| *n < crate::script::MAX_RUN);
+                .filter(|n| *n < MAX_RUN);
             numbers
                 .map(|n| Action::Update {
                     function: function.clone(),

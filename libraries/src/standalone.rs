@@ -1,14 +1,15 @@
-//! Writes source code in an adapter's language: a finding as a test that needs no sibcheck, and a new adapter.
+//! Writes a finding as a test in the adapter's language, which needs no sibcheck.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value as Json, json};
 
 use crate::{
-    assertion::{Assertion, Mismatch, Test},
+    adapter::{JAVASCRIPT_VALUES, Language},
+    assertion::{Assertion, Expected, Mismatch, Test},
     contract::{Contract, Model},
-    finding::{Failure, Finding, Run, source, variable_name},
-    host::{JAVASCRIPT_VALUES, Language},
+    describe::{source, variable_name},
+    finding::{Failure, Finding, Run},
     models::compile,
     program::{Call, Machine, Program, Target},
 };
@@ -33,7 +34,11 @@ fn without_other_reads<'c>(
                 short.calls.len(),
                 Assertion {
                     same_as,
-                    ..assertion.clone()
+                    // An order that follows from other results cannot be checked without them.
+                    value: assertion
+                        .value
+                        .clone()
+                        .filter(|value| !matches!(value, Expected::Consistent { .. })),
                 },
             ));
         }
@@ -74,11 +79,16 @@ impl Language {
             }) => Some(program.assertions[*at].0),
             _ => None,
         };
+        let is_of_order = program.assertions.iter().any(|(at, assertion)| {
+            at == last && matches!(assertion.value, Some(Expected::Consistent { .. }))
+        });
+        let actual = finding.values.as_ref().map(|(_, actual)| actual);
         // A read may have an effect that the failure needs.
         let short = without_other_reads(&program, *last, earlier);
-        if Run::of(machine, &short, finding.is_hang())
-            .is_ok_and(|run| run.failure.map(|(_, failure)| failure.kind()) == Some(finding.kind))
-        {
+        if Run::of(machine, &short, finding.is_hang()).is_ok_and(|run| {
+            run.failure.map(|(_, failure)| failure.kind()) == Some(finding.kind)
+                || is_of_order && run.results.last() == actual
+        }) {
             (earlier, program) = (earlier.map(|_| short.assertions[0].0), short);
         }
         let (mut lines, mut variables, mut at) = (Vec::new(), BTreeSet::new(), 0);
@@ -108,11 +118,35 @@ impl Language {
             "ADAPTER" => json!(adapter).to_string(),
             "NAME" => finding.kind.replace(' ', "_"),
             "VARIABLES" => variables.iter().cloned().collect::<Vec<_>>().join(", "),
+            "PRELUDE" => self.prelude(&contract),
             "BODY" => lines.join(separator),
             "VALUES" => JAVASCRIPT_VALUES.replace("export ", ""),
             text => text.to_owned(),
         });
         parts.collect()
+    }
+
+    /// The helpers with which a test accepts the same forms of results as a host.
+    fn prelude(self, contract: &Contract) -> String {
+        let (order, in_place) = match self {
+            Self::Python => (
+                include_str!("hosts/order.py.in"),
+                include_str!("hosts/in_place.py.in"),
+            ),
+            Self::JavaScript => (
+                include_str!("hosts/order.mjs.in"),
+                include_str!("hosts/in_place.mjs.in"),
+            ),
+        };
+        let helpers = [
+            (contract.has("compare"), order),
+            (contract.model == Model::Clock, in_place),
+        ];
+        helpers
+            .into_iter()
+            .filter(|(is_needed, _)| *is_needed)
+            .map(|(_, code)| code)
+            .collect()
     }
 
     /// The statement for equal calls in a row.
@@ -129,9 +163,15 @@ impl Language {
         };
         if call.target == Target::Report && target.is_some() {
             code = match (contract.model, is_python) {
-                (Model::Clock, _) => code,
-                (Model::Siblings | Model::Set, true) => format!("sorted({code})"),
-                (Model::Siblings | Model::Set, false) => format!("[...({code})].sort()"),
+                (Model::Clock | Model::ProcessClock | Model::Siblings, _)
+                    if call.function == "compare" =>
+                {
+                    format!("order({code})")
+                }
+                (Model::Clock | Model::ProcessClock, _) => code,
+                (Model::Siblings, true) => format!("list({code} or [])"),
+                (Model::Set, true) => format!("sorted({code} or [])"),
+                (Model::Siblings | Model::Set, false) => format!("[...(({code}) ?? [])].sort()"),
                 (Model::Map, true) => format!(
                     "{{k: sorted(v) if isinstance(v, (list, set, tuple)) else deepcopy(v) for k, v in {code}.items()}}"
                 ),
@@ -152,7 +192,18 @@ impl Language {
 
     fn assertion(self, Mismatch { test, expected, .. }: &Mismatch, model: Model) -> String {
         match (self, test) {
-            (Self::Python, Test::Equals) => format!("assert actual == {expected}, actual"),
+            (Self::Python, Test::Equals) => format!(
+                "assert actual == {}, actual",
+                self.spell(&expected.to_string())
+            ),
+            (Self::Python, Test::Count(value, least, most)) => format!(
+                "assert {least} <= [*map(repr, actual)].count(repr({})) <= {most}, actual",
+                self.spell(&value.to_string())
+            ),
+            (Self::JavaScript, Test::Count(value, least, most)) => format!(
+                "const times = actual.filter((value) => toJson(value) === toJson({value})).length;\n  \
+                 assert.ok({least} <= times && times <= {most}, toJson(actual))"
+            ),
             (Self::Python, Test::SameAs(_)) => {
                 "assert actual == expected, (actual, expected)".to_owned()
             }
@@ -174,84 +225,6 @@ impl Language {
             (Self::JavaScript, Test::OneOf(key, values)) => format!(
                 "assert.ok({values}.map(toJson).includes(toJson(actual[{key:?}])), toJson(actual))"
             ),
-        }
-    }
-
-    /// An adapter to fill in. Optional functions and options are commented out.
-    pub fn template(self, model: Model) -> String {
-        let (mut functions, required) = model.signatures();
-        let (mark, indent, end) = if self == Self::Python {
-            ("#", "", "")
-        } else {
-            ("//", "  ", ",")
-        };
-        let mut lines = vec![self.spell(&format!("model = \"{model}\"{end}"))];
-        if model == Model::Opaque {
-            lines.push(self.spell(&format!("operations = [\"change\"]{end}")));
-            functions.push((
-                "change",
-                "replica, n, value",
-                "changes the replica by a number and a string, and returns the update",
-            ));
-        }
-        let options: &[(&str, &str)] = match model {
-            Model::Clock => &[(
-                "max_counter = 4294967295",
-                "if counters may exceed 2^31 - 1",
-            )],
-            Model::Siblings => &[("whole_state = true", "if a state holds all keys")],
-            Model::Set | Model::Map => &[
-                (
-                    "policy = \"add-wins\"",
-                    "or \"remove-wins\": checks exact values",
-                ),
-                ("delivery = \"causal\"", "if apply refuses early updates"),
-            ],
-            _ => &[("delivery = \"causal\"", "if apply refuses early updates")],
-        };
-        lines.extend(
-            options
-                .iter()
-                .map(|(option, when)| format!("{mark} {}{end}  {mark} {when}", self.spell(option))),
-        );
-        for (at, (name, parameters, what)) in functions.into_iter().enumerate() {
-            let is_needed = at < required || ["state", "merge", "change"].contains(&name);
-            let code = match self {
-                Self::Python => format!(
-                    "def {name}({parameters}):\n    raise NotImplementedError(\"fill in the adapter\")"
-                ),
-                Self::JavaScript => {
-                    format!(
-                        "{name}({parameters}) {{\n  throw new Error(\"fill in the adapter\");\n}},"
-                    )
-                }
-            };
-            lines.extend([
-                String::new(),
-                format!(
-                    "{mark} {} {what}.",
-                    if is_needed { "It" } else { "Optional. It" }
-                ),
-            ]);
-            lines.extend(code.lines().map(|line| {
-                if is_needed {
-                    line.to_owned()
-                } else {
-                    format!("{mark} {line}")
-                }
-            }));
-        }
-        let lines: Vec<_> = lines
-            .iter()
-            .map(|line| format!("{indent}{line}").trim_end().to_owned())
-            .collect();
-        let (title, body) = (
-            "An adapter for `sibcheck check --library`. Import your library, and fill it in.",
-            lines.join("\n"),
-        );
-        match self {
-            Self::Python => format!("\"\"\"{title}\"\"\"\n\n{body}\n"),
-            Self::JavaScript => format!("// {title}\nexport default {{\n{body}\n}};\n"),
         }
     }
 }

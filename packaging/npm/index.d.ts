@@ -5,20 +5,32 @@
 
 type Async<T> = T | Promise<T>;
 
+type Order = "before" | "after" | "equal" | "concurrent";
+
 interface Common {
+  /** Edition 2 has the checks that could accuse an older adapter wrongly. Default 1. */
+  edition?: 1 | 2;
+  /** Whether clocks, stamps and contexts are passed without a copy. Default true in edition 2. */
+  aliasing?: boolean;
+  /** The names of nodes and actors. Default "numbered". */
+  names?: "numbered" | "any";
   /** Copies what passes between replicas, if a deep copy does not suit. */
   copy?(value: any): unknown;
   /** The most replicas, or actors of a clock. Default 64. */
   max_replicas?: number;
 }
 
-/** A vector clock. `increment` and `merge` may change their first argument. */
+/** A vector clock. `increment` and `merge` may change their first argument. It needs `compare` or `descends`. */
 export interface ClockAdapter<Clock = any> extends Common {
   model: "clock";
   new: () => Async<Clock>;
-  increment(clock: Clock, actor: string): Async<Clock>;
-  merge(a: Clock, b: Clock): Async<Clock>;
-  compare(a: Clock, b: Clock): Async<"before" | "after" | "equal" | "concurrent">;
+  increment(clock: Clock, actor: string): Async<Clock | void>;
+  merge(a: Clock, b: Clock): Async<Clock | void>;
+  compare?(a: Clock, b: Clock): Async<Order | Uppercase<Order> | Capitalize<Order>>;
+  /** Whether `a` has all events of `b`. */
+  descends?(a: Clock, b: Clock): Async<boolean>;
+  equal?(a: Clock, b: Clock): Async<boolean>;
+  hash_of?(clock: Clock): unknown;
   from_counters?(counters: Record<string, number>): Async<Clock>;
   save?(clock: Clock): unknown;
   load?(saved: any): Async<Clock>;
@@ -26,6 +38,29 @@ export interface ClockAdapter<Clock = any> extends Common {
   zero_counters?: boolean;
   /** The largest counter. Default 2^31 - 1. */
   max_counter?: number;
+  /** The number of entries above which a clock may be pruned. */
+  max_entries?: number;
+}
+
+/** A vector, Lamport or hybrid clock of one node. `tick` and `receive` change it, and return their event's stamp. */
+export interface ProcessClockAdapter<Clock = any, Stamp = any> extends Common {
+  model: "process-clock";
+  new: (node: string) => Async<Clock>;
+  tick(clock: Clock): Async<Stamp>;
+  receive(clock: Clock, stamp: Stamp): Async<Stamp | void>;
+  /** A signed number needs `detects_concurrency: false`. */
+  compare(a: Stamp, b: Stamp): Async<Order | Uppercase<Order> | Capitalize<Order> | number>;
+  set_time?(clock: Clock, ms: number): unknown;
+  /** The wall time of a stamp in milliseconds. */
+  physical?(stamp: Stamp): Async<number>;
+  save?(clock: Clock): unknown;
+  load?(node: string, saved: any): Async<Clock>;
+  /** Whether stamps tell concurrent events from ordered ones. Default true. */
+  detects_concurrency?: boolean;
+  /** Whether a receipt is an event. Default true. */
+  receive_ticks?: boolean;
+  /** The greatest difference between two wall clocks. */
+  max_drift_ms?: number;
 }
 
 interface Replicated<Replica> extends Common {
@@ -47,10 +82,17 @@ export interface SiblingsAdapter<Replica = any, State = any, Context = any> exte
   model: "siblings";
   write(replica: Replica, key: string, value: string, context: Context | null, client: string): unknown;
   delete?(replica: Replica, key: string, context: Context | null, client: string): unknown;
-  read(replica: Replica, key: string): Async<string[] | Set<string>>;
+  read(replica: Replica, key: string): Async<unknown[] | Set<unknown> | null | undefined>;
   state(replica: Replica, key: string): Async<State>;
   merge(replica: Replica, key: string, state: State): unknown;
   context?(replica: Replica, key: string): Async<Context>;
+  /** A write that supersedes what several contexts cover. */
+  reconcile?(replica: Replica, key: string, value: string, contexts: Context[], client: string): unknown;
+  /** The clock of the sibling with this value. It needs `compare`. */
+  clock_of?(replica: Replica, key: string, value: string): unknown;
+  compare?(a: any, b: any): Async<Order>;
+  /** The values that writes get. Default "strings" in edition 2. */
+  values?: "distinct" | "strings" | "json";
   /** The contexts that writes get. Default "any". */
   contexts?: "any" | "local" | "fresh";
   /** Whether a state holds all keys. */

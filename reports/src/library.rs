@@ -70,6 +70,7 @@ impl LibraryFinding {
             "expected": expected,
             "actual": actual,
             "traceback": finding.traceback,
+            "notes": finding.notes,
             "permitted_by": finding.permitted_by,
             "script": finding.script,
             "saved_in": self.folder.as_ref().map(|folder| folder.to_string_lossy()),
@@ -111,7 +112,17 @@ impl CheckedLibrary {
             count(calls, "call"),
             count(comparisons, "comparison"),
         ];
-        let mut rows = vec![("checked", counts.join(", "))];
+        // A kept script that fails ends the search before its first script.
+        let checked = if scripts == 0 && !self.findings.is_empty() {
+            "only kept scripts".to_owned()
+        } else {
+            counts.join(", ")
+        };
+        let mut rows = vec![("checked", checked)];
+        let unused = self.contract.unused();
+        rows.extend(
+            (!unused.is_empty()).then(|| ("unused", Outside(unused.join(", ")).to_string())),
+        );
         if self.findings.is_empty() {
             let excused = self.statistics.failed;
             rows.extend((excused > 0).then(|| {
@@ -151,6 +162,7 @@ impl CheckedLibrary {
             "library": self.adapter,
             "model": self.contract.model,
             "not_checked": self.contract.not_checked(),
+            "unused": self.contract.unused(),
             "not_reached": self.statistics.not_reached(),
             "statistics": self.statistics,
             "findings": self.findings.iter().map(LibraryFinding::to_json).collect::<Json>(),
@@ -162,7 +174,14 @@ impl CheckedLibrary {
 pub(super) fn merge<'a>(parts: impl Iterator<Item = &'a Json>) -> (Json, Exit) {
     let (mut whole, mut statistics, mut found) = (json!({}), Statistics::default(), None);
     for part in parts {
-        for field in ["seed", "library", "model", "not_checked", "findings"] {
+        for field in [
+            "seed",
+            "library",
+            "model",
+            "not_checked",
+            "unused",
+            "findings",
+        ] {
             whole[field] = part[field].clone();
         }
         statistics.add(Statistics::deserialize(&part["statistics"]).unwrap_or_default());

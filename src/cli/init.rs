@@ -6,7 +6,7 @@ use clap::{ArgGroup, Args};
 use sibcheck_base::files::IfEmpty;
 use sibcheck_campaign::{Purpose, Subject as _};
 use sibcheck_checkers::outside::{self, Outside};
-use sibcheck_libraries::{Language, Model};
+use sibcheck_libraries::Model;
 use sibcheck_simulator::plans::Shape;
 
 use super::{
@@ -27,11 +27,11 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "COMMAND", required_unless_present = "library")]
     bin: Option<String>,
 
-    /// Write this adapter for a library instead: .py or .mjs
+    /// Write this adapter for a library instead: .py, .mjs, .go or .java
     #[arg(long, value_name = "FILE", value_parser = super::format::file)]
     library: Option<PathBuf>,
 
-    /// Its model: clock, siblings, counter, set, map, list, opaque
+    /// Its model: clock, process-clock, siblings, counter, set, map, list, opaque
     #[arg(long, default_value = "clock", conflicts_with = "bin")]
     model: Model,
 
@@ -124,12 +124,9 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
 /// Writes an adapter to fill in.
 fn write_adapter(path: &Path, model: Model, overwrites: bool) -> Result<Exit, Failure> {
     let file = outside::path(path);
-    let language = Language::of(path).filter(|language| {
-        *language == Language::Python || path.extension() == Some("mjs".as_ref())
-    });
-    let language = language.ok_or_else(|| {
+    let text = sibcheck_libraries::template(path, model).ok_or_else(|| {
         Failure::usage(format!(
-            "{file}: the name of a new adapter ends in .py or .mjs"
+            "{file}: the name of a new adapter ends in .py, .mjs, .go or .java"
         ))
     })?;
     if path.symlink_metadata().is_ok() && !overwrites {
@@ -137,7 +134,7 @@ fn write_adapter(path: &Path, model: Model, overwrites: bool) -> Result<Exit, Fa
             "{file} exists; name a new file, or add --force to overwrite it"
         )));
     }
-    output::write_file(path, &language.template(model))?;
+    output::write_file(path, &text)?;
     output::tell(&format!(
         "wrote {file} for --model {model}\nfill it in, then run: sibcheck check{}",
         Outside(library_flag(path))

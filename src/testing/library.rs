@@ -94,6 +94,7 @@ impl Check {
             .unwrap_or(Search::DEFAULT_SCRIPTS);
         let seed = given(SEED)?.or(self.seed).unwrap_or(1);
         let search = Search::new(seed, 0..runs);
+        let not_checked = library.contract().not_checked().join(", ");
         let statistics = self
             .search(Scripts {
                 check: self,
@@ -103,6 +104,9 @@ impl Check {
             })?
             .search
             .statistics;
+        if !not_checked.is_empty() {
+            eprintln!("not checked, since the contract leaves it out: {not_checked}");
+        }
         statistics
             .gap()
             .map_or(Ok(statistics), |why| Err(Problem::unknown(why)))

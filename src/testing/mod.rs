@@ -48,7 +48,8 @@ pub use replica::{Replica, Value};
 pub use sibcheck_campaign::Tally;
 pub use sibcheck_checkers::{Claim, Outcome, transactions::Level};
 pub use sibcheck_libraries::{
-    Contexts, Contract, Crdt, Delivery, Library, Model, Operation, Policy, SiblingStore, Statistics,
+    Contexts, Contract, Crdt, Delivery, Library, Model, Names, Operation, Policy, ProcessClock,
+    SiblingStore, Statistics, Values,
 };
 pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 

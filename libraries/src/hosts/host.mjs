@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
+import { inspect } from "node:util";
 import { deepCopy, toJson } from "./values.mjs";
 
 /** A function does not fit the adapter's model. */
@@ -42,17 +43,27 @@ const sequential = (model) => ({
 const loaded = await import(pathToFileURL(process.argv.pop() ?? "").href);
 const exported = { ...(loaded.default ?? loaded) };
 const adapter = exported.step && "initial" in exported && !exported.new ? sequential(exported) : exported;
+/** @param {any} value A value as its library prints it, or else by its properties. */
+adapter.__show__ = (value) =>
+  typeof value === "object" && !Array.isArray(value) && ![undefined, Object.prototype.toString].includes(value?.toString)
+    ? String(value)
+    : inspect(value, { breakLength: Infinity, compact: true, depth: 4 });
 const entries = Object.entries(adapter);
 const options = entries.filter(([, value]) => ["string", "number", "boolean"].includes(typeof value));
 const functions = entries.filter(([, value]) => typeof value === "function").map(([name]) => name);
 writeFileSync(3, toJson({ ...Object.fromEntries(options), operations: adapter.operations, functions }) + "\n");
 
-const constructors = adapter.model === "clock" ? ["increment", "merge", "from_counters"] : ["new", "load"];
+const inPlace = adapter.model === "clock" ? ["increment", "merge"] : [];
+const constructors = inPlace.length ? [...inPlace, "from_counters"] : ["new", "load"];
+if (adapter.model === "process-clock") constructors.push("tick", "receive");
 adapter.copy ??= deepCopy;
 /** @type {unknown[]} */
 const variables = [];
-/** @param {string | number | unknown[]} given */
-const argument = (given) => (typeof given === "string" ? given : typeof given === "number" ? variables[given] : given[0]);
+/** @type {(given: string | number | unknown[] | { variables: number[] }) => unknown} */
+const argument = (given) => {
+  if (typeof given !== "object") return typeof given === "string" ? given : variables[given];
+  return Array.isArray(given) ? given[0] : given.variables.map(argument);
+};
 
 /**
  * The fields of a response for a call that threw.
@@ -85,6 +96,7 @@ for await (const line of createInterface({ input: process.stdin })) {
       if (value instanceof Promise) value = await value;
       if (target === true) results.push(toJson(value));
       else if (target !== false) {
+        if (value === undefined && inPlace.includes(name) && !Object.isFrozen(variables[given[0]])) value = variables[given[0]];
         if (value === undefined && constructors.includes(name)) throw new Misuse("it returned undefined");
         variables[target] = value;
       }

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import copy
+import enum
 import faulthandler
 import importlib.util
 import io
 import json
 import os
 import pickle
+import re
 import signal
 import sys
 import traceback
 from collections.abc import Iterable, Mapping
 from importlib.machinery import PathFinder
 from typing import Any
+
+IMMUTABLE = (tuple, frozenset, str, bytes, int)
 
 
 class Misuse(Exception):
@@ -40,6 +44,8 @@ def load(path: str) -> dict[str, Any]:
 
 def plain(value: Any) -> Any:
     """Converts a collection that JSON does not know."""
+    if isinstance(value, enum.Enum):
+        return value.name
     if isinstance(value, Mapping):
         return dict(value)
     if isinstance(value, (set, frozenset)):
@@ -54,12 +60,27 @@ encode = json.JSONEncoder(default=plain, allow_nan=False).encode
 
 def snapshot(value: Any) -> Any:
     """Copies a result, which later calls may change."""
+    if isinstance(value, enum.Enum) and not isinstance(value, str):
+        return value.name
     if type(value) is str or type(value) is list and all([type(item) is str for item in value]):
         return value[:]
     try:
         return json.loads(encode(value))
     except (TypeError, ValueError) as error:
         raise Misuse(error) from None
+
+
+def show(value: Any) -> str:
+    """A value as its library prints it, or else by its attributes."""
+    kind: Any = type(value)
+    if kind.__repr__ is not object.__repr__:
+        text = repr(value)
+    elif kind.__str__ is not object.__str__:
+        text = str(value)
+    else:
+        fields = getattr(value, "__dict__", None) or {name: getattr(value, name, None) for name in getattr(kind, "__slots__", ())}
+        text = f"{kind.__name__}({', '.join(f'{name}={item!r}' for name, item in fields.items())})"
+    return re.sub(" at 0x[0-9a-f]+", "", text)
 
 
 def describe(error: BaseException, function: Any) -> dict[str, Any]:
@@ -111,24 +132,34 @@ def serve(adapter: dict[str, Any]) -> None:
     functions = {name: value for name, value in adapter.items() if callable(value)}
     if functions.get("copy") is copy.copy:
         del functions["copy"]
+    functions["__show__"] = show
     options = {name: value for name, value in adapter.items() if type(value) in (str, int, bool)}
     responses = open(3, "w", buffering=1, closefd=False)
     print(encode({**options, "operations": adapter.get("operations", []), "functions": [*functions]}), file=responses)
     functions.setdefault("copy", copy.deepcopy)
-    constructors = {"increment", "merge", "from_counters"} if options.get("model") == "clock" else {"new", "load"}
+    in_place = {"increment", "merge"} if options.get("model") == "clock" else set()
+    constructors = {"from_counters", *in_place} if in_place else {"new", "load"}
+    if options.get("model") == "process-clock":
+        constructors |= {"tick", "receive"}
     variables: dict[int, Any] = {}
+
+    def other(argument: Any) -> Any:
+        return argument[0] if type(argument) is list else [variables[number] for number in argument["variables"]]
+
     for line in requests:
         results: list[Any] = []
         failure = None
         for at, (name, target, arguments) in enumerate(json.loads(line)):
             try:
                 value = functions[name](
-                    *[a if type(a) is str else variables[a] if type(a) is int else a[0] for a in arguments]
+                    *[a if type(a) is str else variables[a] if type(a) is int else other(a) for a in arguments]
                 )
                 if target is True:
                     results.append(snapshot(value))
                 elif target is not False:
-                    if value is None and name in constructors:
+                    if value is None and name in in_place and not isinstance(variables[arguments[0]], IMMUTABLE):
+                        value = variables[arguments[0]]
+                    elif value is None and name in constructors:
                         raise Misuse("it returned None")
                     variables[target] = value
             except BaseException as error:  # A panic in a Rust extension is no Exception.

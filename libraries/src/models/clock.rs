@@ -1,12 +1,18 @@
 //! Clocks must compare as the events that they have seen. That implies that `merge` is the least upper bound.
+//!
+//! Each step leaves a copy of its clock. If objects are shared, an actor goes on with the object itself, which its peers
+//! get too, and a call must change no other object than its first argument.
 
-use std::collections::BTreeMap;
+use std::{cmp::Ordering, collections::BTreeMap};
 
 use serde_json::Map;
 
-use super::{Emitter, Oracle, TEMPORARY, name, output_of};
+use super::{
+    COMPARED, Emitter, Events, Oracle, TEMPORARY, WATCHED, causal_order, live_of, output_of,
+    shared_of,
+};
 use crate::{
-    assertion::{Assertion, Expected},
+    assertion::{Assertion, CLOCK_HASH, Expected, Law, order_word},
     contract::MAX_REPLICAS,
     program::{Argument, Variable},
     script::{Action, Step},
@@ -15,16 +21,26 @@ use crate::{
 /// The variable of the empty clock.
 const EMPTY: Variable = 0;
 
-/// A clock is compared with its inputs, and with this many of the first and of the latest clocks.
-const COMPARED: usize = 12;
+const ORDER: Law = (
+    "clock order",
+    "two clocks compare differently from the events that they have seen",
+);
+const EQUALITY: Law = (
+    "clock equality",
+    "the equality of two clocks disagrees with the events that they have seen",
+);
 
 /// The oracle of clocks. Each step makes a new one.
 #[derive(Default)]
 pub(super) struct Clocks {
-    /// The events of each actor that the clock in a variable has seen.
-    seen: BTreeMap<Variable, [u64; MAX_REPLICAS]>,
-    /// The latest clock of each actor.
-    latest: BTreeMap<usize, Variable>,
+    /// The events that the clock in a variable has seen.
+    seen: BTreeMap<Variable, Events>,
+    /// The latest step of each actor.
+    latest: BTreeMap<usize, usize>,
+    /// The steps of which a copy was given to `merge`, in that order.
+    shared: Vec<usize>,
+    /// The position of the first hash of a clock with these events.
+    hashes: BTreeMap<Events, usize>,
 }
 
 impl Oracle for Clocks {
@@ -33,10 +49,13 @@ impl Oracle for Clocks {
             out.store(EMPTY, "new", Vec::new());
             [0; MAX_REPLICAS]
         });
-        let latest = |actor| self.latest.get(&actor).copied().unwrap_or(EMPTY);
-        let (actor, old, new) = (step.replica, latest(step.replica), output_of(out.step));
+        let (actor, old, new) = (
+            step.replica,
+            self.clock_of(step.replica),
+            output_of(out.step),
+        );
         let (other, events) = match step.action {
-            Action::Merge(peer) => (latest(peer), 0),
+            Action::Merge(peer) => (self.clock_of(peer), 0),
             Action::Deliver(source) => (output_of(source), 0),
             Action::Update { n, .. } => (old, n + 1),
             Action::Decode(events) => (old, out.function("from_counters").map(|_| events)?),
@@ -44,77 +63,189 @@ impl Oracle for Clocks {
             Action::Context | Action::Export | Action::Diff(_) => return None,
         };
         let (ours, theirs) = (self.seen[&old], self.seen.get(&other)?);
-        let mut seen: [u64; MAX_REPLICAS] = std::array::from_fn(|at| ours[at].max(theirs[at]));
+        let mut seen: Events = std::array::from_fn(|at| ours[at].max(theirs[at]));
         seen[actor] = seen[actor]
             .checked_add(events)
             .filter(|counter| *counter <= out.contract.max_counter)?;
-        self.latest.insert(actor, new);
-        let input = vec![Argument::Variable(old)];
-        match step.action {
-            Action::Decode(_) => {
-                let counters = self
-                    .latest
-                    .keys()
-                    .filter(|actor| out.contract.zero_counters || seen[**actor] > 0)
-                    .map(|actor| (name('n', *actor).to_string(), seen[*actor].into()));
-                out.store(
-                    new,
-                    "from_counters",
-                    vec![Argument::value(counters.collect::<Map<_, _>>())],
-                );
-            }
-            Action::Reload => {
-                let saved = out.store(TEMPORARY, "save", input);
-                out.store(new, "load", vec![saved]);
-            }
-            Action::Update { .. } => {
-                let arguments = vec![
-                    out.store(new, "copy", input),
-                    Argument::Text(name('n', actor)),
-                ];
-                for _ in 0..events {
-                    out.store(new, "increment", arguments.clone());
-                }
-            }
-            _ => {
-                let clock = out.store(new, "copy", input);
-                out.store(new, "merge", vec![clock, Argument::Variable(other)]);
-            }
-        }
+        let function = self.change(step, other, &seen, out);
+        self.latest.insert(actor, out.step);
         self.seen.insert(new, seen);
+        if out.contract.shares_objects() {
+            out.snapshot(live_of(actor));
+            self.watch(actor, function, out);
+        }
+        if !self.is_exact(new, out) {
+            return Some(());
+        }
         for (at, earlier) in self.seen.keys().enumerate() {
-            if at < COMPARED || at + COMPARED >= self.seen.len() || [old, other].contains(earlier) {
+            let is_near =
+                at < COMPARED || at + COMPARED >= self.seen.len() || [old, other].contains(earlier);
+            if is_near && self.is_exact(*earlier, out) {
                 self.compare(new, *earlier, out);
                 self.compare(*earlier, new, out);
             }
+        }
+        if out.contract.has("hash_of") {
+            let same_as = self.hashes.get(&seen).map(|first| (*first, CLOCK_HASH));
+            let result = out.assert(
+                "hash_of",
+                vec![Argument::Variable(new)],
+                Assertion {
+                    same_as,
+                    value: None,
+                },
+            );
+            self.hashes.entry(seen).or_insert(result);
         }
         Some(())
     }
 }
 
 impl Clocks {
-    fn compare(&self, a: Variable, b: Variable, out: &mut Emitter<'_>) {
-        let includes = |a, b| {
-            self.seen[&a]
+    /// The variable with the copy of an actor's latest clock.
+    fn clock_of(&self, actor: usize) -> Variable {
+        self.latest
+            .get(&actor)
+            .map_or(EMPTY, |step| output_of(*step))
+    }
+
+    /// Whether a clock has never had so many entries that it may have been pruned.
+    fn is_exact(&self, clock: Variable, out: &Emitter<'_>) -> bool {
+        let entries = || {
+            self.seen[&clock]
                 .iter()
-                .zip(&self.seen[&b])
-                .all(|(a, b)| a >= b)
+                .filter(|events| **events > 0)
+                .count()
         };
-        let order = match (includes(a, b), includes(b, a)) {
-            (true, true) => "equal",
-            (true, false) => "after",
-            (false, true) => "before",
-            (false, false) => "concurrent",
+        out.contract.max_entries.is_none_or(|max| entries() <= max)
+    }
+
+    /// Emits the calls that give an actor its next clock, and returns the name of the function that does.
+    fn change(
+        &mut self,
+        step: &Step,
+        other: Variable,
+        seen: &Events,
+        out: &mut Emitter<'_>,
+    ) -> &'static str {
+        let (actor, shares) = (step.replica, out.contract.shares_objects());
+        let (mut old, mut new) = (self.clock_of(actor), output_of(out.step));
+        if shares {
+            if old == EMPTY {
+                out.store(live_of(actor), "new", Vec::new());
+            }
+            (old, new) = (live_of(actor), live_of(actor));
+        }
+        let own = |out: &mut Emitter<'_>| {
+            if shares {
+                Argument::Variable(old)
+            } else {
+                out.store(new, "copy", vec![Argument::Variable(old)])
+            }
         };
-        out.program.concurrent += u64::from(order == "concurrent");
-        let assertion = Assertion {
-            same_as: None,
-            value: Some(Expected::Order(order)),
-        };
-        out.assert(
-            "compare",
-            vec![Argument::Variable(a), Argument::Variable(b)],
-            assertion,
-        );
+        match step.action {
+            Action::Decode(_) => {
+                // A zero would be an entry that pruning counts.
+                let has_zeros = out.contract.zero_counters && out.contract.max_entries.is_none();
+                let actors = self
+                    .latest
+                    .keys()
+                    .copied()
+                    .chain([actor])
+                    .filter(|actor| has_zeros || seen[*actor] > 0);
+                let counters: Map<_, _> = actors
+                    .map(|actor| (out.actor(actor).to_string(), seen[actor].into()))
+                    .collect();
+                out.store(new, "from_counters", vec![Argument::value(counters)]);
+                "from_counters"
+            }
+            Action::Reload => {
+                let saved = out.store(TEMPORARY, "save", vec![Argument::Variable(old)]);
+                out.store(new, "load", vec![saved]);
+                "save or load"
+            }
+            Action::Update { n, .. } => {
+                let arguments = vec![own(out), out.node_name(actor)];
+                for _ in 0..=n {
+                    out.store(new, "increment", arguments.clone());
+                }
+                "increment"
+            }
+            _ => {
+                let theirs = if shares {
+                    self.share(step, other, out)
+                } else {
+                    other
+                };
+                let ours = own(out);
+                out.store(new, "merge", vec![ours, Argument::Variable(theirs)]);
+                "merge"
+            }
+        }
+    }
+
+    /// The object that a merge gets for the clock in `other`: the peer's own, or a copy that is watched from now on.
+    fn share(&mut self, step: &Step, other: Variable, out: &mut Emitter<'_>) -> Variable {
+        match step.action {
+            _ if other == EMPTY => {
+                out.store(TEMPORARY, "new", Vec::new());
+                TEMPORARY
+            }
+            Action::Merge(peer) if peer != step.replica => live_of(peer),
+            _ => {
+                let source = other - output_of(0);
+                self.shared.retain(|earlier| *earlier != source);
+                self.shared.push(source);
+                out.store(shared_of(source), "copy", vec![Argument::Variable(other)]);
+                shared_of(source)
+            }
+        }
+    }
+
+    /// Asserts that a function has changed no clock but that of this actor.
+    fn watch(&self, actor: usize, function: &'static str, out: &mut Emitter<'_>) {
+        let mut peers: Vec<_> = self
+            .latest
+            .iter()
+            .filter(|(peer, _)| **peer != actor)
+            .map(|(peer, step)| (*step, live_of(*peer)))
+            .collect();
+        peers.sort_unstable();
+        let shared = self.shared.iter().map(|step| (*step, shared_of(*step)));
+        for (step, variable) in peers
+            .into_iter()
+            .rev()
+            .take(WATCHED)
+            .chain(shared.rev().take(WATCHED))
+        {
+            if self.is_exact(output_of(step), out) {
+                out.assert_unchanged(variable, step, "clock", function);
+            }
+        }
+    }
+
+    fn compare(&self, a: Variable, b: Variable, out: &mut Emitter<'_>) {
+        let order = causal_order(&self.seen[&a], &self.seen[&b]);
+        out.program.concurrent += u64::from(order.is_none());
+        let expectations = [
+            ("compare", Expected::Order(order_word(order), &ORDER)),
+            (
+                "descends",
+                Expected::Truth(order.is_some_and(Ordering::is_ge), &ORDER),
+            ),
+            (
+                "equal",
+                Expected::Truth(order == Some(Ordering::Equal), &EQUALITY),
+            ),
+        ];
+        for (function, expected) in expectations {
+            if out.contract.has(function) {
+                out.assert(
+                    function,
+                    vec![Argument::Variable(a), Argument::Variable(b)],
+                    expected.into(),
+                );
+            }
+        }
     }
 }

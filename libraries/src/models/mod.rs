@@ -1,15 +1,15 @@
 //! The oracles. Each follows a script step by step, and emits its calls and what they must return.
 
 mod clock;
+mod process_clock;
 mod replicated;
 mod siblings;
-mod step_set;
 
-use std::rc::Rc;
+use std::{cmp::Ordering, rc::Rc};
 
 use crate::{
-    assertion::Assertion,
-    contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model},
+    assertion::{Assertion, Expected, Law},
+    contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model, Names},
     program::{Argument, Call, Program, Target, Variable},
     script::{Action, MAX_STEPS, Script, Step},
 };
@@ -18,9 +18,31 @@ use crate::{
 pub(crate) const TEMPORARY: Variable = MAX_REPLICAS + MAX_STEPS;
 
 /// The variable with what a step has produced.
-const fn output_of(step: usize) -> Variable {
+pub(crate) const fn output_of(step: usize) -> Variable {
     MAX_REPLICAS + step
 }
+
+/// The variable with the object of a step that the library gets, as opposed to the copy in [`output_of`].
+pub(crate) const fn shared_of(step: usize) -> Variable {
+    TEMPORARY + 1 + step
+}
+
+/// The variable with the clock that an actor changes in place.
+pub(crate) const fn live_of(actor: usize) -> Variable {
+    shared_of(MAX_STEPS) + actor
+}
+
+/// The first names under `names = "any"`. The others are addresses.
+const REAL_NAMES: [&str; 8] = [
+    "10.0.0.1:8001",
+    "10.0.0.1:800",
+    "f81d4fae-7dec-11d0-a765-00a0c91e6bf6",
+    "node-1",
+    "node-10",
+    "Node-1",
+    "nœud 1",
+    "7",
+];
 
 /// The name of a replica (`n`), key (`k`), value (`v`) or client (`c`). A value is named after its step.
 pub(crate) fn name(prefix: char, position: usize) -> Rc<str> {
@@ -30,6 +52,27 @@ pub(crate) fn name(prefix: char, position: usize) -> Rc<str> {
         (_, number) => format!("{prefix}{number}").into(),
     }
 }
+
+/// The number of events of each actor that a clock has seen.
+type Events = [u64; MAX_REPLICAS];
+
+/// How two clocks that have seen these events are ordered.
+fn causal_order(a: &Events, b: &Events) -> Option<Ordering> {
+    let exceeds = |a: &Events, b: &Events| a.iter().zip(b).any(|(a, b)| a > b);
+    let (is_ahead, is_behind) = (exceeds(a, b), exceeds(b, a));
+    (!is_ahead || !is_behind).then(|| is_ahead.cmp(&is_behind))
+}
+
+/// A new clock or stamp is compared with its inputs, and with this many of the first and of the latest ones.
+const COMPARED: usize = 12;
+
+/// After each call, this many of the latest objects of each sort that the library has had are checked for changes.
+const WATCHED: usize = 3;
+
+const REFLEXIVITY: Law = (
+    "clock order",
+    "a clock or stamp does not compare as equal to its own copy",
+);
 
 /// Follows the steps of one model.
 trait Oracle {
@@ -96,10 +139,54 @@ impl<'c> Emitter<'c> {
         self.program.assertions.len() - 1
     }
 
+    /// The name of a node or actor.
+    fn actor(&self, replica: usize) -> Rc<str> {
+        match (self.contract.names, REAL_NAMES.get(replica)) {
+            (Names::Numbered, _) => name('n', replica),
+            (Names::Any, Some(name)) => (*name).into(),
+            (Names::Any, None) => format!("10.0.0.{replica}:8001").into(),
+        }
+    }
+
+    fn node_name(&self, replica: usize) -> Argument {
+        Argument::Text(self.actor(replica))
+    }
+
+    /// Asserts that the object in a variable still equals the output of a step. `by` is the function that was just called.
+    fn assert_unchanged(
+        &mut self,
+        variable: Variable,
+        step: usize,
+        what: &'static str,
+        by: &'static str,
+    ) {
+        let [shared, copy] = [variable, output_of(step)].map(Argument::Variable);
+        let unchanged = || Expected::Unchanged { step, what, by }.into();
+        if self.contract.has("compare") {
+            self.assert("compare", vec![shared, copy], unchanged());
+        } else {
+            self.assert("descends", vec![copy.clone(), shared.clone()], unchanged());
+            self.assert("descends", vec![shared, copy], unchanged());
+        }
+    }
+
+    /// Stores a copy of the clock or stamp of this step, which must equal it for a later change to be told.
+    fn snapshot(&mut self, variable: Variable) -> Argument {
+        let original = Argument::Variable(variable);
+        let copy = self.store(output_of(self.step), "copy", vec![original.clone()]);
+        let (function, expected) = if self.contract.has("compare") {
+            ("compare", Expected::Order("equal", &REFLEXIVITY))
+        } else {
+            ("descends", Expected::Truth(true, &REFLEXIVITY))
+        };
+        self.assert(function, vec![original, copy.clone()], expected.into());
+        copy
+    }
+
     /// A replica, which is created when it is first used.
     fn replica(&mut self, replica: usize) -> Argument {
         if !std::mem::replace(&mut self.created[replica], true) {
-            self.store(replica, "new", vec![Argument::Text(name('n', replica))]);
+            self.store(replica, "new", vec![self.node_name(replica)]);
         }
         Argument::Variable(replica)
     }
@@ -108,11 +195,7 @@ impl<'c> Emitter<'c> {
         self.function("load")?;
         let old = self.replica(replica);
         let saved = self.store(TEMPORARY, "save", vec![old]);
-        self.store(
-            replica,
-            "load",
-            vec![Argument::Text(name('n', replica)), saved],
-        );
+        self.store(replica, "load", vec![self.node_name(replica), saved]);
         Some(())
     }
 
@@ -122,7 +205,7 @@ impl<'c> Emitter<'c> {
             .functions
             .iter()
             .map(String::as_str)
-            .find(|own| *own == name)
+            .find(|own| *own == name && self.contract.has(name))
     }
 }
 
@@ -138,6 +221,7 @@ impl<'c> Compiler<'c> {
         Self {
             oracle: match contract.model {
                 Model::Clock => Box::<clock::Clocks>::default(),
+                Model::ProcessClock => Box::<process_clock::ProcessClocks>::default(),
                 Model::Siblings => Box::<siblings::Siblings>::default(),
                 _ => Box::<replicated::Replicated>::default(),
             },

@@ -6,12 +6,13 @@
 
 use std::{collections::BTreeMap, rc::Rc};
 
-use super::{Emitter, Oracle, name, step_set::StepSet};
+use super::{Emitter, Oracle, name};
 use crate::{
     assertion::{Assertion, Expected},
     contract::{Contract, Delivery, MAX_KEYS, Model, Policy},
     program::{Argument, Target},
     script::{Action, Step},
+    step_set::StepSet,
 };
 
 /// The updates in a replica or a message.

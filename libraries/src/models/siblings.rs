@@ -2,13 +2,51 @@
 
 use std::{collections::BTreeMap, rc::Rc};
 
-use super::{Emitter, Oracle, name, step_set::StepSet};
+use serde_json::{Value as Json, json};
+
+use super::{Emitter, Oracle, TEMPORARY, WATCHED, name, output_of, shared_of};
 use crate::{
-    assertion::{Assertion, Expected},
-    contract::{Contexts, MAX_KEYS},
+    assertion::{Expected, Law},
+    contract::{Contexts, MAX_KEYS, Values},
     program::{Argument, Target},
-    script::{Action, Context, Step},
+    script::{Action, Context, FIRST_UNUSUAL_VALUE, Step},
+    siblings::{ExpectedSiblings, Write},
+    step_set::StepSet,
 };
+
+/// The most contexts that `reconcile` gets.
+const MAX_CONTEXTS: usize = 3;
+
+const DOMINANCE: Law = (
+    "clock dominance",
+    "the clock of a write is not after that of a write that it has superseded",
+);
+const ANTICHAIN: Law = (
+    "concurrent clocks",
+    "the clocks of two siblings are not concurrent",
+);
+
+/// The unusual value with this number, if the contract allows it.
+fn unusual_value(number: u64, values: Values) -> Option<Json> {
+    Some(match (number, values) {
+        (_, Values::Distinct) => return None,
+        (0, _) => json!("same"),
+        (1, _) => json!(""),
+        (2, _) => json!("é😀"),
+        (3, Values::Json) => json!(0),
+        (4, Values::Json) => json!(false),
+        (5, Values::Json) => json!([]),
+        (6, Values::Json) => json!({"items": ["a", {"b": true}]}),
+        _ => return None,
+    })
+}
+
+fn argument(value: &Json) -> Argument {
+    value.as_str().map_or_else(
+        || Argument::value(value.clone()),
+        |text| Argument::Text(text.into()),
+    )
+}
 
 /// What a replica knows of one key. A delete is a write that supersedes itself, too.
 #[derive(Clone, Copy, Default)]
@@ -17,7 +55,6 @@ struct Knowledge {
     superseded: StepSet,
 }
 
-type Values = Rc<Vec<Rc<str>>>;
 type State = [Knowledge; MAX_KEYS];
 
 /// The oracle of stores with siblings.
@@ -26,9 +63,13 @@ pub(super) struct Siblings {
     replicas: BTreeMap<usize, State>,
     /// The steps that took a state or a context, with what their replica knew.
     taken: BTreeMap<usize, (Step, State)>,
-    /// The name and the values of each key in use.
-    keys: BTreeMap<usize, (Argument, Values)>,
-    values: BTreeMap<usize, Rc<str>>,
+    /// The name and the writes of each key in use.
+    keys: BTreeMap<usize, (Argument, Rc<Vec<Write>>)>,
+    values: BTreeMap<usize, Rc<Json>>,
+    /// The writes whose values are new strings, by which their clocks can be asked for.
+    distinct: StepSet,
+    /// The writes whose clocks have been asked for.
+    with_clocks: StepSet,
     /// For each key, the last write of each client.
     clients: [Vec<usize>; MAX_KEYS],
 }
@@ -37,8 +78,10 @@ impl Oracle for Siblings {
     fn step(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
         match &step.action {
             Action::Update {
-                function, context, ..
-            } => self.write(step, function, *context, out)?,
+                function,
+                n,
+                context,
+            } => self.write(step, function, *n, *context, out)?,
             Action::Context | Action::Export => {
                 let function = if step.action == Action::Export {
                     "state"
@@ -62,25 +105,26 @@ impl Oracle for Siblings {
             Action::Diff(_) | Action::Decode(_) => return None,
         }
         let state = self.state(step.replica);
-        for (at, (key, written)) in &self.keys {
+        for (at, (key, writes)) in &self.keys {
             let current = (state[*at].seen - state[*at].superseded).iter();
             let mut current: Vec<_> = current
                 .map(|write| Rc::clone(&self.values[&write]))
                 .collect();
-            current.sort_unstable();
+            current.sort_by(|one, other| one.as_str().cmp(&other.as_str()));
             out.program.concurrent += u64::from(current.len() > 1);
-            let value = Some(Expected::Siblings {
+            let expected = ExpectedSiblings {
                 current,
-                written: Rc::clone(written),
-            });
+                writes: Rc::clone(writes),
+                seen: state[*at].seen,
+            };
             out.assert(
                 "read",
                 vec![Argument::Variable(step.replica), key.clone()],
-                Assertion {
-                    same_as: None,
-                    value,
-                },
+                Expected::Siblings(expected).into(),
             );
+        }
+        if out.contract.has("clock_of") {
+            self.check_clocks(step, out);
         }
         Some(())
     }
@@ -109,6 +153,9 @@ impl Siblings {
     ) -> Option<Argument> {
         let function = out.function(function)?;
         let arguments = vec![out.replica(replica), self.key(key)];
+        if function == "context" && out.contract.shares_objects() {
+            return Some(out.store(output_of(out.step), function, arguments));
+        }
         Some(out.export(function, arguments))
     }
 
@@ -128,44 +175,154 @@ impl Siblings {
         }
     }
 
-    fn write(
+    /// Compares the clocks of the latest siblings with each other, and that of a new write with those that it has superseded.
+    fn check_clocks(&mut self, step: &Step, out: &mut Emitter<'_>) {
+        let Knowledge { seen, superseded } = self.state(step.replica)[step.key];
+        let latest = |steps: StepSet| {
+            let mut all: Vec<_> = steps.iter().collect();
+            all.split_off(all.len().saturating_sub(WATCHED))
+        };
+        let compare = |out: &mut Emitter<'_>, [a, b]: [usize; 2], order, law| {
+            let clocks = [a, b].map(|write| Argument::Variable(shared_of(write)));
+            out.assert("compare", clocks.into(), Expected::Order(order, law).into());
+        };
+        let siblings = latest((self.distinct & seen) - superseded);
+        for (at, write) in siblings.iter().enumerate() {
+            let arguments = vec![
+                Argument::Variable(step.replica),
+                self.key(step.key),
+                argument(&self.values[write]),
+            ];
+            let clock = out.store(shared_of(*write), "clock_of", arguments);
+            out.store(shared_of(*write), "copy", vec![clock]);
+            self.with_clocks |= StepSet::of(*write);
+            for earlier in &siblings[..at] {
+                compare(out, [*write, *earlier], "concurrent", &ANTICHAIN);
+            }
+        }
+        let own = self
+            .keys
+            .get(&step.key)
+            .and_then(|(_, writes)| writes.last());
+        if let Some(write) =
+            own.filter(|write| siblings.last() == Some(&write.step) && write.step == out.step)
+        {
+            for old in latest(self.with_clocks & write.covered) {
+                compare(out, [write.step, old], "after", &DOMINANCE);
+            }
+        }
+    }
+
+    /// The steps with the contexts of a write that names the one of `source`. `reconcile` also gets those taken next.
+    fn sources(
+        &self,
+        step: &Step,
+        function: &str,
+        source: usize,
+        contexts: Contexts,
+    ) -> Option<Vec<usize>> {
+        let is_usable = |at: &usize| {
+            let taken = self.taken_at(*at, &Action::Context, step.key);
+            taken.is_some_and(|(origin, _)| origin == step.replica || contexts == Contexts::Any)
+        };
+        let count = if function == "reconcile" {
+            MAX_CONTEXTS
+        } else {
+            1
+        };
+        let later = self.taken.range(source..).map(|(at, _)| *at);
+        is_usable(&source).then(|| later.filter(is_usable).take(count).collect())
+    }
+
+    /// The writes that a write's context covers, and the argument for it.
+    fn context(
         &mut self,
         step: &Step,
         function: &str,
         context: Context,
         out: &mut Emitter<'_>,
+    ) -> Option<(StepSet, Argument)> {
+        let (Step { replica, key, .. }, contract) = (step, out.contract);
+        let (mut covered, mut variables) = (StepSet::default(), Vec::new());
+        match context {
+            Context::Current => {
+                covered = self.state(*replica)[*key].seen;
+                variables.extend(
+                    self.take("context", *replica, *key, out)
+                        .map(|_| output_of(out.step)),
+                );
+            }
+            _ if !contract.has("context") || contract.contexts == Contexts::Fresh => return None,
+            // Stores differ in what a delete without a context means.
+            Context::Blind if function != "write" => return None,
+            Context::Blind => {}
+            Context::Of(source) => {
+                for source in self.sources(step, function, source, contract.contexts)? {
+                    covered |= self.taken[&source].1[*key].seen;
+                    let variable = match function {
+                        _ if contract.shares_objects() => output_of(source),
+                        "reconcile" => shared_of(source),
+                        _ => TEMPORARY,
+                    };
+                    if !contract.shares_objects() {
+                        out.store(
+                            variable,
+                            "copy",
+                            vec![Argument::Variable(output_of(source))],
+                        );
+                    }
+                    variables.push(variable);
+                }
+            }
+        }
+        Some(match variables.first() {
+            _ if function == "reconcile" => (covered, Argument::List { variables }),
+            Some(variable) => (covered, Argument::Variable(*variable)),
+            None => (covered, Argument::value(())),
+        })
+    }
+
+    fn write(
+        &mut self,
+        step: &Step,
+        function: &str,
+        n: u64,
+        context: Context,
+        out: &mut Emitter<'_>,
     ) -> Option<()> {
         let (Step { replica, key, .. }, contract, write) = (step, out.contract, out.step);
         let (function, ours) = (out.function(function)?, self.state(*replica)[*key]);
-        if function == "delete" && !contract.removes_absent && ours.superseded.includes(ours.seen) {
-            return None;
-        }
-        let (covered, context) = match context {
-            Context::Current => (ours.seen, self.take("context", *replica, *key, out)),
-            _ if !contract.has("context") || contract.contexts == Contexts::Fresh => return None,
-            // Stores differ in what a delete without a context means.
-            Context::Blind if function == "delete" => return None,
-            Context::Blind => (StepSet::default(), None),
-            Context::Of(source) => {
-                let taken = self.taken_at(source, &Action::Context, *key);
-                let (_, state) = taken.filter(|(origin, _)| {
-                    origin == replica || contract.contexts == Contexts::Any
-                })?;
-                (state[*key].seen, Some(out.import(source)))
+        let value = match n.checked_sub(FIRST_UNUSUAL_VALUE) {
+            _ if function == "delete"
+                && !contract.removes_absent
+                && ours.superseded.includes(ours.seen) =>
+            {
+                return None;
             }
+            _ if function == "delete" => None,
+            Some(number) => Some(Rc::new(unusual_value(number, contract.sibling_values())?)),
+            None => Some(Rc::new(json!(name('v', write)))),
         };
+        let (covered, context) = self.context(step, function, context, out)?;
         let mut arguments = vec![out.replica(*replica), self.key(*key)];
         let ours = &mut self.replicas.entry(*replica).or_default()[*key];
         ours.seen |= covered | StepSet::of(write);
         ours.superseded |= covered;
-        if function == "delete" {
-            ours.superseded |= StepSet::of(write);
+        if let Some(value) = &value {
+            arguments.push(argument(value));
+            self.values.insert(write, Rc::clone(value));
+            if n < FIRST_UNUSUAL_VALUE {
+                self.distinct |= StepSet::of(write);
+            }
         } else {
-            let value = self.values.entry(write).or_insert(name('v', write));
-            Rc::make_mut(&mut self.keys.get_mut(key)?.1).push(Rc::clone(value));
-            arguments.push(Argument::Text(Rc::clone(value)));
+            ours.superseded |= StepSet::of(write);
         }
-        arguments.push(context.unwrap_or_else(|| Argument::value(())));
+        Rc::make_mut(&mut self.keys.get_mut(key)?.1).push(Write {
+            step: write,
+            value,
+            covered,
+        });
+        arguments.push(context);
         if contract.client_names {
             // Clocks with an entry for each client rely on clients that have read their own writes.
             let clients = &mut self.clients[*key];

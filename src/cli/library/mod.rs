@@ -12,7 +12,7 @@ use std::{
 use clap::{Args, Command, Id};
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_checkers::outside::{self, Outside, OutsideLines};
-use sibcheck_libraries::{Adapter, Contract, Host, Language, LibraryError};
+use sibcheck_libraries::{Adapter, Contract, Host, Language, LibraryError, Machine, Toolchain};
 use sibcheck_process::GUARD_COMMAND;
 
 use super::{Exit, Failure, flag, output};
@@ -30,7 +30,7 @@ const COMPATIBLE: &str = "library call_timeout seed runs duration shard jobs shr
 #[derive(Debug, Default, Args)]
 #[group(skip)]
 pub(super) struct LibraryFlags {
-    /// The adapter of a clock, store or CRDT: a Python or JavaScript module, or a program that is its own host
+    /// The adapter of a clock, store or CRDT: a file of Python, JavaScript, Go or Java, or a program that is its own host
     #[arg(long, value_name = "FILE")]
     pub(super) library: Option<PathBuf>,
 
@@ -149,26 +149,37 @@ fn start(adapter: &Adapter) -> Result<Host, Failure> {
         )
     })?;
     if !metadata.is_file()
-        || Language::of(&adapter.path).is_none() && metadata.permissions().mode() & 0o111 == 0
+        || Language::of(&adapter.path).is_none()
+            && Toolchain::of(&adapter.path).is_none()
+            && metadata.permissions().mode() & 0o111 == 0
     {
         return Err(Failure::usage(format!(
-            "{file} is not an adapter: give a .py, .mjs, .js or .cjs file, or an executable host"
+            "{file} is not an adapter: give a .py, .mjs, .js, .cjs, .go or .java file, or an executable host"
         )));
     }
     let host = Host::start(adapter.clone()).map_err(|error| to_failure(adapter, &error))?;
+    for option in &host.ignored {
+        output::tell(&format!(
+            "warning: {file}: {option} is an option only with edition = 2"
+        ));
+    }
     let defaults = serde_json::json!(Contract::default());
-    for option in defaults
+    let options = defaults
         .as_object()
         .into_iter()
-        .flat_map(serde_json::Map::keys)
-    {
+        .flat_map(serde_json::Map::keys);
+    let options = options.map(|option| (option.as_str(), "an option", &host.variables));
+    let functions = host.contract().not_checked().into_iter();
+    let functions =
+        functions.map(|name| (name, "a function of the model", &host.contract().functions));
+    for (known, what, names) in options.chain(functions) {
         let is_similar = |name: &&String| {
-            *name != option
-                && strsim::normalized_damerau_levenshtein(&name.to_lowercase(), option) > 0.8
+            *name != known
+                && strsim::normalized_damerau_levenshtein(&name.to_lowercase(), known) > 0.8
         };
-        for name in host.variables.iter().filter(is_similar) {
+        for name in names.iter().filter(is_similar) {
             output::tell(&format!(
-                "warning: {file}: {} is not an option; did you mean {option}?",
+                "warning: {file}: {} is not {what}; did you mean {known}?",
                 Outside(name)
             ));
         }

@@ -45,7 +45,12 @@ impl ScriptRunner {
         if self.host.has_thrown() {
             self.host.restart();
         }
-        replay(&mut self.host, script).map_err(|error| to_failure(&self.library.adapter, &error))
+        let mut result = replay(&mut self.host, script)
+            .map_err(|error| to_failure(&self.library.adapter, &error))?;
+        if let Replay::Failed(finding) = &mut result {
+            finding.show_objects(&mut self.host);
+        }
+        Ok(result)
     }
 
     /// How a script fails, if it does.

@@ -1,30 +1,30 @@
 //! Sets of updates, each identified by the position of its step.
 
-use std::ops::{BitOr, BitOrAssign, Sub};
+use std::ops::{BitAnd, BitOr, BitOrAssign, Sub};
 
 use crate::script::MAX_STEPS;
 
 /// A set of steps.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct StepSet([u64; MAX_STEPS / 64]);
+pub(crate) struct StepSet([u64; MAX_STEPS / 64]);
 
 impl StepSet {
-    pub(super) fn of(step: usize) -> Self {
+    pub(crate) fn of(step: usize) -> Self {
         let mut set = Self::default();
         set.0[step / 64] = 1 << (step % 64);
         set
     }
 
-    pub(super) const fn contains(self, step: usize) -> bool {
+    pub(crate) const fn contains(self, step: usize) -> bool {
         self.0[step / 64] >> (step % 64) & 1 == 1
     }
 
-    pub(super) fn includes(self, other: Self) -> bool {
+    pub(crate) fn includes(self, other: Self) -> bool {
         self | other == self
     }
 
     /// The steps in ascending order.
-    pub(super) fn iter(mut self) -> impl Iterator<Item = usize> {
+    pub(crate) fn iter(mut self) -> impl Iterator<Item = usize> {
         std::iter::from_fn(move || {
             let word = self.0.iter().position(|word| *word != 0)?;
             let bit = self.0[word].trailing_zeros();
@@ -39,6 +39,14 @@ impl BitOr for StepSet {
 
     fn bitor(self, other: Self) -> Self {
         Self(std::array::from_fn(|word| self.0[word] | other.0[word]))
+    }
+}
+
+impl BitAnd for StepSet {
+    type Output = Self;
+
+    fn bitand(self, other: Self) -> Self {
+        Self(std::array::from_fn(|word| self.0[word] & other.0[word]))
     }
 }
 

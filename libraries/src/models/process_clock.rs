@@ -1,0 +1,239 @@
+//! Clocks with an owner, whose events have stamps.
+//!
+//! A cause sorts strictly before its effect (Lamport 1978). A clock that detects concurrency orders nothing else; any
+//! other has to be consistent. The physical part of a stamp is the greatest wall time of its event and its causes
+//! (Kulkarni et al. 2014).
+
+use std::collections::BTreeMap;
+
+use super::{COMPARED, Emitter, Events, Oracle, WATCHED, causal_order, output_of, shared_of};
+use crate::{
+    assertion::{Expected, Law, order_word},
+    contract::MAX_REPLICAS,
+    program::{Argument, Target},
+    script::{Action, Step},
+};
+
+/// A wall time of today, to which the clocks may jump once.
+const PRESENT_MS: u64 = 1_700_000_000_000;
+
+const CAUSALITY: Law = (
+    "causal order",
+    "a stamp does not sort strictly before those of its effects",
+);
+const CONCURRENCY: Law = (
+    "clock order",
+    "the stamps of concurrent events are ordered or equal",
+);
+
+/// An event with all of its causes.
+#[derive(Clone, Copy)]
+struct Past {
+    events: Events,
+    /// The greatest wall time among them.
+    wall_time: u64,
+}
+
+struct Node {
+    past: Past,
+    /// What its wall clock shows.
+    wall_time: u64,
+    /// The step of its latest stamp.
+    latest: Option<usize>,
+}
+
+/// The oracle of process clocks.
+#[derive(Default)]
+pub(super) struct ProcessClocks {
+    nodes: BTreeMap<usize, Node>,
+    /// The past of each step that has a stamp.
+    stamps: BTreeMap<usize, Past>,
+    /// The greatest time that any wall clock has shown.
+    now: u64,
+    /// The position of the result of comparing two concurrent or ordered stamps.
+    orders: BTreeMap<(usize, usize), usize>,
+}
+
+impl Oracle for ProcessClocks {
+    fn step(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
+        let replica = step.replica;
+        match &step.action {
+            Action::Update { function, n, .. } if function == "set_time" => {
+                self.prepare(replica, out);
+                let time = self.next_wall_time(*n, out);
+                self.set_time(replica, time, out)
+            }
+            Action::Update { n, .. } => {
+                let clock = self.prepare(replica, out);
+                for _ in 0..=*n {
+                    out.store(shared_of(out.step), "tick", vec![clock.clone()]);
+                }
+                self.add_event(replica, n + 1, None, out)
+            }
+            Action::Merge(peer) => self.receive(replica, self.nodes.get(peer)?.latest?, out),
+            Action::Deliver(source) => self.receive(replica, *source, out),
+            Action::Reload => {
+                out.function("load")?;
+                self.prepare(replica, out);
+                out.reload(replica)?;
+                self.set_time(replica, self.nodes[&replica].wall_time, out)
+            }
+            Action::Context | Action::Export | Action::Diff(_) | Action::Decode(_) => None,
+        }
+    }
+}
+
+impl ProcessClocks {
+    /// Creates a node if it is new, and moves its wall clock on if that lags by more than the drift.
+    fn prepare(&mut self, replica: usize, out: &mut Emitter<'_>) -> Argument {
+        let (clock, is_new) = (out.replica(replica), !self.nodes.contains_key(&replica));
+        let past = Past {
+            events: [0; MAX_REPLICAS],
+            wall_time: 0,
+        };
+        let node = self.nodes.entry(replica).or_insert(Node {
+            past,
+            wall_time: 0,
+            latest: None,
+        });
+        let earliest = self
+            .now
+            .saturating_sub(out.contract.max_drift_ms.unwrap_or(u64::MAX));
+        if is_new || node.wall_time < earliest {
+            self.set_time(replica, earliest, out);
+        }
+        clock
+    }
+
+    /// The time that the number of a step stands for: ahead of all wall clocks if it is even, and else behind the first.
+    fn next_wall_time(&self, n: u64, out: &Emitter<'_>) -> u64 {
+        let distance = if n < 100 { n.div_ceil(2) } else { n * n };
+        match n {
+            10 if self.now < PRESENT_MS => PRESENT_MS,
+            _ if n.is_multiple_of(2) => self.now + distance,
+            _ => self
+                .now
+                .saturating_sub(distance.min(out.contract.max_drift_ms.unwrap_or(u64::MAX))),
+        }
+    }
+
+    fn set_time(&mut self, replica: usize, time: u64, out: &mut Emitter<'_>) -> Option<()> {
+        if out.contract.has("set_time") {
+            (self.nodes.get_mut(&replica)?.wall_time, self.now) = (time, self.now.max(time));
+            out.call(
+                "set_time",
+                Target::Discard,
+                vec![Argument::Variable(replica), Argument::value(time)],
+            );
+        }
+        Some(())
+    }
+
+    fn receive(&mut self, replica: usize, source: usize, out: &mut Emitter<'_>) -> Option<()> {
+        let theirs = *self.stamps.get(&source)?;
+        let clock = self.prepare(replica, out);
+        let stamp = if out.contract.shares_objects() {
+            Argument::Variable(shared_of(source))
+        } else {
+            out.import(source)
+        };
+        let ours = &mut self.nodes.get_mut(&replica)?.past;
+        ours.events = std::array::from_fn(|at| ours.events[at].max(theirs.events[at]));
+        ours.wall_time = ours.wall_time.max(theirs.wall_time);
+        if !out.contract.receive_ticks {
+            out.call("receive", Target::Discard, vec![clock, stamp]);
+            self.watch(Some(source), "receive", out);
+            return Some(());
+        }
+        out.store(shared_of(out.step), "receive", vec![clock, stamp]);
+        self.add_event(replica, 1, Some(source), out)
+    }
+
+    /// Asserts that a function has changed neither the stamp that it got nor the latest others.
+    fn watch(&self, source: Option<usize>, function: &'static str, out: &mut Emitter<'_>) {
+        let latest = self
+            .stamps
+            .keys()
+            .copied()
+            .rev()
+            .take(WATCHED)
+            .filter(|step| Some(*step) != source);
+        for step in source.into_iter().chain(latest) {
+            if out.contract.shares_objects() {
+                out.assert_unchanged(shared_of(step), step, "stamp", function);
+            }
+        }
+    }
+
+    /// Records the stamp of this step, which ends so many events of a node, and checks it.
+    fn add_event(
+        &mut self,
+        replica: usize,
+        count: u64,
+        source: Option<usize>,
+        out: &mut Emitter<'_>,
+    ) -> Option<()> {
+        let (new, node) = (out.step, self.nodes.get_mut(&replica)?);
+        node.past.events[replica] += count;
+        node.past.wall_time = node.past.wall_time.max(node.wall_time);
+        let (past, previous) = (node.past, node.latest.replace(new));
+        let stamp = out.snapshot(shared_of(new));
+        self.watch(
+            source,
+            if source.is_some() { "receive" } else { "tick" },
+            out,
+        );
+        self.stamps.insert(new, past);
+        let is_near = |(at, step): &(usize, &usize)| {
+            *at < COMPARED
+                || at + COMPARED >= self.stamps.len()
+                || [source, previous].contains(&Some(**step))
+        };
+        let near: Vec<_> = self
+            .stamps
+            .keys()
+            .enumerate()
+            .filter(is_near)
+            .map(|(_, step)| *step)
+            .collect();
+        let mut third = None;
+        for earlier in near {
+            self.compare(new, earlier, third, out);
+            self.compare(earlier, new, None, out);
+            third = Some(earlier);
+        }
+        if out.contract.has("physical") {
+            out.assert(
+                "physical",
+                vec![stamp],
+                Expected::WallTime(past.wall_time).into(),
+            );
+        }
+        Some(())
+    }
+
+    /// Compares the stamps of two steps. `third` is a step with which the first has been compared.
+    fn compare(&mut self, a: usize, b: usize, third: Option<usize>, out: &mut Emitter<'_>) {
+        let order = causal_order(&self.stamps[&a].events, &self.stamps[&b].events);
+        out.program.concurrent += u64::from(order.is_none());
+        let result = |a, b| self.orders.get(&(a, b)).copied();
+        let expected = match order {
+            Some(_) => Expected::Order(order_word(order), &CAUSALITY),
+            None if out.contract.detects_concurrency => {
+                Expected::Order(order_word(order), &CONCURRENCY)
+            }
+            None => Expected::Consistent {
+                inverse: result(b, a),
+                chain: third.and_then(|third| Some([result(a, third)?, result(third, b)?])),
+            },
+        };
+        let at = out.assert(
+            "compare",
+            [a, b]
+                .map(|step| Argument::Variable(output_of(step)))
+                .into(),
+            expected.into(),
+        );
+        self.orders.insert((a, b), at);
+    }
+}
