@@ -3,7 +3,7 @@ module.exports = [
   { ignores: ["target", "fuzz", "**/*.js"] },
   {
     ...require("@eslint/js").configs.recommended,
-    files: ["libraries/**/*.mjs", "examples/libraries/**/*.mjs"],
-    languageOptions: { globals: { process: "readonly", structuredClone: "readonly" } },
+    files: ["libraries/**/*.mjs", "examples/libraries/**/*.mjs", "tests/adapters/*.mjs"],
+    languageOptions: { globals: { console: "readonly", process: "readonly", structuredClone: "readonly" } },
   },
 ];

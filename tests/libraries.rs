@@ -18,12 +18,12 @@ use sibcheck::{
     },
 };
 
-fn check() -> Check {
+pub(crate) fn check() -> Check {
     Check::new().results(concat!(env!("CARGO_TARGET_TMPDIR"), "/libraries"))
 }
 
 #[track_caller]
-fn assert_found(buggy: Library, fixed: Library, words: &str, steps: usize) {
+pub(crate) fn assert_found(buggy: Library, fixed: Library, words: &str, steps: usize) {
     let problem = check().library(buggy.clone()).unwrap_err();
     assert!(problem.to_string().contains(words), "{problem}");
     let script = problem.plan().unwrap();

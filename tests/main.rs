@@ -24,6 +24,7 @@ mod node;
 mod page;
 mod parts;
 mod plans;
+mod process_clocks;
 mod raft;
 mod readings;
 mod readme;

@@ -249,17 +249,23 @@ fn fuzz_keeps_a_second_bug_of_the_same_kind() {
 #[test]
 fn templates_load_and_are_not_overwritten() {
     let folder = empty_folder("adapters-init");
-    for (interpreter, extension) in [("python3", "py"), ("node", "mjs")] {
-        for model in ["clock", "siblings", "map", "opaque"]
+    for (interpreter, extension) in [
+        ("python3", "py"),
+        ("node", "mjs"),
+        ("go", "go"),
+        ("javac", "java"),
+    ] {
+        for model in ["clock", "process-clock", "siblings", "map", "opaque"]
             .into_iter()
             .filter(|_| have(interpreter))
         {
-            let init = format!("init --library {model}.{extension} --model {model}");
+            let file = format!("{}.{extension}", model.replace('-', "_"));
+            let init = format!("init --library {file} --model {model}");
             run_line(&folder, &init).expect(0, &[]);
             run_line(&folder, &init).expect(2, &["--force"]);
             run_line(
                 &folder,
-                &format!("check --library {model}.{extension} --jobs 1 --shrink-for 0s"),
+                &format!("check --library {file} --jobs 1 --shrink-for 0s"),
             )
             .expect(2, &["fill in the adapter"]);
         }

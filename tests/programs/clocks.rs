@@ -1,0 +1,164 @@
+//! Each law of clocks fires on a changed line of a correct adapter, and its printed test fails too.
+
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::{fs, process::Command};
+
+use crate::support::{Said, empty_folder, have, path, run_line};
+
+const CLOCK: &str = r#"
+model, edition = "clock", 2
+new = dict
+def increment(clock, actor): clock[actor] = clock.get(actor, 0) + 1
+def merge(a, b): a.update({actor: counter for actor, counter in b.items() if counter > a.get(actor, 0)})
+def descends(a, b): return all(a.get(actor, 0) >= counter for actor, counter in b.items())
+def equal(a, b): return a == b
+def hash_of(clock): return hash(frozenset(clock.items()))
+"#;
+
+const HYBRID: &str = include_str!("../../examples/libraries/hybrid_clock.py");
+const STORE: &str = include_str!("../adapters/store.py");
+
+/// Checks an adapter with further lines, for each row of lines, exit code and words of the report.
+fn check_each(name: &str, adapter: &str, rows: &[(&str, i32, &str)]) {
+    for (lines, code, words) in rows.iter().filter(|_| have("python3")) {
+        let folder = empty_folder(&format!("clocks-{name}"));
+        fs::write(folder.join("a.py"), format!("{adapter}{lines}\n")).unwrap();
+        run_line(&folder, "check --library a.py --seed 1 --runs 100").expect(*code, &[words]);
+        if *code == 1 {
+            let mut test = Command::new("python3");
+            test.arg("sibcheck-results/a-seed-1/repro.py")
+                .env("PATH", path());
+            Said::by(test.current_dir(&folder)).expect(1, &["AssertionError"]);
+        }
+    }
+}
+
+#[test]
+fn clocks_keep_their_laws_and_their_objects() {
+    let changes_second = "own = merge\ndef merge(a, b): own(a, b); own(b, a)";
+    let prunes = "own = merge\ndef merge(a, b): own(a, b); return dict(list(a.items())[:10])";
+    let splits = "own = increment\ndef increment(clock, actor): own(clock, actor.split(':')[0])";
+    check_each(
+        "clock",
+        CLOCK,
+        &[
+            ("", 0, "VALID"),
+            ("names = 'any'", 0, "VALID"),
+            (
+                "def equal(a, b): return a.keys() == b.keys()",
+                1,
+                "Clock equality",
+            ),
+            ("def hash_of(clock): return str(clock)", 1, "Clock hash"),
+            (
+                "edition = 1\ndef hash_of(clock): return str(clock)",
+                0,
+                "hash_of (needs edition = 2)",
+            ),
+            (changes_second, 1, "merge has changed the clock of step"),
+            (
+                "own = merge\ndef merge(a, b): return own(a, b) if a else b",
+                1,
+                "aliasing = False",
+            ),
+            (prunes, 1, "Clock"),
+            (&format!("{prunes}\nmax_entries = 10"), 0, "VALID"),
+            (splits, 0, "VALID"),
+            (
+                &format!("{splits}\nnames = 'any'"),
+                1,
+                "names = \"numbered\"",
+            ),
+            (
+                "own = merge\ndef merge(a, b): own(a, b); increment(a, 'n1')",
+                1,
+                "process-clock",
+            ),
+            (
+                "own = increment\ndef increment(c, actor): [0, 0, 0][int(actor[1:]) - 1]; own(c, actor)",
+                4,
+                "max_replicas = 3",
+            ),
+            (
+                "def fromCounters(counters): return counters",
+                0,
+                "fromCounters (is it from_counters?)",
+            ),
+            (
+                "def form_counters(counters): pass",
+                0,
+                "did you mean from_counters?",
+            ),
+            (
+                "def descends(a, b): return a is b",
+                1,
+                "equal to its own copy",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn a_hybrid_clock_follows_causes_and_wall_clocks() {
+    let wraps = "own = receive\ndef receive(clock, stamp):\n  time, counter = own(clock, stamp)\n  \
+                 clock['stamp'] = (time, counter % 256)\n  return clock['stamp']";
+    let refuses = "own = receive\ndef receive(clock, stamp):\n  assert stamp[0] - clock['wall'] <= 500\n  return own(clock, stamp)";
+    check_each(
+        "hybrid",
+        HYBRID,
+        &[
+            ("", 0, "VALID"),
+            ("def compare(a, b): return (a > b) - (a < b)", 0, "VALID"),
+            (
+                "detects_concurrency = True",
+                1,
+                "detects_concurrency = False",
+            ),
+            (
+                "own = receive\ndef receive(clock, stamp): return own(clock, (stamp[0], 0))",
+                1,
+                "Causal order",
+            ),
+            ("def set_time(clock, ms): pass", 1, "Physical time"),
+            (wraps, 1, "1. n1: tick 255 times → stamp1 = (0, 255)"),
+            (
+                "own = receive\ndef tick(c): return own(c, c['stamp'])\ndef receive(c, stamp): own(c, stamp)",
+                2,
+                "receive_ticks",
+            ),
+            (refuses, 4, "AssertionError"),
+            (&format!("{refuses}\nmax_drift_ms = 500"), 0, "VALID"),
+        ],
+    );
+}
+
+#[test]
+fn a_store_keeps_unusual_values_and_reconciles_only_what_it_was_given() {
+    let distinct = "own = write\ndef write(store, key, value, context):\n  \
+                    if value not in store.values.values(): own(store, key, value, context)";
+    let hides_zero =
+        "def read(store, key): return [value for value in store.values.values() if value != 0]";
+    check_each(
+        "store",
+        STORE,
+        &[
+            ("values = 'json'", 0, "VALID"),
+            (distinct, 1, "values = \"distinct\""),
+            (&format!("{distinct}\nedition = 1"), 0, "VALID"),
+            (hides_zero, 0, "VALID"),
+            (&format!("{hides_zero}\nvalues = 'json'"), 1, "is missing"),
+            (
+                "own = reconcile\ndef write(s, k, v, c): own(s, k, v, [c or set()])\n\
+                 def reconcile(s, k, v, contexts): own(s, k, v, [*contexts, set(s.seen)])",
+                1,
+                "reconcile(",
+            ),
+            (
+                "def write(store, key, value, context): reconcile(store, key, value, [])",
+                1,
+                "has superseded it",
+            ),
+        ],
+    );
+}
