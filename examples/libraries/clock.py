@@ -1,6 +1,6 @@
 model = "clock"
+edition = 2
 new = dict
-
 def increment(clock, actor):
     return {**clock, actor: clock.get(actor, 0) + 1}
 def merge(a, b):

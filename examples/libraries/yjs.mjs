@@ -19,6 +19,7 @@ function edit(doc, change) {
 
 export default {
   model: "list",
+  edition: 2,
   new: create,
   insert: (doc, n, value) => edit(doc, (text) => text.insert(n % (text.length + 1), value)),
   remove: (doc, n) => edit(doc, (text) => text.length && text.delete(n % text.length, 1)),

@@ -3,6 +3,7 @@
 import crdts
 
 model = "map"
+edition = 2
 
 
 def new(node: str) -> tuple:

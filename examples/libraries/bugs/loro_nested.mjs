@@ -5,6 +5,7 @@ import list from "../loro.mjs";
 export default {
   ...list,
   model: "opaque",
+  edition: 2,
   operations: ["set"],
   set(doc, n, value) {
     const from = doc.oplogVersion();

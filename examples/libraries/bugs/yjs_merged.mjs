@@ -11,6 +11,7 @@ function receive(box, update) {
 
 export default {
   model: "list",
+  edition: 2,
   new: (node) => ({ node, bytes: text.save(text.new(node)) }),
   insert: (box, n, value) => receive(box, text.insert(open(box), n, value)),
   read: (box) => text.read(open(box)),
