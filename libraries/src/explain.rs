@@ -10,7 +10,7 @@ use crate::{
     describe::{has_output, shortened},
     finding::{Finding, Run},
     generate::{COVERING_RUNS, Size, generate, seeded},
-    models::{compile, name, output_of},
+    models::{REFLEXIVITY, compile, name, output_of},
     program::{Argument, Call, Machine, Target},
     script::Action,
 };
@@ -36,6 +36,15 @@ impl Finding {
             if finding.is_violation() && merge_ticks(machine) {
                 finding.notes.push("its merge adds an event; if a receipt is meant to be one, use model = \"process-clock\"".to_owned());
             }
+        }
+        if finding.summary.contains(REFLEXIVITY.1)
+            && machine.contract().model == Model::Clock
+            && machine.contract().has("compare")
+        {
+            finding.notes.push(
+                "if the library has no result for equal clocks, define descends instead of compare"
+                    .to_owned(),
+            );
         }
         finding.show_objects(machine);
         finding

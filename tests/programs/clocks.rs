@@ -91,6 +91,11 @@ fn clocks_keep_their_laws_and_their_objects() {
                 "did you mean from_counters?",
             ),
             (
+                "def compare(a, b): return 'before'",
+                1,
+                "descends instead of compare",
+            ),
+            (
                 "def descends(a, b): return a is b",
                 1,
                 "equal to its own copy",

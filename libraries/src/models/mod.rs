@@ -69,7 +69,8 @@ const COMPARED: usize = 12;
 /// After each call, this many of the latest objects of each sort that the library has had are checked for changes.
 const WATCHED: usize = 3;
 
-const REFLEXIVITY: Law = (
+/// The law on which the detection of changed objects rests.
+pub(crate) const REFLEXIVITY: Law = (
     "clock order",
     "a clock or stamp does not compare as equal to its own copy",
 );
