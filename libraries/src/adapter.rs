@@ -61,7 +61,8 @@ impl Language {
 /// An adapter, and how its host is run.
 #[derive(Clone, Debug)]
 pub struct Adapter {
-    /// A module in one of the [`Language`]s, a source file for a [`Toolchain`], or an executable that is its own host.
+    /// A module in one of the [`Language`]s, a source file for a [`Toolchain`](crate::Toolchain), or an executable
+    /// that is its own host.
     pub path: PathBuf,
     /// The time after which a single call is a hang.
     pub timeout: Duration,
