@@ -109,6 +109,11 @@ impl Selection {
             ("profile", &profile),
             ("program", &self.program_name),
         ];
+        self.spell(&given)
+    }
+
+    /// Those of these flags that have a value, and `--no-profile` if it was given, each after a space.
+    fn spell(&self, given: &[(&str, &Option<String>)]) -> String {
         let flags = given
             .iter()
             .filter_map(|(name, value)| Some(flag(name, value.as_ref()?)));
@@ -204,12 +209,7 @@ impl Selection {
             ("program", &profile.name),
             ("bin", &self.bin),
         ];
-        let flags = given
-            .iter()
-            .filter_map(|(name, value)| Some(flag(name, value.as_ref()?)));
-        flags
-            .chain(self.no_profile.then(|| " --no-profile".to_owned()))
-            .collect()
+        self.spell(&given)
     }
 
     /// The profile to read, if there is one.

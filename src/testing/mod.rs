@@ -357,9 +357,7 @@ impl Check {
     ) -> Result<T, Problem> {
         let folder = self.kept_folder().filter(|_| !self.no_kept);
         let kept = folder.map_or(Ok(Vec::new()), |folder| {
-            KeptCase::all_in(&folder).map_err(|error| {
-                Problem::unknown(format_args!("{}: {error}", outside::path(&folder)))
-            })
+            KeptCase::all_in(&folder).map_err(|error| unreadable(&folder, error))
         })?;
         let mut engine = Engine::new(target, StopRule::until_finding(Interrupt::default()), kept);
         engine.run_to_end(|_| {})?;
@@ -521,7 +519,7 @@ fn read_case(path: &Path) -> Result<String, Problem> {
         .to_owned())
 }
 
-/// The problem of a kept case that cannot be read.
+/// The problem of a kept case, or a folder of them, that cannot be read.
 fn unreadable(path: &Path, error: impl std::fmt::Display) -> Problem {
     Problem::unknown(format_args!("{}: {error}", outside::path(path)))
 }

@@ -8,7 +8,6 @@ use std::{
     sync::RwLock,
 };
 
-use sibcheck_base::files;
 use sibcheck_campaign::{
     Assumptions, FirstFailure, Purpose, RunError, Subject,
     kept::{self, KeptFailure, KeptPlan},
@@ -24,14 +23,14 @@ use crate::{
     cli::{
         Exit, Failure,
         finding::Handling,
-        kept_plans::read_kept,
+        kept_plans::{read_kept, read_plan},
         library::{
             SelectedLibrary,
             replay::{ScriptRunner, read_script},
         },
         output,
         programs::{Programs, Replayer},
-        results::{SavedRuns, save},
+        results::{PLAN_FILE, SavedRuns, save},
     },
     corpus::{CorpusError, Saved, compare, plain},
 };
@@ -316,10 +315,9 @@ fn shrink(
     replayer: &Replayer,
     handling: Handling<'_>,
 ) -> Option<Result<PathBuf, Failure>> {
-    let text = crate::text_file::read_text(path, files::Kind::Plan).ok()?;
-    let mut file = PlanFile::read(&text)
+    let (_, mut file) = read_plan(path)
         .ok()
-        .filter(|file| file.plan.program.is_some())?;
+        .filter(|(_, file)| file.plan.program.is_some())?;
     let mut program = replayer.adapt(&mut file);
     program.interrupt = handling.listening.interrupt.clone();
     let subject = ProgramUnderTest::for_replay(program, &file).ok()?;
@@ -342,7 +340,7 @@ fn shrink(
     Some(
         proof
             .saved
-            .map(|folder| folder.join("plan.json"))
+            .map(|folder| folder.join(PLAN_FILE))
             .map_err(Failure::machine),
     )
 }
