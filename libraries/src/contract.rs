@@ -299,6 +299,7 @@ impl Contract {
             .into_iter()
             .chain(functions.filter(is_missing))
             .chain(of_edition)
+            .chain(self.max_entries.map(|_| "clocks beyond max_entries"))
             .collect()
     }
 

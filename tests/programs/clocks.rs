@@ -64,6 +64,7 @@ fn clocks_keep_their_laws_and_their_objects() {
             ),
             (prunes, 1, "Clock"),
             (&format!("{prunes}\nmax_entries = 10"), 0, "VALID"),
+            ("max_entries = 10", 0, "beyond max_entries"),
             (splits, 0, "VALID"),
             (
                 &format!("{splits}\nnames = 'any'"),
