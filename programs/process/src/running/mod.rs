@@ -739,6 +739,7 @@ impl Process {
         let (mut last_check, mut stalled) = (now(), Duration::ZERO);
         let mut spin_until = deadline.min(now() + SPIN_DURATION);
         let mut spinning = true;
+        let mut last_sample = last_check;
         let mut last_active = now();
         let mut cpu_sample = CpuSample::since(now());
         loop {
@@ -790,12 +791,14 @@ impl Process {
             };
             let instant = now();
             stalled += (instant - last_check).saturating_sub(max_gap);
-            if !spinning {
+            // Also while ptrace-stops keep this loop spinning: the program then waits for a tracer that waits for a CPU.
+            if instant - last_sample >= MAX_SLEEP {
                 self.contention.add(
-                    instant - last_check,
+                    instant - last_sample,
                     contention::runnable_threads(),
                     contention::cpu_count(),
                 );
+                last_sample = instant;
             }
             last_check = instant;
             if unsettled == Unsettled::Running && self.is_traced() {
