@@ -375,6 +375,8 @@ fn a_second_round_of_final_reads_does_not_hide_a_stale_service() {
         let runs = store["runs"]["valid"].as_u64().unwrap() + 1;
         assert_eq!(store["final_reads"], 3 * runs, "{store}");
     }
+    check("counter seq-kv", "--runs 20 --faults none --time real")
+        .expect(1, &["seq-kv returned an old value"]);
 }
 
 #[test]

@@ -312,7 +312,10 @@ impl ProgramUnderTest {
         let schema = self.program.dialect.words();
         let run = |quiet_period, stats: &mut Shown| with_words!(schema, W, schema => self.run_as::<W>(schema, plan, (purpose, quiet_period), (folder.clone(), stats)));
         let observed = run(None, stats)?;
-        let Some(period) = quiet_reads::period_for_rerun(plan, &observed) else {
+        // Real servers have not promised to converge within Maelstrom's time.
+        let has_servers = self.schedule.network == NetworkKind::Namespaces;
+        let Some(period) = quiet_reads::period_for_rerun(plan, &observed).filter(|_| !has_servers)
+        else {
             return Ok(observed);
         };
         let rerun = run(Some(period), &mut stats.carry_over())?;

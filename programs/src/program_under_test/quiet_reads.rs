@@ -4,7 +4,7 @@
 //! be slow, so the final reads come sooner, and are repeated while nodes lag. If only a later round was right, either time
 //! or the reads themselves have helped. A second run, with the full wait and one round, tells which.
 
-use sibcheck_campaign::Observed;
+use sibcheck_campaign::{Observed, SERVICE_REQUESTS};
 use sibcheck_checkers_core::Claim;
 use sibcheck_simulator::{
     plans::{Plan, Time},
@@ -22,11 +22,16 @@ pub(super) fn period_for_rerun(plan: &Plan, observed: &Observed) -> Option<Nanos
         .is_some_and(Dialect::is_maelstrom_workload)
         && plan.transactions().is_none()
         && plan.claim != Claim::Linearizable;
+    // In virtual time, nodes that use only services have had the full wait already.
+    let uses_services = run
+        .situations
+        .iter()
+        .any(|(name, _)| *name == SERVICE_REQUESTS);
     let was_repaired = run.first_final_read > run.planned
-        && run.traffic.between > 0
+        && (run.traffic.between > 0 || uses_services && plan.time != Time::Virtual)
         && observed.failure.is_none()
         && !observed.is_violation();
-    if !must_converge_alone || !was_repaired || plan.time == Time::Real {
+    if !must_converge_alone || !was_repaired {
         return None;
     }
     let last_round = observed.judged.operations().nth(run.first_final_read)?;

@@ -94,7 +94,11 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
             return;
         }
         let results = self.final_read_results();
-        let is_decisive = self.quiet_period.is_some() || self.reads_once() && self.was_quiescent;
+        let is_decisive = if self.reads_once() {
+            self.was_quiescent
+        } else {
+            self.quiet_period.is_some()
+        };
         if is_decisive && results.are_complete() {
             self.stage = Stage::Done;
             return;
@@ -138,9 +142,9 @@ impl<W: Workload, N: Nodes<W>> Runner<'_, W, N> {
 
     /// Whether there is only one round of final reads, because the nodes share state through services alone. Every
     /// request lets a stale service catch up, so a second round would hide what the first one observed. Such nodes get
-    /// all their convergence time before the first.
+    /// all their convergence time before the first: always in virtual time, and otherwise when a run is repeated for that.
     fn reads_once(&self) -> bool {
-        self.plan.time == Time::Virtual
+        (self.plan.time == Time::Virtual || self.quiet_period.is_some())
             && self.plan.claim != Claim::Linearizable
             && self.simulation.traffic().between == 0
             && self.nodes.used_services()
