@@ -12,7 +12,7 @@ pub(crate) const MAX_KEYS: usize = 4;
 
 /// The options that only adapters of edition 2 have. An older one may use these names for something else.
 #[cfg(feature = "hosts")]
-pub(crate) const OPTIONS_OF_EDITION_2: [&str; 7] = [
+pub(crate) const OPTIONS_OF_EDITION_2: [&str; 8] = [
     "aliasing",
     "values",
     "names",
@@ -20,6 +20,7 @@ pub(crate) const OPTIONS_OF_EDITION_2: [&str; 7] = [
     "detects_concurrency",
     "receive_ticks",
     "max_drift_ms",
+    "resolution_ms",
 ];
 
 /// The function with which a built-in host prints a value as its library does.
@@ -174,6 +175,8 @@ pub struct Contract {
     pub receive_ticks: bool,
     /// The greatest difference between wall clocks that a process clock accepts.
     pub max_drift_ms: Option<u64>,
+    /// The unit to which a process clock rounds its wall time.
+    pub resolution_ms: u64,
 }
 
 impl Default for Contract {
@@ -228,6 +231,7 @@ impl Contract {
             detects_concurrency: true,
             receive_ticks: true,
             max_drift_ms: None,
+            resolution_ms: 1,
         }
     }
 
@@ -299,7 +303,10 @@ impl Contract {
             .into_iter()
             .chain(functions.filter(is_missing))
             .chain(of_edition)
-            .chain(self.max_entries.map(|_| "clocks beyond max_entries"))
+            .chain(
+                self.max_entries
+                    .map(|_| "the order of clocks beyond max_entries"),
+            )
             .collect()
     }
 
@@ -396,6 +403,10 @@ impl Contract {
             (
                 self.max_replicas == 0 || self.max_keys == 0,
                 "max_replicas and max_keys are at least 1",
+            ),
+            (
+                !(1..=86_400_000).contains(&self.resolution_ms),
+                "resolution_ms is at least 1, and at most a day",
             ),
         ];
         errors

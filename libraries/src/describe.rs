@@ -162,6 +162,9 @@ pub(crate) fn event(script: &Script, at: usize, program: &Program<'_>) -> Event 
         Action::Merge(peer) => format!("merge n{}'s state{of_key}", peer + 1),
         Action::Diff(peer) => format!("merge a diff from n{}", peer + 1),
         Action::Reload => "save and load".to_owned(),
+        Action::Decode(_) if model == Model::ProcessClock => {
+            format!("{}, then tick", values_of("advance"))
+        }
         Action::Decode(_) => values_of("from_counters"),
     };
     let source = match step.action {

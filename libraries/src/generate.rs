@@ -161,7 +161,7 @@ impl Generator<'_, '_> {
             (Kind::Export, &["state"], 1),
             (Kind::Context, &["context"], 2),
             (Kind::Reload, &["load"], 1),
-            (Kind::Decode, &["from_counters"], 1),
+            (Kind::Decode, &["from_counters", "advance"], 1),
         ] {
             if functions.iter().any(|name| self.uses(name)) {
                 kinds.extend(vec![kind; weight * [1, 0, 2][(self.choose)(3)]]);
@@ -173,7 +173,7 @@ impl Generator<'_, '_> {
     /// Whether the adapter has a function, and not only a helper with a name that another model gives meaning to.
     fn uses(&self, function: &str) -> bool {
         let own = match function {
-            "receive" => Model::ProcessClock,
+            "receive" | "advance" => Model::ProcessClock,
             "descends" => Model::Clock,
             _ => self.contract.model,
         };

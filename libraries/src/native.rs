@@ -123,6 +123,10 @@ fn call_process_clock<C: ProcessClock>(frame: &mut Frame<'_>) -> Option<Object> 
             let stamp = frame.get(1).cloned()?;
             Box::new(frame.replica::<C>()?.receive(&stamp))
         }
+        "advance" => {
+            let events = frame.value(1).as_u64()?;
+            Box::new(frame.replica::<C>().map(|clock| clock.advance(events)))
+        }
         "set_time" => {
             let time = frame.value(1).as_u64()?;
             Box::new(frame.replica::<C>().map(|clock| clock.set_time(time)))

@@ -58,7 +58,7 @@ pub(crate) enum Action {
     Diff(usize),
     /// Is saved and loaded.
     Reload,
-    /// Builds its clock from counters, with so many more events of its own.
+    /// Builds its clock from counters, or advances it, with so many more events of its own.
     Decode(u64),
 }
 

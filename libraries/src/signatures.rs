@@ -65,6 +65,11 @@ const PROCESS_CLOCK: &[Signature] = &[
         "stamp",
         "returns the stamp's wall time in milliseconds",
     ),
+    (
+        "advance",
+        "clock, events",
+        "adds a large number to the clock's own counter, as so many ticks would",
+    ),
     ("save", "clock", "returns the serialized clock"),
     ("load", "node, saved", "returns the clock that was saved"),
 ];

@@ -65,7 +65,7 @@ fn types(name: &str, model: Model) -> [&'static str; 2] {
     match name {
         "node" | "actor" | "key" | "value" | "element" | "compare" => ["string", "String"],
         "n" | "amount" => ["int", "int"],
-        "ms" | "physical" | "hash_of" => ["int64", "long"],
+        "ms" | "events" | "physical" | "hash_of" => ["int64", "long"],
         "descends" | "equal" => ["bool", "boolean"],
         "counters" => ["map[string]uint64", "Map<String, Long>"],
         "contexts" => ["[]T", "List<T>"],
@@ -75,7 +75,9 @@ fn types(name: &str, model: Model) -> [&'static str; 2] {
         }
         "read" => ["any", "Object"],
         "merge" if model == Model::Clock => ["T", "T"],
-        "write" | "delete" | "reconcile" | "merge" | "apply" | "set_time" => ["", "void"],
+        "write" | "delete" | "reconcile" | "merge" | "apply" | "set_time" | "advance" => {
+            ["", "void"]
+        }
         _ => ["T", "T"],
     }
 }

@@ -138,6 +138,10 @@ pub trait ProcessClock: Sized + 'static {
     fn set_time(&mut self, milliseconds: u64) {
         unimplemented!("the contract names set_time")
     }
+    /// Adds a large number to its own counter, as so many ticks would.
+    fn advance(&mut self, events: u64) {
+        unimplemented!("the contract names advance")
+    }
     /// The wall time of a stamp in milliseconds.
     fn physical(stamp: &Self::Stamp) -> u64 {
         unimplemented!("the contract names physical")

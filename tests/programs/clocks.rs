@@ -65,6 +65,11 @@ fn clocks_keep_their_laws_and_their_objects() {
             (prunes, 1, "Clock"),
             (&format!("{prunes}\nmax_entries = 10"), 0, "VALID"),
             ("max_entries = 10", 0, "beyond max_entries"),
+            (
+                "max_entries = 10\nown = merge\ndef merge(a, b): own(a, b); return a if len(a) <= 10 else {}",
+                1,
+                "Clock order",
+            ),
             (splits, 0, "VALID"),
             (
                 &format!("{splits}\nnames = 'any'"),
@@ -109,6 +114,9 @@ fn clocks_keep_their_laws_and_their_objects() {
 fn a_hybrid_clock_follows_causes_and_wall_clocks() {
     let wraps = "own = receive\ndef receive(clock, stamp):\n  time, counter = own(clock, stamp)\n  \
                  clock['stamp'] = (time, counter % 256)\n  return clock['stamp']";
+    let advance = "def advance(clock, events): clock['stamp'] = (clock['stamp'][0], clock['stamp'][1] + events)";
+    let wraps_late = format!("{}\n{advance}", wraps.replace("256", "65536"));
+    let rounds = "def set_time(clock, ms): clock['wall'] = ms // 10 * 10";
     let refuses = "own = receive\ndef receive(clock, stamp):\n  assert stamp[0] - clock['wall'] <= 500\n  return own(clock, stamp)";
     check_each(
         "hybrid",
@@ -134,6 +142,11 @@ fn a_hybrid_clock_follows_causes_and_wall_clocks() {
                 "receive_ticks",
             ),
             (refuses, 4, "AssertionError"),
+            (advance, 0, "VALID"),
+            (&wraps_late, 1, "advance("),
+            (&format!("{wraps_late}\nmax_counter = 65535"), 0, "VALID"),
+            (rounds, 1, "Physical time"),
+            (&format!("{rounds}\nresolution_ms = 10"), 0, "VALID"),
             (&format!("{refuses}\nmax_drift_ms = 500"), 0, "VALID"),
         ],
     );

@@ -75,6 +75,8 @@ impl Oracle for Clocks {
             self.watch(actor, function, out);
         }
         if !self.is_exact(new, out) {
+            // Pruning leaves some entries.
+            self.compare(EMPTY, new, out);
             return Some(());
         }
         for (at, earlier) in self.seen.keys().enumerate() {

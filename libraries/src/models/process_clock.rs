@@ -48,14 +48,38 @@ pub(super) struct ProcessClocks {
     nodes: BTreeMap<usize, Node>,
     /// The past of each step that has a stamp.
     stamps: BTreeMap<usize, Past>,
-    /// The greatest time that any wall clock has shown.
+    /// The greatest time that any wall clock has shown. All times are in units of the declared resolution.
     now: u64,
+    /// The events of all nodes, which no counter can exceed.
+    events: u64,
     /// The position of the result of comparing two concurrent or ordered stamps.
     orders: BTreeMap<(usize, usize), usize>,
 }
 
 impl Oracle for ProcessClocks {
     fn step(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
+        let added = match &step.action {
+            Action::Update { function, n, .. } if function == "tick" => n + 1,
+            Action::Decode(events) => events.checked_add(1)?,
+            _ => 1,
+        };
+        let events = self
+            .events
+            .checked_add(added)
+            .filter(|events| *events <= out.contract.max_counter)?;
+        self.emit(step, out)?;
+        self.events = events;
+        Some(())
+    }
+}
+
+/// The greatest difference between two wall clocks.
+fn max_drift(out: &Emitter<'_>) -> u64 {
+    out.contract.max_drift_ms.unwrap_or(u64::MAX) / out.contract.resolution_ms
+}
+
+impl ProcessClocks {
+    fn emit(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
         let replica = step.replica;
         match &step.action {
             Action::Update { function, n, .. } if function == "set_time" => {
@@ -78,12 +102,21 @@ impl Oracle for ProcessClocks {
                 out.reload(replica)?;
                 self.set_time(replica, self.nodes[&replica].wall_time, out)
             }
-            Action::Context | Action::Export | Action::Diff(_) | Action::Decode(_) => None,
+            Action::Decode(events) => {
+                let function = out.function("advance")?;
+                let clock = self.prepare(replica, out);
+                out.call(
+                    function,
+                    Target::Discard,
+                    vec![clock.clone(), Argument::value(*events)],
+                );
+                out.store(shared_of(out.step), "tick", vec![clock]);
+                self.add_event(replica, events + 1, None, out)
+            }
+            _ => None,
         }
     }
-}
 
-impl ProcessClocks {
     /// Creates a node if it is new, and moves its wall clock on if that lags by more than the drift.
     fn prepare(&mut self, replica: usize, out: &mut Emitter<'_>) -> Argument {
         let (clock, is_new) = (out.replica(replica), !self.nodes.contains_key(&replica));
@@ -96,9 +129,7 @@ impl ProcessClocks {
             wall_time: 0,
             latest: None,
         });
-        let earliest = self
-            .now
-            .saturating_sub(out.contract.max_drift_ms.unwrap_or(u64::MAX));
+        let earliest = self.now.saturating_sub(max_drift(out));
         if is_new || node.wall_time < earliest {
             self.set_time(replica, earliest, out);
         }
@@ -108,12 +139,11 @@ impl ProcessClocks {
     /// The time that the number of a step stands for: ahead of all wall clocks if it is even, and else behind the first.
     fn next_wall_time(&self, n: u64, out: &Emitter<'_>) -> u64 {
         let distance = if n < 100 { n.div_ceil(2) } else { n * n };
+        let present = PRESENT_MS / out.contract.resolution_ms;
         match n {
-            10 if self.now < PRESENT_MS => PRESENT_MS,
+            10 if self.now < present => present,
             _ if n.is_multiple_of(2) => self.now + distance,
-            _ => self
-                .now
-                .saturating_sub(distance.min(out.contract.max_drift_ms.unwrap_or(u64::MAX))),
+            _ => self.now.saturating_sub(distance.min(max_drift(out))),
         }
     }
 
@@ -123,7 +153,10 @@ impl ProcessClocks {
             out.call(
                 "set_time",
                 Target::Discard,
-                vec![Argument::Variable(replica), Argument::value(time)],
+                vec![
+                    Argument::Variable(replica),
+                    Argument::value(time * out.contract.resolution_ms),
+                ],
             );
         }
         Some(())
@@ -206,7 +239,7 @@ impl ProcessClocks {
             out.assert(
                 "physical",
                 vec![stamp],
-                Expected::WallTime(past.wall_time).into(),
+                Expected::WallTime(past.wall_time * out.contract.resolution_ms).into(),
             );
         }
         Some(())
