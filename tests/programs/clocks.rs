@@ -143,6 +143,11 @@ fn a_hybrid_clock_follows_causes_and_wall_clocks() {
             ),
             (refuses, 4, "AssertionError"),
             (advance, 0, "VALID"),
+            (
+                "save = dict\ndef load(node, clock): tick(clock); return clock",
+                0,
+                "VALID",
+            ),
             (&wraps_late, 1, "advance("),
             (&format!("{wraps_late}\nmax_counter = 65535"), 0, "VALID"),
             (rounds, 1, "Physical time"),

@@ -32,6 +32,8 @@ struct Past {
     events: Events,
     /// The greatest wall time among them.
     wall_time: u64,
+    /// The greatest one at which one of their clocks was loaded, and which it may have read then.
+    loaded_at: u64,
 }
 
 struct Node {
@@ -100,6 +102,8 @@ impl ProcessClocks {
                 out.function("load")?;
                 self.prepare(replica, out);
                 out.reload(replica)?;
+                let node = self.nodes.get_mut(&replica)?;
+                node.past.loaded_at = node.past.loaded_at.max(node.wall_time);
                 self.set_time(replica, self.nodes[&replica].wall_time, out)
             }
             Action::Decode(events) => {
@@ -123,6 +127,7 @@ impl ProcessClocks {
         let past = Past {
             events: [0; MAX_REPLICAS],
             wall_time: 0,
+            loaded_at: 0,
         };
         let node = self.nodes.entry(replica).or_insert(Node {
             past,
@@ -173,6 +178,7 @@ impl ProcessClocks {
         let ours = &mut self.nodes.get_mut(&replica)?.past;
         ours.events = std::array::from_fn(|at| ours.events[at].max(theirs.events[at]));
         ours.wall_time = ours.wall_time.max(theirs.wall_time);
+        ours.loaded_at = ours.loaded_at.max(theirs.loaded_at);
         if !out.contract.receive_ticks {
             out.call("receive", Target::Discard, vec![clock, stamp]);
             self.watch(Some(source), "receive", out);
@@ -235,7 +241,7 @@ impl ProcessClocks {
             self.compare(earlier, new, None, out);
             third = Some(earlier);
         }
-        if out.contract.has("physical") {
+        if out.contract.has("physical") && past.loaded_at <= past.wall_time {
             out.assert(
                 "physical",
                 vec![stamp],
