@@ -28,7 +28,7 @@ use sibcheck_checkers::{
     outside,
     sorting::Order,
 };
-use sibcheck_libraries::{Language, Script};
+use sibcheck_libraries::Script;
 use sibcheck_programs::{
     driver::{NodeFailure, Program},
     program_under_test::{ProgramUnderTest, Purpose},
@@ -62,9 +62,10 @@ pub const PROGRAMS_FILE: &str = "programs.toml";
 pub(crate) const SCRIPT_FILE: &str = "script.json";
 
 /// Files in the corpus that are not cases.
-const FOR_PEOPLE: [&str; 8] = [
-    Language::Python.test_file(),
-    Language::JavaScript.test_file(),
+const FOR_PEOPLE: [&str; 9] = [
+    "repro.py",
+    "repro.mjs",
+    "repro.mts",
     crate::profile::FILE_NAME,
     "README.md",
     VERDICT_FILE,

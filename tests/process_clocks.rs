@@ -14,7 +14,7 @@ use sibcheck::{
 
 use crate::libraries::{assert_found, check};
 
-/// The events of a causal history. All clocks here are such sets.
+/// The events of a causal history.
 type History = BTreeSet<(String, usize)>;
 
 fn inclusion(a: &History, b: &History) -> Option<Ordering> {
@@ -22,31 +22,31 @@ fn inclusion(a: &History, b: &History) -> Option<Ordering> {
     (!after || !before).then(|| after.cmp(&before))
 }
 
-struct Process<const BUG: char>(String, History);
+struct Process<const BUG: char>(usize, Vector<false>);
 
 impl<const BUG: char> ProcessClock for Process<BUG> {
-    type Stamp = History;
+    type Stamp = Vector<false>;
 
     fn new(node: &str) -> Self {
-        Self(node.to_owned(), History::new())
+        Self(node[1..].parse().unwrap(), Vector::new())
     }
-    fn tick(&mut self) -> History {
-        self.1.insert((self.0.clone(), self.1.len()));
+    fn tick(&mut self) -> Self::Stamp {
+        self.1.increment(self.0);
         self.1.clone()
     }
-    fn receive(&mut self, stamp: &History) -> History {
-        self.1.extend(stamp.iter().cloned());
+    fn receive(&mut self, stamp: &Self::Stamp) -> Self::Stamp {
+        self.1.merge(stamp);
         if BUG == 'r' {
             self.1.clone()
         } else {
             self.tick()
         }
     }
-    fn compare(a: &History, b: &History) -> Option<Ordering> {
+    fn compare(a: &Self::Stamp, b: &Self::Stamp) -> Option<Ordering> {
         if BUG == 'c' {
-            Some(a.len().cmp(&b.len()))
+            Some(a.0.values().sum::<u64>().cmp(&b.0.values().sum()))
         } else {
-            inclusion(a, b)
+            a.compare(b)
         }
     }
 }

@@ -18,6 +18,12 @@ pub(crate) const CLOCK_HASH: &str = "clock hash";
 /// The law that a call changes nothing but its first argument.
 pub(crate) const ALIASING: &str = "aliasing";
 
+/// The law that an operation acts on its own replica as on a plain collection.
+pub(crate) const LOCAL_EFFECT: &str = "local effect";
+
+/// The law that an update keeps its effect until another one undoes it.
+pub(crate) const NO_LOST_UPDATE: &str = "no lost update";
+
 /// The name of a law, and what it means if it is violated.
 pub(crate) type Law = (&'static str, &'static str);
 
@@ -49,8 +55,9 @@ pub(crate) enum Expected {
     WallTime(u64),
     Siblings(ExpectedSiblings),
     Count(i64),
-    /// For the elements or keys that are certain: the current values, none if it is absent.
-    Entries(Vec<(Rc<str>, Vec<Rc<str>>)>),
+    /// For the elements or keys that are certain: the current values, none if it is absent. With the law that
+    /// says so, unless that is the declared policy.
+    Entries(Vec<(Rc<str>, Vec<Rc<str>>)>, Option<&'static str>),
 }
 
 /// A wrong result.
@@ -73,6 +80,8 @@ pub(crate) enum Test {
     Equals,
     /// It equals the result at this position.
     SameAs(usize),
+    /// It has two elements in the same order as the result at this position.
+    SameOrder(usize, [Json; 2]),
     /// It has this element or key, or does not.
     Has(String, bool),
     /// It has this value at least and at most so many times.
@@ -84,7 +93,7 @@ pub(crate) enum Test {
 /// Checks the type of a function's result, and gives it its usual form.
 pub(crate) fn normalize(contract: &Contract, function: &str, result: &mut Json) -> bool {
     match (function, &mut *result) {
-        ("read", _) => normalize_read(contract, result),
+        ("read" | "read_at", _) => normalize_read(contract, result),
         ("compare", Json::String(order)) => {
             order.make_ascii_lowercase();
             ORDERS.contains(&order.as_str())
@@ -126,12 +135,13 @@ fn normalize_read(contract: &Contract, result: &mut Json) -> bool {
     match contract.model {
         Model::Siblings | Model::Set | Model::List if result.is_null() => *result = json!([]),
         Model::Map if result.is_null() => *result = json!({}),
+        Model::Text if result.is_null() => *result = json!(""),
         _ => {}
     }
     match (contract.model, result) {
         (Model::Siblings | Model::Set, Json::Array(items)) => {
             sort(items);
-            contract.sibling_values() == Values::Json || items.iter().all(Json::is_string)
+            contract.written_values() == Values::Json || items.iter().all(Json::is_string)
         }
         (Model::Map, Json::Object(entries)) => {
             entries
@@ -142,17 +152,21 @@ fn normalize_read(contract: &Contract, result: &mut Json) -> bool {
         }
         (Model::Counter, Json::Number(_))
         | (Model::List, Json::Array(_) | Json::String(_))
+        | (Model::Text, Json::String(_))
         | (Model::Opaque, _) => true,
         _ => false,
     }
 }
 
-fn mismatch(law: &'static str, why: impl Into<String>, expected: Json) -> Mismatch {
-    Mismatch {
-        law,
-        why: why.into(),
-        expected,
-        test: Test::Equals,
+impl Mismatch {
+    /// A result that is not the expected value.
+    pub(crate) fn new(law: &'static str, why: impl Into<String>, expected: Json) -> Self {
+        Self {
+            law,
+            why: why.into(),
+            expected,
+            test: Test::Equals,
+        }
     }
 }
 
@@ -173,13 +187,9 @@ impl Assertion {
 
     /// Checks a result, given those before it.
     pub(crate) fn check(&self, actual: &Json, earlier: &[Json]) -> Option<Mismatch> {
-        // A counter is compared by its value, since 1 and 1.0 are the same.
-        let differs = |(at, _): &(usize, _)| {
-            earlier[*at] != *actual
-                && (!actual.is_number() || earlier[*at].as_f64() != actual.as_f64())
-        };
+        let differs = |(at, _): &(usize, _)| !is_same(&earlier[*at], actual);
         if let Some((at, law)) = self.same_as.filter(differs) {
-            let mismatch = mismatch(
+            let mismatch = Mismatch::new(
                 law,
                 if law == CLOCK_HASH {
                     "two equal clocks have different hashes"
@@ -195,10 +205,10 @@ impl Assertion {
         }
         match self.value.as_ref()? {
             Expected::Order(order, (law, why)) => {
-                (actual != order).then(|| mismatch(law, *why, json!(order)))
+                (actual != order).then(|| Mismatch::new(law, *why, json!(order)))
             }
             Expected::Truth(truth, (law, why)) => {
-                (actual != truth).then(|| mismatch(law, *why, json!(truth)))
+                (actual != truth).then(|| Mismatch::new(law, *why, json!(truth)))
             }
             Expected::Consistent { inverse, chain } => {
                 check_consistent(actual, earlier, *inverse, *chain)
@@ -209,7 +219,7 @@ impl Assertion {
                         "{by} has changed the {what} of step {}, which was not its first argument",
                         step + 1
                     );
-                    mismatch(
+                    Mismatch::new(
                         ALIASING,
                         why,
                         if actual.is_boolean() {
@@ -221,14 +231,14 @@ impl Assertion {
                 })
             }
             Expected::WallTime(time) => (actual.as_f64() != json!(time).as_f64()).then(|| {
-                mismatch(
+                Mismatch::new(
                     "physical time",
                     "a stamp's time is not the greatest wall time of its event and its causes",
                     json!(time),
                 )
             }),
             Expected::Count(count) => (actual.as_f64() != json!(count).as_f64()).then(|| {
-                mismatch(
+                Mismatch::new(
                     "counter value",
                     "the value is not the sum of the updates received",
                     json!(count),
@@ -237,13 +247,35 @@ impl Assertion {
             Expected::Siblings(expected) => {
                 expected.check(actual.as_array()?).map(|wrong| Mismatch {
                     test: Test::Count(wrong.value, wrong.times.0, wrong.times.1),
-                    ..mismatch(wrong.law, wrong.why, expected.values())
+                    ..Mismatch::new(wrong.law, wrong.why, expected.values())
                 })
             }
-            Expected::Entries(entries) => entries
-                .iter()
-                .find_map(|(key, values)| check_entry(actual, key, values)),
+            Expected::Entries(entries, law) => {
+                let mismatch = entries
+                    .iter()
+                    .find_map(|(key, values)| check_entry(actual, key, values))?;
+                Some(Mismatch {
+                    law: law.unwrap_or(mismatch.law),
+                    ..mismatch
+                })
+            }
         }
+    }
+}
+
+/// Whether two results are equal, as 1 and 1.0 are. Integers are not rounded.
+fn is_same(a: &Json, b: &Json) -> bool {
+    match (a, b) {
+        (Json::Number(a), Json::Number(b)) if a.is_f64() || b.is_f64() => a.as_f64() == b.as_f64(),
+        (Json::Array(a), Json::Array(b)) => {
+            a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_same(a, b))
+        }
+        (Json::Object(a), Json::Object(b)) => {
+            a.len() == b.len()
+                && a.iter()
+                    .all(|(key, a)| b.get(key).is_some_and(|b| is_same(a, b)))
+        }
+        _ => a == b,
     }
 }
 
@@ -273,7 +305,11 @@ fn check_consistent(
         .into_iter()
         .chain(chain)
         .find(|(order, _)| actual != order_word(*order))?;
-    Some(mismatch("consistent order", why, json!(order_word(order))))
+    Some(Mismatch::new(
+        "consistent order",
+        why,
+        json!(order_word(order)),
+    ))
 }
 
 /// Checks an element of a set, or a key of a map. A map may show one of the current values, or the list of all.
@@ -285,7 +321,7 @@ fn check_entry(actual: &Json, key: &str, values: &[Rc<str>]) -> Option<Mismatch>
         });
     if is_present == values.is_empty() {
         let state = if is_present { "absent" } else { "present" };
-        let mismatch = mismatch(
+        let mismatch = Mismatch::new(
             "conflict policy",
             format!("{key:?} must be {state} after the updates received"),
             json!({key: state}),
@@ -305,7 +341,7 @@ fn check_entry(actual: &Json, key: &str, values: &[Rc<str>]) -> Option<Mismatch>
         .filter(|value| !allowed.contains(value))
         .map(|_| Mismatch {
             test: Test::OneOf(key.to_owned(), allowed.into()),
-            ..mismatch(
+            ..Mismatch::new(
                 "map value",
                 format!("{key:?} must have one or all of its latest values"),
                 json!({key: values}),
@@ -318,7 +354,7 @@ pub(crate) fn check_distinct(model: Model, actual: &Json) -> Option<Mismatch> {
     let items = actual.as_array().filter(|_| model == Model::Set)?;
     let distinct = items.chunk_by(PartialEq::eq).map(|run| run[0].clone());
     items.windows(2).any(|pair| pair[0] == pair[1]).then(|| {
-        mismatch(
+        Mismatch::new(
             "duplicate element",
             "a set has an element twice",
             distinct.collect(),

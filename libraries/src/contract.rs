@@ -12,7 +12,7 @@ pub(crate) const MAX_KEYS: usize = 4;
 
 /// The options that only adapters of edition 2 have. An older one may use these names for something else.
 #[cfg(feature = "hosts")]
-pub(crate) const OPTIONS_OF_EDITION_2: [&str; 8] = [
+pub(crate) const OPTIONS_OF_EDITION_2: [&str; 10] = [
     "aliasing",
     "values",
     "names",
@@ -21,6 +21,8 @@ pub(crate) const OPTIONS_OF_EDITION_2: [&str; 8] = [
     "receive_ticks",
     "max_drift_ms",
     "resolution_ms",
+    "local_effect",
+    "unit",
 ];
 
 /// The function with which a built-in host prints a value as its library does.
@@ -41,14 +43,15 @@ pub enum Model {
     Set,
     /// A map from strings to strings.
     Map,
-    /// A list or a text.
-    #[serde(alias = "text")]
+    /// A list of strings, which may be read as one.
     List,
     /// Any replicated type, with operations of its own.
     #[default]
     Opaque,
     /// A vector, Lamport or hybrid clock that belongs to one node.
     ProcessClock,
+    /// A text that is edited in ranges.
+    Text,
 }
 
 impl fmt::Display for Model {
@@ -94,14 +97,14 @@ pub enum Policy {
     RemoveWins,
 }
 
-/// The values that are written to a store with siblings. Each kind includes those before it.
+/// The values that are written. Each kind includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Values {
     /// A new plain string for each write.
     Distinct,
-    /// Also equal, empty and non-ASCII strings.
+    /// Also non-ASCII strings; for siblings, also equal and empty ones.
     Strings,
     /// Also numbers, booleans, lists and objects.
     Json,
@@ -118,6 +121,21 @@ pub enum Names {
     Any,
 }
 
+/// What the positions in a text count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Unit {
+    /// Unicode code points, as in Python.
+    #[serde(rename = "code-points")]
+    CodePoints,
+    /// UTF-16 code units, as in JavaScript and Java.
+    #[serde(rename = "utf-16")]
+    Utf16,
+    /// Bytes of UTF-8, as in Rust and Go.
+    #[serde(rename = "utf-8")]
+    Utf8,
+}
+
 /// What a library offers and promises. Each field is a variable of the same name in an adapter.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -131,7 +149,7 @@ pub struct Contract {
     pub model: Model,
     /// The names of the functions that are implemented.
     pub functions: Vec<String>,
-    /// The names of further functions that change a replica of a list or an opaque type.
+    /// The names of further functions that change a replica of a list, a text or an opaque type.
     pub operations: Vec<String>,
     /// The order in which updates may be applied.
     pub delivery: Delivery,
@@ -143,7 +161,7 @@ pub struct Contract {
     pub saves_pending: bool,
     /// Whether an absent element or key may be removed.
     pub removes_absent: bool,
-    /// The policy of a set or map. Without one, its values are only compared between replicas.
+    /// The policy of a set or map. Without one, either side of a conflict may win.
     pub policy: Option<Policy>,
     /// The contexts that writes of siblings may have.
     pub contexts: Contexts,
@@ -163,7 +181,7 @@ pub struct Contract {
     pub edition: u32,
     /// Whether clocks, stamps and contexts are passed without a copy; by default from edition 2 on.
     pub aliasing: Option<bool>,
-    /// The values of siblings; by default distinct ones, and any strings from edition 2 on.
+    /// The values that are written; by default distinct ones, and any strings from edition 2 on.
     pub values: Option<Values>,
     /// The names of nodes and actors.
     pub names: Names,
@@ -177,6 +195,12 @@ pub struct Contract {
     pub max_drift_ms: Option<u64>,
     /// The unit to which a process clock rounds its wall time.
     pub resolution_ms: u64,
+    /// Whether an operation acts on its own replica as on a plain list, text, set or map; by default from edition 2 on.
+    pub local_effect: Option<bool>,
+    /// Whether a replica may make updates of its own when it receives something.
+    pub writes_on_receive: bool,
+    /// What the positions in a text count.
+    pub unit: Option<Unit>,
 }
 
 impl Default for Contract {
@@ -197,6 +221,21 @@ impl Model {
     /// Whether it is one of the two models of clocks.
     pub(crate) const fn is_clock(self) -> bool {
         matches!(self, Self::Clock | Self::ProcessClock)
+    }
+
+    /// Whether its value is a function of the updates that a replica has received.
+    pub(crate) const fn is_replicated(self) -> bool {
+        !self.is_clock() && !matches!(self, Self::Siblings)
+    }
+
+    /// Whether it is a list or a text.
+    pub(crate) const fn is_sequence(self) -> bool {
+        matches!(self, Self::List | Self::Text)
+    }
+
+    /// Whether it is a set or a map.
+    pub(crate) const fn has_entries(self) -> bool {
+        matches!(self, Self::Set | Self::Map)
     }
 }
 
@@ -222,8 +261,12 @@ impl Contract {
             max_replicas: MAX_REPLICAS,
             max_keys: MAX_KEYS,
             max_counter: (1 << 31) - 1,
-            // No older adapter has this model.
-            edition: if model == Model::ProcessClock { 2 } else { 1 },
+            // No older adapter has these models.
+            edition: if matches!(model, Model::ProcessClock | Model::Text) {
+                2
+            } else {
+                1
+            },
             aliasing: None,
             values: None,
             names: Names::Numbered,
@@ -232,6 +275,9 @@ impl Contract {
             receive_ticks: true,
             max_drift_ms: None,
             resolution_ms: 1,
+            local_effect: None,
+            writes_on_receive: false,
+            unit: None,
         }
     }
 
@@ -241,7 +287,31 @@ impl Contract {
         defines(function)
             && (self.edition >= 2
                 || !self.model.needs_edition_2(function)
+                || self.is_operation(function)
                 || function == "descends" && !defines("compare"))
+    }
+
+    /// Whether a function is one of the adapter's own operations.
+    pub(crate) fn is_operation(&self, function: &str) -> bool {
+        self.operations.iter().any(|name| name == function)
+    }
+
+    /// Whether the adapter has a function with the meaning that its model gives to that name.
+    pub(crate) fn offers(&self, function: &str) -> bool {
+        self.has(function)
+            && !self.is_operation(function)
+            && self
+                .model
+                .signatures()
+                .0
+                .iter()
+                .any(|(name, ..)| *name == function)
+    }
+
+    /// Whether an operation must act on its own replica as on a plain collection.
+    pub(crate) fn has_local_effect(&self) -> bool {
+        self.local_effect.unwrap_or(self.edition >= 2)
+            && (self.model.is_sequence() || self.model.has_entries())
     }
 
     /// Whether clocks, stamps and contexts are passed without a copy.
@@ -250,10 +320,10 @@ impl Contract {
             && (self.model.is_clock() || self.model == Model::Siblings)
     }
 
-    /// The values that writes of siblings get.
-    pub(crate) fn sibling_values(&self) -> Values {
+    /// The values that operations get.
+    pub(crate) fn written_values(&self) -> Values {
         match self.values {
-            _ if self.model != Model::Siblings => Values::Distinct,
+            _ if self.model.is_clock() || self.model == Model::Counter => Values::Distinct,
             Some(values) => values,
             None if self.edition >= 2 => Values::Strings,
             None => Values::Distinct,
@@ -270,6 +340,7 @@ impl Contract {
             Model::Set => &["add", "remove"],
             Model::Map => &["put", "remove"],
             Model::List => &["insert", "remove"],
+            Model::Text => &["splice"],
             Model::Opaque => &[],
         };
         let all = own
@@ -282,8 +353,18 @@ impl Contract {
     /// What a valid result says nothing about, since the adapter leaves it out.
     pub fn not_checked(&self) -> Vec<&'static str> {
         let values = match self.model {
-            Model::Set | Model::Map if self.policy.is_none() => Some("exact values (no policy)"),
-            Model::List | Model::Opaque => Some("exact values"),
+            model if model.is_replicated() && self.writes_on_receive => Some(
+                "exact values, and any loss that an exchange of states repairs (writes_on_receive)",
+            ),
+            Model::Set | Model::Map if self.policy.is_none() => Some(if self.has_local_effect() {
+                "the winner of a conflict (no policy)"
+            } else {
+                "exact values (no policy)"
+            }),
+            Model::List | Model::Text if !self.operations.is_empty() => {
+                Some("elements after the adapter's own operations")
+            }
+            Model::Opaque => Some("exact values"),
             _ => None,
         };
         let functions = self.model.signatures().0.into_iter().map(|(name, ..)| name);
@@ -294,9 +375,14 @@ impl Contract {
                 && (self.edition >= 2 || !self.model.needs_edition_2(name))
         };
         let of_edition = match self.model {
+            _ if self.local_effect == Some(false) => Some("local effects"),
             _ if self.edition >= 2 => None,
             Model::Clock => Some("shared objects, equality and hashes (edition = 2)"),
             Model::Siblings => Some("shared contexts and unusual values (edition = 2)"),
+            Model::Set | Model::Map | Model::List => {
+                Some("local effects and non-ASCII values (edition = 2)")
+            }
+            Model::Opaque => Some("non-ASCII values (edition = 2)"),
             _ => None,
         };
         values
@@ -359,6 +445,7 @@ impl Contract {
         if self.has("save") || self.has("load") {
             needed.extend(["save", "load"]);
         }
+        needed.extend(self.offers("read_at").then_some("version"));
         let has_states = match self.model {
             Model::Clock | Model::ProcessClock => false,
             Model::Siblings => self.max_replicas > 1,
@@ -385,16 +472,25 @@ impl Contract {
                 "max_entries is for the model clock, and at least 1",
             ),
             (
-                self.values.is_some() && self.model != Model::Siblings,
-                "values is for the model siblings; remove or rename it",
+                self.values == Some(Values::Json) && self.model != Model::Siblings,
+                "values = \"json\" is for the model siblings",
+            ),
+            (
+                self.unit.is_none() && self.model == Model::Text,
+                "a text needs the unit of its positions: unit = \"code-points\", \"utf-16\" or \"utf-8\"",
+            ),
+            (
+                self.writes_on_receive && self.model.is_replicated() && !self.has("merge"),
+                "writes_on_receive needs state or diff, and merge, which carry what a receiver has written",
             ),
             (
                 self.mutators().is_empty(),
                 "an opaque type needs operations, as in operations = [\"insert_node\"]",
             ),
             (
-                !self.operations.is_empty() && !matches!(self.model, Model::List | Model::Opaque),
-                "operations are for the models list and opaque; remove them",
+                !self.operations.is_empty()
+                    && !matches!(self.model, Model::List | Model::Text | Model::Opaque),
+                "operations are for the models list, text and opaque; remove them",
             ),
             (
                 self.policy.is_some() && !matches!(self.model, Model::Set | Model::Map),
@@ -419,7 +515,8 @@ impl Contract {
     fn in_effect(&self) -> Self {
         Self {
             aliasing: Some(self.shares_objects()),
-            values: Some(self.sibling_values()),
+            local_effect: Some(self.has_local_effect()),
+            values: Some(self.written_values()),
             detects_concurrency: self.detects_concurrency || self.model != Model::ProcessClock,
             receive_ticks: self.receive_ticks || self.model != Model::ProcessClock,
             ..self.clone()
@@ -429,10 +526,10 @@ impl Contract {
     /// The contracts that promise one thing less, the mildest first, each with its option and that option's value.
     pub(crate) fn relaxations(&self) -> Vec<(&'static str, Self)> {
         type Relax = fn(&mut Contract);
-        let all: [(&str, Relax); 18] = [
+        let all: [(&str, Relax); 20] = [
             ("aliasing = false", |it| it.aliasing = Some(false)),
             ("values = \"strings\"", |it| {
-                it.values = Some(it.sibling_values().min(Values::Strings));
+                it.values = Some(it.written_values().min(Values::Strings));
             }),
             ("values = \"distinct\"", |it| {
                 it.values = Some(Values::Distinct);
@@ -458,6 +555,11 @@ impl Contract {
                 it.whole_state = it.model == Model::Siblings;
             }),
             ("policy = null", |it| it.policy = None),
+            ("local_effect = false", |it| it.local_effect = Some(false)),
+            // The operations of a model give a receiver no reason to write.
+            ("writes_on_receive = true", |it| {
+                it.writes_on_receive |= !it.operations.is_empty() && it.has("merge");
+            }),
         ];
         let relaxed = all.into_iter().map(|(option, relax)| {
             let mut contract = self.clone();

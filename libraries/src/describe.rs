@@ -56,20 +56,45 @@ pub(crate) fn variable_name(variable: usize, model: Model) -> String {
 
 /// A call as source code, given how values are written.
 pub(crate) fn source(call: &Call<'_>, model: Model, literal: &dyn Fn(&Json) -> String) -> String {
-    let argument = |argument: &Argument| match argument {
+    let arguments: Vec<_> = call
+        .arguments
+        .iter()
+        .map(|argument| argument_source(argument, model, literal))
+        .collect();
+    format!("{}({})", call.function, arguments.join(", "))
+}
+
+/// An argument as source code. The body of a transaction is the list of its calls.
+pub(crate) fn argument_source(
+    argument: &Argument,
+    model: Model,
+    literal: &dyn Fn(&Json) -> String,
+) -> String {
+    let list = |items: Vec<String>| format!("[{}]", items.join(", "));
+    match argument {
         Argument::Variable(variable) => variable_name(*variable, model),
         Argument::Text(text) => json!(text).to_string(),
-        Argument::List { variables } => {
-            let names: Vec<_> = variables
+        Argument::List { variables } => list(
+            variables
                 .iter()
                 .map(|variable| variable_name(*variable, model))
-                .collect();
-            format!("[{}]", names.join(", "))
-        }
+                .collect(),
+        ),
+        Argument::Body { calls } => list(
+            calls
+                .iter()
+                .map(|(function, arguments)| {
+                    source(
+                        &Call::new(function, Target::Discard, arguments),
+                        model,
+                        literal,
+                    )
+                })
+                .collect(),
+        ),
         Argument::Value([value]) => literal(value),
-    };
-    let arguments: Vec<_> = call.arguments.iter().map(argument).collect();
-    format!("{}({})", call.function, arguments.join(", "))
+        Argument::Offset(_) => "…".to_owned(),
+    }
 }
 
 /// Whether a step leaves an object in its variable.
@@ -145,6 +170,14 @@ pub(crate) fn event(script: &Script, at: usize, program: &Program<'_>) -> Event 
                 contexts(program, at, *source)
             ),
         },
+        Action::Edits(edits) => values_of(if let [edit] = &edits[..] {
+            &edit.function
+        } else {
+            "transaction"
+        }),
+        Action::ReadAt(source) => format!("read the version of step {}", source + 1),
+        Action::Settle(peer) => format!("exchange states with n{} until they settle", peer + 1),
+        Action::Context if model.is_replicated() => "take the version".to_owned(),
         Action::Context => format!("take the context{of_key}"),
         Action::Export => format!("take the state{of_key}"),
         Action::Deliver(source) if model == Model::ProcessClock => {
@@ -173,7 +206,7 @@ pub(crate) fn event(script: &Script, at: usize, program: &Program<'_>) -> Event 
             context: Context::Of(source),
             ..
         } => Some((script.steps[source].replica, source)),
-        Action::Merge(peer) | Action::Diff(peer) => Some((peer, at)),
+        Action::Merge(peer) | Action::Diff(peer) | Action::Settle(peer) => Some((peer, at)),
         _ => None,
     };
     Event {

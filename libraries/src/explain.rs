@@ -1,23 +1,21 @@
 //! Explains a shrunk finding by further runs: what its clocks look like, and which option would permit it.
 
-use std::time::Duration;
-
 use serde_json::Value as Json;
-use sibcheck_base::stopwatch::Stopwatch;
 
 use crate::{
     contract::{Contract, MAX_REPLICAS, Model, SHOW},
     describe::{has_output, shortened},
     finding::{Finding, Run},
-    generate::{COVERING_RUNS, Size, generate, seeded},
+    generate::{DEFAULT_RUNS, Size, generate, seeded},
     models::{REFLEXIVITY, compile, name, output_of},
-    program::{Argument, Call, Machine, Target},
-    script::Action,
+    program::{Argument, Call, LibraryError, Machine, Target},
+    script::{Action, Edit, Script, Step},
 };
 
-/// An option is suggested if so many scripts pass under it; once the time is over, those that cover each size suffice.
+/// The fewest scripts that must pass under an option before it is suggested. A rare failure needs more, since it could be
+/// absent by chance: this many times as many as it took to find it, up to those of a default check.
 const OPTION_SCRIPTS: u64 = 200;
-const OPTION_TIME: Duration = Duration::from_secs(1);
+const OPTION_FACTOR: u64 = 5;
 
 /// The most steps of a script whose objects are printed.
 const MAX_STEPS_SHOWN: usize = 100;
@@ -26,13 +24,38 @@ impl Finding {
     /// Shrinks it, replays it in a new process, and explains it.
     #[must_use]
     pub fn shrunk(self, machine: &mut dyn Machine, is_over: &dyn Fn() -> bool) -> Self {
-        let mut finding = self.confirmed(machine, is_over);
-        if finding.replays.is_some_and(|(failed, runs)| failed == runs) {
+        let scripts = self.scripts;
+        let mut finding = Self {
+            scripts,
+            ..self.confirmed(machine, is_over)
+        };
+        // Few scripts that pass say nothing about a failure that took more to find.
+        if scripts <= DEFAULT_RUNS && finding.replays.is_some_and(|(failed, runs)| failed == runs) {
             let mut relaxations = machine.contract().relaxations().into_iter();
-            let option = relaxations.find(|(_, relaxed)| finding.is_permitted(machine, relaxed));
+            let option =
+                relaxations.find(|(_, relaxed)| finding.is_permitted(machine, relaxed, is_over));
             finding.permitted_by = option
                 .map(|(option, _)| option.to_owned())
                 .or_else(|| finding.replica_limit(machine));
+            if finding.permitted_by.is_none()
+                && scripts * OPTION_FACTOR > OPTION_SCRIPTS
+                && is_over()
+            {
+                finding.notes.push(
+                    "an option may permit it; trying them needs more time for shrinking".to_owned(),
+                );
+            }
+            if machine.contract().model == Model::Text
+                && finding
+                    .permitted_by
+                    .as_ref()
+                    .is_some_and(|option| option.starts_with("values"))
+            {
+                finding.notes.push(
+                    "ASCII texts pass; check that unit is what the library's positions count"
+                        .to_owned(),
+                );
+            }
             if finding.is_violation() && merge_ticks(machine) {
                 finding.notes.push("its merge adds an event; if a receipt is meant to be one, use model = \"process-clock\"".to_owned());
             }
@@ -50,16 +73,23 @@ impl Finding {
         finding
     }
 
-    /// Whether another contract lets this script pass, and others too.
-    fn is_permitted(&self, machine: &mut dyn Machine, contract: &Contract) -> bool {
-        let watch = Stopwatch::start();
-        let seeds = (0..OPTION_SCRIPTS)
-            .take_while(|seed| *seed < COVERING_RUNS || watch.elapsed() < OPTION_TIME);
-        let others = seeds.map(|seed| generate(contract, &mut seeded(seed), Size::of_run(seed)).1);
+    /// Whether another contract lets this script pass, and others too. It is not known to if the time ends first.
+    fn is_permitted(
+        &self,
+        machine: &mut dyn Machine,
+        contract: &Contract,
+        is_over: &dyn Fn() -> bool,
+    ) -> bool {
+        let scripts = (self.scripts * OPTION_FACTOR).clamp(OPTION_SCRIPTS, DEFAULT_RUNS);
+        let others = (0..scripts)
+            .map(|seed| generate(contract, &mut seeded(seed), Size::of_run(seed, contract)).1);
         std::iter::once(compile(&self.script, contract))
             .chain(others)
-            .all(|program| {
-                Run::of(machine, &program, self.is_hang()).is_ok_and(|run| run.failure.is_none())
+            .zip(0..)
+            .all(|(program, done)| {
+                (done <= OPTION_SCRIPTS || !is_over())
+                    && Run::of(machine, &program, self.is_hang())
+                        .is_ok_and(|run| run.failure.is_none())
             })
     }
 
@@ -81,6 +111,7 @@ impl Finding {
                     max_replicas: *limit,
                     ..contract.clone()
                 },
+                &|| false,
             )
         });
         Some(format!(
@@ -92,7 +123,10 @@ impl Finding {
     /// Adds to the steps how the library prints their clocks, stamps and contexts, and notes a context that changes.
     pub fn show_objects(&mut self, machine: &mut dyn Machine) {
         let contract = machine.contract().clone();
-        if !contract.has(SHOW) || self.script.steps.len() > MAX_STEPS_SHOWN {
+        if !contract.has(SHOW)
+            || contract.model.is_replicated()
+            || self.script.steps.len() > MAX_STEPS_SHOWN
+        {
             return;
         }
         let program = compile(&self.script, &contract);
@@ -153,6 +187,45 @@ impl Finding {
     }
 }
 
+/// Refuses an adapter whose `merge` or `apply` returns the changed replica, and leaves its first argument as it was.
+pub(crate) fn require_change_in_place(machine: &mut dyn Machine) -> Result<(), LibraryError> {
+    let contract = machine.contract().clone();
+    let edit = Edit {
+        function: contract.mutators()[0].to_owned(),
+        widths: vec![1; usize::from(contract.model == Model::Text)],
+        ..Edit::default()
+    };
+    for (function, action) in [("merge", Action::Merge(0)), ("apply", Action::Deliver(0))] {
+        let steps = vec![
+            Step::of_edits(0, vec![edit.clone()]),
+            Step {
+                replica: 1,
+                key: 0,
+                action,
+            },
+        ];
+        let mut program = compile(&Script::new(contract.model, steps), &contract);
+        let Some(at) = program
+            .calls
+            .iter()
+            .position(|call| call.function == function && call.target == Target::Discard)
+        else {
+            continue;
+        };
+        let mut passes_with = |target| {
+            program.calls[at].target = target;
+            Run::of(machine, &program, false).is_ok_and(|run| run.failure.is_none())
+        };
+        if !passes_with(Target::Discard) && passes_with(Target::Store(1)) {
+            return Err(LibraryError::Adapter(format!(
+                "{function} returns a replica, but {}; keep an immutable value in an object that can be changed",
+                contract.model.describe(function)
+            )));
+        }
+    }
+    Ok(())
+}
+
 /// Whether merging the empty clock into another one gives a later clock.
 fn merge_ticks(machine: &mut dyn Machine) -> bool {
     let contract = machine.contract();
@@ -164,12 +237,7 @@ fn merge_ticks(machine: &mut dyn Machine) -> bool {
     } else {
         "descends"
     };
-    let call = |function, target, arguments: &[Argument]| Call {
-        function,
-        target,
-        arguments: arguments.to_vec(),
-        step: 0,
-    };
+    let call = Call::new;
     let [empty, clock, merged] = [0, 1, 2].map(Argument::Variable);
     let calls = [
         call("new", Target::Store(0), &[]),

@@ -13,7 +13,8 @@ use crate::{
     describe::{event, shown, source},
     models::{compile, name},
     program::{Argument, Call, Crash, Event, LibraryError, Machine, Origin, Program},
-    script::{Action, Script},
+    script::Script,
+    sequence::{self, Stop},
     shrink::shrink,
 };
 
@@ -49,6 +50,8 @@ pub(crate) struct Run {
     pub(crate) results: Vec<Json>,
     /// With the position of its call.
     pub(crate) failure: Option<(usize, Failure)>,
+    /// Whether the elements of a list could not be followed.
+    pub(crate) is_untracked: bool,
 }
 
 impl Run {
@@ -75,14 +78,23 @@ impl Run {
                 return Ok(Self {
                     results,
                     failure: Some((*call, Failure::Mismatch(mismatch))),
+                    is_untracked: false,
                 });
             }
         }
+        let mut failure = execution
+            .crash
+            .map(|crash| (crash.call, Failure::Crash(crash)));
+        let checked = sequence::check(&program.sequence, &results);
+        let is_untracked = matches!(checked, Err(Stop::Untracked));
+        if let Err(Stop::Wrong(at, mismatch)) = checked {
+            results.truncate(at + 1);
+            failure = Some((program.assertions[at].0, Failure::Mismatch(*mismatch)));
+        }
         Ok(Self {
             results,
-            failure: execution
-                .crash
-                .map(|crash| (crash.call, Failure::Crash(crash))),
+            failure,
+            is_untracked,
         })
     }
 }
@@ -114,6 +126,14 @@ pub struct Finding {
     pub replays: Option<(u32, u32)>,
     /// The position of the failing call, and what went wrong.
     pub(crate) failure: (usize, Failure),
+    /// The number of scripts that it took to find it.
+    pub(crate) scripts: u64,
+    /// The results up to the failure.
+    #[cfg_attr(
+        not(feature = "hosts"),
+        allow(dead_code, reason = "only adapters get standalone tests")
+    )]
+    pub(crate) results: Vec<Json>,
 }
 
 /// The result of a saved script.
@@ -159,20 +179,25 @@ pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, Libr
             program.skipped.first(),
         ) {
             (Some(finding), _) => Replay::Failed(Box::new(finding)),
-            (None, Some(step)) => Replay::Inconclusive(match &script.steps[*step].action {
-                Action::Update { function, .. }
-                    if !contract.mutators().contains(&function.as_str()) =>
+            (None, Some(step)) => Replay::Inconclusive(
+                match script.steps[*step]
+                    .edits()
+                    .into_iter()
+                    .map(|edit| edit.function)
+                    .find(|function| !contract.mutators().contains(&function.as_str()))
                 {
-                    format!(
-                        "step {} calls {function}, which the adapter no longer has",
+                    Some(function) => {
+                        format!(
+                            "step {} calls {function}, which the adapter no longer has",
+                            step + 1
+                        )
+                    }
+                    None => format!(
+                        "the adapter's functions and options do not allow step {}",
                         step + 1
-                    )
-                }
-                _ => format!(
-                    "the adapter's functions and options do not allow step {}",
-                    step + 1
-                ),
-            }),
+                    ),
+                },
+            ),
             (None, None) if script.steps.is_empty() => {
                 Replay::Inconclusive("it has no steps".to_owned())
             }
@@ -184,7 +209,8 @@ pub fn replay(machine: &mut dyn Machine, script: &Script) -> Result<Replay, Libr
 impl Finding {
     /// Describes the failure of a run, if it has one.
     pub(crate) fn new(script: &Script, contract: &Contract, run: Run) -> Option<Self> {
-        let ((at, failure), program) = (run.failure?, compile(script, contract));
+        let (at, failure) = run.failure?;
+        let program = compile(script, contract).resolved(&run.results);
         let call = &program.calls[at];
         let mut events: Vec<_> = (0..=call.step)
             .map(|step| event(script, step, &program))
@@ -197,7 +223,9 @@ impl Finding {
                 ..
             } = &program.calls[*read];
             let key = Argument::Text(name('k', script.steps[*step].key));
-            if *function == "read" && arguments.get(1).is_none_or(|own| *own == key) {
+            if *function == "read_at"
+                || *function == "read" && arguments.get(1).is_none_or(|own| *own == key)
+            {
                 events[*step].result = Some(shown(result));
             }
         }
@@ -237,6 +265,8 @@ impl Finding {
             original_steps: call.step + 1,
             replays: None,
             failure: (at, failure),
+            scripts: 0,
+            results: run.results,
         })
     }
 

@@ -9,13 +9,14 @@ use sibcheck_base::outside;
 use crate::{
     adapter::{Adapter, Language},
     contract::{Contract, OPTIONS_OF_EDITION_2},
+    output::{lossless, panic_in},
     process::Process,
     program::{Argument, Call, Crash, Execution, LibraryError, Machine, Origin, Target},
     toolchain::{Build, Toolchain},
 };
 
 /// The time for loading an adapter.
-const START_TIMEOUT: Duration = Duration::from_mins(1);
+pub(crate) const START_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// A process is replaced after this time, since libraries leak memory.
 const LIFETIME: Duration = Duration::from_secs(10);
@@ -73,10 +74,23 @@ impl Host {
                 .map_err(|error| outside::said(&error))
         };
         if !declared.contains_key("model") {
-            return Err(LibraryError::Adapter("it has no model; add model = \"clock\", or process-clock, siblings, counter, set, map, list or opaque".to_owned()));
+            return Err(LibraryError::Adapter("it has no model; add model = \"clock\", or process-clock, siblings, counter, set, map, list, text or opaque".to_owned()));
         }
         let variables = declared.keys().cloned().collect();
-        if declared["model"] == "process-clock" {
+        // An older adapter may call its list a text.
+        let defines = |name: &str| {
+            declared
+                .get("functions")
+                .and_then(Json::as_array)
+                .is_some_and(|all| all.contains(&name.into()))
+        };
+        if declared["model"] == "text"
+            && defines("insert")
+            && !(defines("splice") && declared.contains_key("unit"))
+        {
+            declared["model"] = "list".into();
+        }
+        if declared["model"] == "process-clock" || declared["model"] == "text" {
             declared.entry("edition").or_insert(2.into());
         }
         let mut ignored = Vec::new();
@@ -150,27 +164,22 @@ impl Host {
     ///
     /// With the traceback, if it does not return.
     pub fn call(&mut self, function: &str, arguments: &[&str]) -> Result<Json, LibraryError> {
-        let arguments = arguments
+        let arguments: Vec<_> = arguments
             .iter()
             .map(|text| Argument::Text((*text).into()))
             .collect();
         match self.request(
-            &[Call {
-                function,
-                target: Target::Report,
-                arguments,
-                step: 0,
-            }],
+            &[Call::new(function, Target::Report, &arguments)],
+            &[],
             self.adapter.timeout,
         )? {
-            Ok(Execution {
+            Execution {
                 mut results,
                 crash: None,
-            }) => Ok(results.pop().unwrap_or_default()),
-            Ok(Execution {
+            } => Ok(results.pop().unwrap_or_default()),
+            Execution {
                 crash: Some(crash), ..
-            })
-            | Err(crash) => Err(LibraryError::Adapter(format!(
+            } => Err(LibraryError::Adapter(format!(
                 "{function} failed: {}\n{}",
                 crash.message, crash.traceback
             ))),
@@ -196,7 +205,10 @@ impl Host {
         adapter: &Adapter,
         build: Option<&Build>,
     ) -> Result<(Process, Vec<u8>), LibraryError> {
-        let mut process = Process::spawn(adapter, build)
+        let command =
+            build.map_or_else(|| adapter.host_command(), |build| Ok(build.command.clone()));
+        let mut process = command
+            .and_then(|command| Process::spawn(adapter, &command))
             .map_err(|error| LibraryError::Machine(format!("failed to start its host: {error}")))?;
         match process.exchange(&[], START_TIMEOUT)? {
             Ok(greeting) => Ok((process, greeting)),
@@ -218,24 +230,54 @@ impl Host {
         }
     }
 
+    /// Makes calls in as few requests as their dependence on results allows, or `singly`.
+    fn run(
+        &mut self,
+        calls: &[Call<'_>],
+        singly: bool,
+        timeout: Duration,
+    ) -> Result<Execution, LibraryError> {
+        let mut all = Execution::default();
+        let mut done = 0;
+        for batch in calls.chunk_by(|_, next| !singly && !next.needs_results()) {
+            let part = self.request(batch, &all.results, timeout)?;
+            all.results.extend(part.results);
+            if let Some(crash) = part.crash {
+                all.crash = Some(Crash {
+                    call: done + crash.call,
+                    ..crash
+                });
+                break;
+            }
+            done += batch.len();
+        }
+        Ok(all)
+    }
+
     /// Sends one request. After a failure that is not recoverable the process is gone, since a panic may have corrupted it.
     fn request(
         &mut self,
         calls: &[Call<'_>],
+        earlier: &[Json],
         timeout: Duration,
-    ) -> Result<Result<Execution, Crash>, LibraryError> {
+    ) -> Result<Execution, LibraryError> {
         let mut process = match self.process.take() {
             Some(process) => process,
             None => Self::launch(&self.adapter, self.build.as_deref())?.0,
         };
-        let mut request = serde_json::to_vec(calls).unwrap_or_default();
+        let calls: Vec<_> = calls.iter().map(|call| call.resolved(earlier)).collect();
+        let mut request = serde_json::to_vec(&calls).unwrap_or_default();
         request.push(b'\n');
         process.stderr_tail.clear();
         let Response { results, error } = match process.exchange(&request, timeout)? {
-            Ok(line) => {
-                serde_json::from_slice(&line).map_err(|error| protocol_error(&error.to_string()))?
+            Ok(line) => serde_json::from_slice(&lossless(&line))
+                .map_err(|error| protocol_error(&error.to_string()))?,
+            Err(silence) => {
+                return Ok(Execution {
+                    results: Vec::new(),
+                    crash: Some(process.terminate(silence, timeout)),
+                });
             }
-            Err(silence) => return Ok(Err(process.terminate(silence, timeout))),
         };
         let done = calls
             .iter()
@@ -255,10 +297,10 @@ impl Host {
         }) = error
         else {
             self.process = Some(process);
-            return Ok(Ok(Execution {
+            return Ok(Execution {
                 results,
                 crash: None,
-            }));
+            });
         };
         let function = calls
             .get(call)
@@ -273,18 +315,23 @@ impl Host {
         let traceback = format!("{}\n{traceback}", process.stderr())
             .trim()
             .to_owned();
+        let panic = panic_in(&String::from_utf8_lossy(&process.stderr_tail));
         process.has_thrown = true;
         self.process = recoverable.then_some(process);
-        Ok(Ok(Execution {
+        let (message, origin) = panic.unwrap_or_else(|| {
+            let origin = origin.unwrap_or_else(|| Origin::of_message(&message, function));
+            (message, origin)
+        });
+        Ok(Execution {
             results,
             crash: Some(Crash {
                 call,
                 kind: "exception",
-                origin: origin.or_else(|| Some(Origin::of_message(&message, function))),
+                origin: Some(origin),
                 message,
                 traceback,
             }),
-        }))
+        })
     }
 }
 
@@ -306,36 +353,25 @@ impl Machine for Host {
     ) -> Result<Execution, LibraryError> {
         self.process
             .take_if(|process| process.started.elapsed() > LIFETIME);
-        let mut all = Execution::default();
+        let mut exit = None;
         if !expects_hang {
-            match self.request(calls, self.adapter.timeout)? {
-                Ok(execution) => return Ok(execution),
-                // An exit counts even if it does not repeat.
-                Err(crash) => {
-                    all.crash = calls
-                        .len()
-                        .checked_sub(1)
-                        .filter(|_| crash.kind != "hang")
-                        .map(|call| Crash { call, ..crash });
+            let execution = self.run(calls, false, self.adapter.timeout)?;
+            match execution.crash {
+                Some(crash) if crash.origin.is_none() => {
+                    exit = Some(crash).filter(|crash| crash.kind != "hang");
                 }
+                _ => return Ok(execution),
             }
         }
         // Single calls show which one crashes or hangs, or that they were only slow together.
         let timeout = self.adapter.timeout / if expects_hang { 16 } else { 1 };
-        for (at, call) in calls.chunks(1).enumerate() {
-            let one = self
-                .request(call, timeout)?
-                .unwrap_or_else(|crash| Execution {
-                    results: Vec::new(),
-                    crash: Some(crash),
-                });
-            all.results.extend(one.results);
-            if let Some(crash) = one.crash {
-                all.crash = Some(Crash { call: at, ..crash });
-                break;
-            }
-        }
-        Ok(all)
+        let mut execution = self.run(calls, true, timeout)?;
+        // An exit counts even if it does not repeat.
+        execution.crash = execution.crash.or(exit.map(|crash| Crash {
+            call: calls.len() - 1,
+            ..crash
+        }));
+        Ok(execution)
     }
 
     fn restart(&mut self) {

@@ -6,7 +6,8 @@
 //! seed ──▶ Script ──▶ Program (calls and assertions) ──▶ Machine ──▶ results ──▶ Finding
 //! ```
 //!
-//! A program does not depend on any result. So a machine executes it in one round trip, and it can be printed as a test.
+//! Only the positions in a text depend on results. So a machine executes most programs in one round trip, and each
+//! can be printed as a test.
 //!
 //! This crate is internal: users depend on `sibcheck`.
 
@@ -15,6 +16,8 @@ mod adapter;
 mod assertion;
 mod contract;
 mod describe;
+#[cfg(feature = "hosts")]
+mod environment;
 mod explain;
 mod finding;
 mod generate;
@@ -23,13 +26,17 @@ mod host;
 mod models;
 mod native;
 #[cfg(feature = "hosts")]
+mod output;
+#[cfg(feature = "hosts")]
 mod process;
 mod program;
 mod script;
 mod search;
+mod sequence;
 mod shrink;
 mod siblings;
 mod signatures;
+mod splice;
 #[cfg(feature = "hosts")]
 mod standalone;
 mod step_set;
@@ -40,8 +47,8 @@ mod toolchain;
 mod traits;
 
 #[cfg(feature = "hosts")]
-pub use adapter::{Adapter, Language};
-pub use contract::{Contexts, Contract, Delivery, Model, Names, Policy, Values};
+pub use adapter::{Adapter, Language, Watchdog};
+pub use contract::{Contexts, Contract, Delivery, Model, Names, Policy, Unit, Values};
 pub use finding::{Finding, Replay, replay};
 #[cfg(feature = "hosts")]
 pub use host::Host;
@@ -49,6 +56,8 @@ pub use native::Library;
 pub use program::{Event, LibraryError, Machine};
 pub use script::{Script, ScriptError};
 pub use search::{Search, Statistics};
+#[cfg(feature = "hosts")]
+pub use standalone::StandaloneTest;
 #[cfg(feature = "hosts")]
 pub use templates::template;
 #[cfg(feature = "hosts")]

@@ -197,17 +197,41 @@ fn call_crdt<C: Crdt>(frame: &mut Frame<'_>) -> Option<Object> {
             let update = frame.get(1).cloned()?;
             Box::new(frame.replica::<C>().map(|replica| replica.apply(update)))
         }
-        name => {
-            let n = usize::try_from(frame.value(1).as_u64().unwrap_or(0)).ok()?;
-            let operation = Operation {
-                name,
-                key: frame.text(1),
-                n,
-                value: frame.text(2),
-            };
-            Box::new(frame.replica::<C>()?.update(operation))
-        }
+        // An adapter's own operation may have any of the newer names, but has other arguments.
+        name => match &frame.call.arguments[..] {
+            [_] => Box::new(frame.replica::<C>()?.version()),
+            [_, Argument::Variable(_)] => {
+                let version: Vec<u8> = frame.get(1).cloned()?;
+                Box::new(frame.replica::<C>()?.read_at(&version))
+            }
+            [_, Argument::Body { calls }] => {
+                let operations: Vec<_> = calls
+                    .iter()
+                    .map(|(name, arguments)| operation(name, arguments))
+                    .collect();
+                Box::new(frame.replica::<C>()?.transaction(&operations))
+            }
+            arguments => Box::new(frame.replica::<C>()?.update(operation(name, arguments))),
+        },
     })
+}
+
+fn operation<'a>(name: &'a str, arguments: &'a [Argument]) -> Operation<'a> {
+    let text = |at| match arguments.get(at) {
+        Some(Argument::Text(text)) => Some(&**text),
+        _ => None,
+    };
+    let number = |at| match arguments.get(at) {
+        Some(Argument::Value([value])) => usize::try_from(value.as_u64()?).ok(),
+        _ => None,
+    };
+    Operation {
+        name,
+        key: text(1).unwrap_or_default(),
+        n: number(1).unwrap_or(0),
+        value: text(2).or(text(3)).unwrap_or_default(),
+        count: number(2).unwrap_or(0),
+    }
 }
 
 /// A Rust type as a library under test.
@@ -309,6 +333,7 @@ impl Machine for Library {
     fn execute(&mut self, calls: &[Call<'_>], _: bool) -> Result<Execution, LibraryError> {
         let (mut variables, mut execution) = (BTreeMap::new(), Execution::default());
         for (at, call) in calls.iter().enumerate() {
+            let call = &call.resolved(&execution.results);
             let mut frame = Frame {
                 call,
                 variables: &mut variables,

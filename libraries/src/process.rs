@@ -19,9 +19,9 @@ use rustix::{
 use sibcheck_base::{interrupt::Interrupt, stopwatch::Stopwatch};
 
 use crate::{
-    adapter::{Adapter, JAVASCRIPT_VALUES, Language},
+    adapter::{Adapter, Language, Watchdog},
+    output::panic_in,
     program::{Crash, LibraryError},
-    toolchain::Build,
 };
 
 /// How long a process gets to print its traceback.
@@ -33,9 +33,10 @@ const POLL_INTERVAL: Timespec = Timespec {
     tv_nsec: 20_000_000,
 };
 
-/// The most bytes of a response, and of the end of stderr that is kept.
+/// The most bytes of a response, of the end of stderr that is kept, and of what is shown of that.
 const MAX_RESPONSE: usize = 64 << 20;
-const MAX_STDERR: usize = 4 << 10;
+const MAX_STDERR: usize = 64 << 10;
+const SHOWN_STDERR: usize = 4 << 10;
 
 /// Why there is no response.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,43 +58,24 @@ pub(crate) struct Process {
     pub(crate) started: Stopwatch,
     pub(crate) has_thrown: bool,
     interrupt: Interrupt,
+    watchdog: &'static dyn Watchdog,
+    /// Whether it was reaped, so that its id may be another's.
+    has_ended: bool,
 }
 
 impl Process {
-    pub(crate) fn spawn(adapter: &Adapter, build: Option<&Build>) -> io::Result<Self> {
+    pub(crate) fn spawn(adapter: &Adapter, program: &[OsString]) -> io::Result<Self> {
         // Responses move to descriptor 3, out of the way of whatever a library prints.
         let shell = ["/bin/sh", "-c", "exec \"$@\" 3>&1 >/dev/null", "sh"].map(OsString::from);
-        let words = [&adapter.guard[..], &shell].concat();
+        let words = [&adapter.guard[..], &shell, program].concat();
         let mut command = Command::new(&words[0]);
         command.args(&words[1..]);
-        if let Some(language) = Language::of(&adapter.path) {
-            let interpreter = adapter.interpreter(language);
-            command.arg(match Path::new(&interpreter) {
-                path if path.iter().count() > 1 => std::path::absolute(path)?,
-                name => name.to_owned(),
-            });
-            match language {
-                Language::Python => command
-                    .args(["-B", "-c", include_str!("hosts/host.py")])
-                    .env(
-                        "PYTHONHASHSEED",
-                        std::env::var_os("PYTHONHASHSEED").unwrap_or_else(|| "0".into()),
-                    ),
-                Language::JavaScript => {
-                    let source = include_str!("hosts/host.mjs").replace(
-                        "import { deepCopy, toJson } from \"./values.mjs\";",
-                        JAVASCRIPT_VALUES,
-                    );
-                    command.args(["--trace-sigint", "--input-type=module", "-e", &source])
-                }
-            };
+        if Language::of(&adapter.path) == Some(Language::Python) {
+            command.env("PYTHONHASHSEED", adapter.hash_seed());
         }
-        match build {
-            Some(build) => command.args(&build.command),
-            None => command.arg(std::path::absolute(&adapter.path)?),
-        };
         command
             .envs(&adapter.env)
+            .envs(adapter.watchdog.mark())
             .current_dir(Path::new(".").join(&adapter.folder))
             .process_group(0);
         command
@@ -108,6 +90,7 @@ impl Process {
             let _ = sender.send(Err(io::ErrorKind::Other.into()));
         })?;
         let mut child = parent.recv().map_err(io::Error::other)??;
+        adapter.watchdog.watch(child.id(), true);
         let pipes = child
             .stdin
             .take()
@@ -127,6 +110,8 @@ impl Process {
             started: Stopwatch::start(),
             has_thrown: false,
             interrupt: adapter.interrupt.clone(),
+            watchdog: adapter.watchdog,
+            has_ended: false,
         })
     }
 
@@ -182,7 +167,10 @@ impl Process {
     }
 
     pub(crate) fn stderr(&self) -> String {
-        String::from_utf8_lossy(&self.stderr_tail).trim().to_owned()
+        let start = self.stderr_tail.len().saturating_sub(SHOWN_STDERR);
+        String::from_utf8_lossy(&self.stderr_tail[start..])
+            .trim()
+            .to_owned()
     }
 
     fn signal(&self, signal: Signal) {
@@ -197,6 +185,7 @@ impl Process {
             let _ = self.exchange(&[], GRACE);
             ("hang", format!("a call did not return within {timeout:?}"))
         } else {
+            self.has_ended = true;
             self.signal(Signal::KILL);
             (
                 "crash",
@@ -206,10 +195,11 @@ impl Process {
                 ),
             )
         };
+        let panic = panic_in(&String::from_utf8_lossy(&self.stderr_tail));
         Crash {
             call: 0,
             kind,
-            message,
+            message: panic.map_or(message, |(text, _)| text),
             traceback: self.stderr(),
             origin: None,
         }
@@ -218,7 +208,8 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        if matches!(self.child.try_wait(), Ok(None)) {
+        self.watchdog.watch(self.child.id(), false);
+        if !self.has_ended {
             self.signal(Signal::KILL);
             let _ = self.child.wait();
         }

@@ -1,11 +1,11 @@
 //! Programs: the calls of a script on numbered variables, and the machines that execute them.
 
-use std::rc::Rc;
+use std::{borrow::Cow, rc::Rc};
 
 use serde::{Deserialize, Serialize, Serializer, ser::SerializeSeq};
 use serde_json::Value as Json;
 
-use crate::{assertion::Assertion, contract::Contract};
+use crate::{assertion::Assertion, contract::Contract, sequence::Read, splice::Offset};
 
 /// A variable in the adapter's process. The first ones hold the replicas.
 pub(crate) type Variable = usize;
@@ -22,11 +22,37 @@ pub(crate) enum Argument {
     Value([Json; 1]),
     /// A list of the objects in these variables.
     List { variables: Vec<Variable> },
+    /// A function that calls these functions with these arguments.
+    Body { calls: Vec<(String, Vec<Argument>)> },
+    /// A position in a text, which becomes a value before a library gets it.
+    #[serde(skip)]
+    Offset(Rc<Offset>),
 }
 
 impl Argument {
     pub(crate) fn value(value: impl Into<Json>) -> Self {
         Self::Value([value.into()])
+    }
+
+    fn needs_results(&self) -> bool {
+        match self {
+            Self::Body { calls } => calls
+                .iter()
+                .flat_map(|(_, arguments)| arguments)
+                .any(Self::needs_results),
+            other => matches!(other, Self::Offset(_)),
+        }
+    }
+
+    fn resolve(&mut self, results: &[Json]) {
+        match self {
+            Self::Offset(offset) => *self = Self::value(offset.resolve(results)),
+            Self::Body { calls } => calls
+                .iter_mut()
+                .flat_map(|(_, arguments)| arguments)
+                .for_each(|argument| argument.resolve(results)),
+            _ => {}
+        }
     }
 }
 
@@ -47,6 +73,34 @@ pub struct Call<'c> {
     pub(crate) arguments: Vec<Argument>,
     /// The position of its step.
     pub(crate) step: usize,
+}
+
+impl<'c> Call<'c> {
+    /// A call that belongs to no script.
+    pub(crate) fn new(function: &'c str, target: Target, arguments: &[Argument]) -> Self {
+        Self {
+            function,
+            target,
+            arguments: arguments.to_vec(),
+            step: 0,
+        }
+    }
+
+    /// Whether it can be made only when the earlier results are known.
+    pub(crate) fn needs_results(&self) -> bool {
+        self.arguments.iter().any(Argument::needs_results)
+    }
+
+    /// The call as it is made after these results.
+    pub(crate) fn resolved(&self, results: &[Json]) -> Cow<'_, Self> {
+        let mut call = Cow::Borrowed(self);
+        if self.needs_results() {
+            for argument in &mut call.to_mut().arguments {
+                argument.resolve(results);
+            }
+        }
+        call
+    }
 }
 
 impl Serialize for Call<'_> {
@@ -85,6 +139,18 @@ pub(crate) struct Program<'c> {
     pub(crate) skipped: Vec<usize>,
     /// The number of assertions that involve concurrent updates.
     pub(crate) concurrent: u64,
+    /// The reads of a list or a text, up to the first of the adapter's own operations.
+    pub(crate) sequence: Vec<Read>,
+}
+
+impl Program<'_> {
+    /// The program as it has run with these results.
+    pub(crate) fn resolved(mut self, results: &[Json]) -> Self {
+        for argument in self.calls.iter_mut().flat_map(|call| &mut call.arguments) {
+            argument.resolve(results);
+        }
+        self
+    }
 }
 
 /// The reported results of calls, up to the first that did not return.

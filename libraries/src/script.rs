@@ -14,6 +14,9 @@ pub(crate) const MAX_RUN: u64 = 300;
 /// From this number on, the `n` of a write of siblings selects an unusual value instead of a new string.
 pub(crate) const FIRST_UNUSUAL_VALUE: u64 = 256;
 
+/// The most operations in a transaction, and the most characters that one of them inserts or deletes.
+pub(crate) const MAX_EDIT_SIZE: usize = 8;
+
 /// The version of the file format.
 const VERSION: u32 = 1;
 
@@ -46,7 +49,7 @@ pub(crate) enum Action {
         n: u64,
         context: Context,
     },
-    /// Takes a context, for a later update.
+    /// Takes a context for a later update, or a version for a later read.
     Context,
     /// Takes the state, for a later delivery.
     Export,
@@ -60,6 +63,35 @@ pub(crate) enum Action {
     Reload,
     /// Builds its clock from counters, or advances it, with so many more events of its own.
     Decode(u64),
+    /// Makes one operation of a replicated type, or several in a transaction.
+    Edits(Vec<Edit>),
+    /// Reads the version that an earlier step has taken.
+    ReadAt(usize),
+    /// Exchanges states with a replica until what both have written on receipt has spread.
+    Settle(usize),
+}
+
+/// An operation of a replicated type.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Edit {
+    pub(crate) function: String,
+    pub(crate) key: usize,
+    /// As in [`Action::Update`].
+    pub(crate) n: u64,
+    /// The most characters that a splice deletes.
+    pub(crate) delete: usize,
+    /// The lengths in UTF-8 of the characters that a splice inserts, or with which a value ends.
+    pub(crate) widths: Vec<usize>,
+}
+
+impl Edit {
+    fn is_in_range(&self) -> bool {
+        self.key < MAX_KEYS
+            && self.n < MAX_RUN
+            && self.delete.max(self.widths.len()) <= MAX_EDIT_SIZE
+            && self.widths.iter().all(|width| (1..=4).contains(width))
+    }
 }
 
 /// The context of a write.
@@ -75,10 +107,45 @@ pub(crate) enum Context {
 }
 
 impl Step {
+    /// The plainest step with these operations.
+    pub(crate) fn of_edits(replica: usize, edits: Vec<Edit>) -> Self {
+        match &edits[..] {
+            [edit] if edit.delete == 0 && edit.widths.is_empty() => Self {
+                replica,
+                key: edit.key,
+                action: Action::Update {
+                    function: edit.function.clone(),
+                    n: edit.n,
+                    context: Context::Current,
+                },
+            },
+            _ => Self {
+                replica,
+                key: 0,
+                action: Action::Edits(edits),
+            },
+        }
+    }
+
+    /// Its operations; none if it makes no update.
+    pub(crate) fn edits(&self) -> Vec<Edit> {
+        match &self.action {
+            Action::Update { function, n, .. } => vec![Edit {
+                function: function.clone(),
+                key: self.key,
+                n: *n,
+                ..Edit::default()
+            }],
+            Action::Edits(edits) => edits.clone(),
+            _ => Vec::new(),
+        }
+    }
+
     /// The earlier step that it depends on.
     pub(crate) const fn source_mut(&mut self) -> Option<&mut usize> {
         match &mut self.action {
             Action::Deliver(step)
+            | Action::ReadAt(step)
             | Action::Update {
                 context: Context::Of(step),
                 ..
@@ -90,7 +157,7 @@ impl Step {
     /// The replicas that it names.
     pub(crate) fn replicas_mut(&mut self) -> impl Iterator<Item = &mut usize> {
         let peer = match &mut self.action {
-            Action::Merge(peer) | Action::Diff(peer) => Some(peer),
+            Action::Merge(peer) | Action::Diff(peer) | Action::Settle(peer) => Some(peer),
             _ => None,
         };
         peer.into_iter().chain([&mut self.replica])
@@ -154,13 +221,20 @@ impl Script {
                 || step.key >= MAX_KEYS
                 || step.replicas_mut().any(|replica| *replica >= MAX_REPLICAS)
                 || step.source_mut().is_some_and(|source| *source >= at)
-                || matches!(step.action, Action::Update { n: MAX_RUN.., .. })
+                || step.edits().len() > MAX_EDIT_SIZE
+                || !step.edits().iter().all(Edit::is_in_range)
             {
                 return Err(ScriptError(format!(
                     "steps[{at}] is out of range: a script has up to {MAX_STEPS} steps, {MAX_REPLICAS} replicas and \
-                     {MAX_KEYS} keys, n is below {MAX_RUN}, and a step refers only to earlier ones"
+                     {MAX_KEYS} keys, n is below {MAX_RUN}, a step has up to {MAX_EDIT_SIZE} edits of as many characters \
+                     with 1 to 4 bytes, and a step refers only to earlier ones"
                 )));
             }
+        }
+        // "text" is also an older name of the model list.
+        let mut edits = script.steps.iter().flat_map(Step::edits);
+        if script.model == Model::Text && edits.any(|edit| edit.function == "insert") {
+            script.model = Model::List;
         }
         Ok(script)
     }
@@ -182,7 +256,9 @@ impl Script {
             Action::Update { function, .. } => function,
             Action::Context | Action::Export => "take",
             Action::Deliver(_) => "deliver",
-            Action::Merge(_) | Action::Diff(_) => "merge",
+            Action::Merge(_) | Action::Diff(_) | Action::Settle(_) => "merge",
+            Action::Edits(_) => "edit",
+            Action::ReadAt(_) => "read",
             Action::Reload | Action::Decode(_) => "load",
         });
         let mut names: Vec<&str> = names.collect();

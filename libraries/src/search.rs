@@ -14,8 +14,9 @@ use sibcheck_search::{
 
 use crate::{
     contract::Contract,
+    explain::require_change_in_place,
     finding::{Finding, Run},
-    generate::{COVERING_RUNS, Choose, Size, generate, seeded},
+    generate::{COVERING_RUNS, Choose, DEFAULT_RUNS, Enumerated, Size, generate, seeded},
     program::{LibraryError, Machine},
 };
 
@@ -42,6 +43,11 @@ pub struct Statistics {
     /// The number of scripts that ended early, with a failure.
     #[serde(default)]
     pub failed: u64,
+    /// The number of scripts in which the elements of a list did not come back as they were written, so that a loss would not show.
+    #[serde(default)]
+    pub untracked: u64,
+    #[serde(default)]
+    enumerated: Enumerated,
 }
 
 impl Statistics {
@@ -55,6 +61,13 @@ impl Statistics {
         self.wide += other.wide;
         self.long += other.long;
         self.failed += other.failed;
+        self.untracked += other.untracked;
+        self.enumerated.add(other.enumerated);
+    }
+
+    /// The number of updates up to which every history has passed, on two replicas and two keys or positions.
+    pub fn complete_scope(&self) -> Option<u32> {
+        self.enumerated.complete()
     }
 
     /// The kinds of scripts of which none has passed.
@@ -105,6 +118,11 @@ fn run_script(
         wide: (has_passed && matches!(size, Size::Widest { .. })).into(),
         long: (has_passed && size == Size::Longest).into(),
         failed: (!has_passed).into(),
+        untracked: run.is_untracked.into(),
+        enumerated: match size {
+            Size::Enumerated(number) if has_passed => Enumerated::of(number, contract),
+            _ => Enumerated::default(),
+        },
     };
     Ok((statistics, Finding::new(&script, contract, run)))
 }
@@ -124,7 +142,7 @@ fn run_confirmed(
             machine,
             &contract,
             &mut seeded(seed.wrapping_add(run)),
-            Size::of_run(run),
+            Size::of_run(run, &contract),
         );
         if let Ok((_, Some(finding))) = &trial {
             let mut confirmed = confirmed.lock().unwrap_or_else(PoisonError::into_inner);
@@ -132,7 +150,9 @@ fn run_confirmed(
                 machine.restart();
                 continue;
             }
-            confirmed.insert(finding.cause());
+            if confirmed.insert(finding.cause()) && finding.is_violation() {
+                require_change_in_place(machine)?;
+            }
         }
         return trial;
     }
@@ -170,7 +190,7 @@ pub struct Search {
 
 impl Search {
     /// The number of scripts in a default check.
-    pub const DEFAULT_SCRIPTS: u64 = 2_000;
+    pub const DEFAULT_SCRIPTS: u64 = DEFAULT_RUNS;
 
     /// A search over these runs.
     pub fn new(seed: u64, runs: Range<u64>) -> Self {
@@ -229,7 +249,10 @@ impl Search {
         let (statistics, finding) = trial?;
         self.runs.start += 1;
         self.statistics.add(statistics);
-        Ok(finding)
+        Ok(finding.map(|finding| Finding {
+            scripts: self.statistics.scripts,
+            ..finding
+        }))
     }
 }
 

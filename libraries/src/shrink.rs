@@ -6,7 +6,7 @@ use sibcheck_base::random::stable_hash;
 
 use crate::{
     contract::Model,
-    script::{Action, Context, MAX_RUN, Script, Step},
+    script::{Action, Context, Edit, MAX_RUN, Script, Step},
 };
 
 /// Edits that cost the square of a script's length are tried up to this many steps.
@@ -35,6 +35,7 @@ pub(crate) fn shrink(script: Script, fails: Fails<'_>, is_over: &dyn Fn() -> boo
             || shrinker.remove_ranges()
             || shrinker.rename()
             || shrinker.simplify()
+            || shrinker.simplify_edits()
             || shrinker.write_locally()
             || shrinker.remove_and_edit())
     {}
@@ -104,6 +105,26 @@ impl Shrinker<'_> {
                         ..script.steps[at]
                     },
                 ))
+            })
+        })
+    }
+
+    /// Gives a step fewer or plainer operations.
+    fn simplify_edits(&mut self) -> bool {
+        let script = self.best.clone();
+        script.steps.iter().enumerate().any(|(at, step)| {
+            let Action::Edits(edits) = &step.action else {
+                return false;
+            };
+            (0..edits.len()).any(|changed| {
+                let mut replacements = [None]
+                    .into_iter()
+                    .chain(plainer_edits(&edits[changed]).into_iter().map(Some));
+                replacements.any(|replacement| {
+                    let mut edits = edits.clone();
+                    edits.splice(changed..=changed, replacement);
+                    self.attempt(&with_step(&script, at, Step::of_edits(step.replica, edits)))
+                })
             })
         })
     }
@@ -183,6 +204,33 @@ fn with_step(script: &Script, at: usize, step: Step) -> Script {
 /// Numbers below `n`, from 0 by halving the distance.
 fn smaller(n: u64) -> impl Iterator<Item = u64> {
     (0..u64::BITS - n.leading_zeros()).map(move |shift| n - (n >> shift))
+}
+
+/// The operation with fewer or narrower characters, or with lower numbers.
+fn plainer_edits(edit: &Edit) -> Vec<Edit> {
+    let mut all = Vec::new();
+    for (at, width) in edit.widths.iter().enumerate() {
+        for narrower in [None].into_iter().chain((1..*width).map(Some)) {
+            let mut plainer = edit.clone();
+            plainer.widths.splice(at..=at, narrower);
+            all.push(plainer);
+        }
+    }
+    all.extend((0..edit.delete).map(|delete| Edit {
+        delete,
+        ..edit.clone()
+    }));
+    all.extend((0..edit.key).map(|key| Edit {
+        key,
+        ..edit.clone()
+    }));
+    // A position is taken modulo a length, so some low number has the same meaning.
+    all.extend(
+        (0..edit.n.min(16))
+            .chain(smaller(edit.n))
+            .map(|n| Edit { n, ..edit.clone() }),
+    );
+    all
 }
 
 /// Plainer actions for a step.

@@ -190,6 +190,15 @@ const LIST: &[Signature] = &[
     ),
 ];
 
+const TEXT: &[Signature] = &[
+    ("read", "replica", "returns the text as a string"),
+    (
+        "splice",
+        "replica, at, count, text",
+        "replaces count units from a position by a text, and returns the update; either may be empty",
+    ),
+];
+
 const REPLICATION: &[Signature] = &[
     ("state", "replica", "returns all that is replicated"),
     (
@@ -206,6 +215,21 @@ const REPLICATION: &[Signature] = &[
         "diff",
         "replica, other",
         "returns what the other replica lacks",
+    ),
+    (
+        "transaction",
+        "replica, body",
+        "calls body(), which makes several operations, and returns them as one update",
+    ),
+    (
+        "version",
+        "replica",
+        "returns what names the replica's present version",
+    ),
+    (
+        "read_at",
+        "replica, version",
+        "returns what read has returned at that version",
     ),
 ];
 
@@ -230,6 +254,7 @@ impl Model {
             Self::Set => (SET, 3),
             Self::Map => (MAP, 3),
             Self::List => (LIST, 3),
+            Self::Text => (TEXT, 3),
             Self::Opaque => (&LIST[..1], 2),
         };
         (
@@ -244,7 +269,8 @@ impl Model {
         match self {
             Self::Clock => matches!(function, "descends" | "equal" | "hash_of"),
             Self::Siblings => matches!(function, "reconcile" | "clock_of" | "compare"),
-            _ => false,
+            Self::ProcessClock => false,
+            _ => matches!(function, "transaction" | "version" | "read_at"),
         }
     }
 

@@ -4,10 +4,17 @@ use std::path::Path;
 
 use crate::{adapter::Language, contract::Model, signatures::Signature, toolchain::Toolchain};
 
+/// The comment on the unit of a text.
+const UNITS: &str = "what positions count: code-points, utf-16 or utf-8";
+
 /// An adapter to fill in for a file of this name, if that is one of a new adapter.
 pub fn template(path: &Path, model: Model) -> Option<String> {
     match (Language::of(path), Toolchain::of(path)) {
-        (Some(Language::JavaScript), _) if path.extension()? != "mjs" => None,
+        (Some(Language::JavaScript), _)
+            if !["mjs", "mts", "ts"].contains(&path.extension()?.to_str()?) =>
+        {
+            None
+        }
         (Some(language), _) => Some(language.template(model)),
         (_, Some(Toolchain::Go)) => Some(go(model)),
         (_, Some(Toolchain::Java)) => Some(java(model, path.file_stem()?.to_str()?)),
@@ -63,8 +70,9 @@ const fn options(model: Model) -> &'static [(&'static str, &'static str)] {
 /// The type of a parameter or of a function's result in Go and in Java. `T` stands for a type of the library.
 fn types(name: &str, model: Model) -> [&'static str; 2] {
     match name {
-        "node" | "actor" | "key" | "value" | "element" | "compare" => ["string", "String"],
-        "n" | "amount" => ["int", "int"],
+        "node" | "actor" | "key" | "value" | "text" | "element" | "compare" => ["string", "String"],
+        "n" | "amount" | "at" | "count" => ["int", "int"],
+        "body" => ["func()", "Runnable"],
         "ms" | "events" | "physical" | "hash_of" => ["int64", "long"],
         "descends" | "equal" => ["bool", "boolean"],
         "counters" => ["map[string]uint64", "Map<String, Long>"],
@@ -73,7 +81,7 @@ fn types(name: &str, model: Model) -> [&'static str; 2] {
         "read" if matches!(model, Model::Siblings | Model::Set | Model::List) => {
             ["[]string", "List<String>"]
         }
-        "read" => ["any", "Object"],
+        "read" | "read_at" => ["any", "Object"],
         "merge" if model == Model::Clock => ["T", "T"],
         "write" | "delete" | "reconcile" | "merge" | "apply" | "set_time" | "advance" => {
             ["", "void"]
@@ -92,6 +100,7 @@ fn parameters(list: &str, write: impl Fn(&str) -> String) -> String {
 
 fn go(model: Model) -> String {
     let mut lines = vec![format!("\"model\": \"{model}\", \"edition\": 2,")];
+    lines.extend((model == Model::Text).then(|| format!("\"unit\": \"utf-8\", // {UNITS}")));
     lines.extend(
         (model == Model::Opaque).then(|| "\"operations\": []string{\"change\"},".to_owned()),
     );
@@ -110,13 +119,13 @@ fn go(model: Model) -> String {
             if is_needed { "" } else { "// " },
         );
         lines.push(format!(
-            "{mark}\"{name}\": {} {{ panic(\"fill in the adapter\") }}, // {what}",
+            "{mark}\"{name}\": {} {{ panic(Misuse(\"fill in the adapter\")) }}, // {what}",
             head.trim_end()
         ));
     }
     format!(
         "//go:build ignore\n\n// An adapter for `sibcheck check --library`. Import your library, and replace each T by its types.\n\
-         package main\n\ntype T = any\n\nvar Adapter = map[string]any{{\n\t{}\n}}\n",
+         package main\n\ntype T = any\ntype Misuse string\n\nvar Adapter = map[string]any{{\n\t{}\n}}\n",
         lines.join("\n\t")
     )
 }
@@ -133,6 +142,10 @@ fn java(model: Model, class: &str) -> String {
         format!("public static String model = \"{model}\";"),
         "public static int edition = 2;".to_owned(),
     ];
+    lines.extend(
+        (model == Model::Text)
+            .then(|| format!("public static String unit = \"utf-16\"; // {UNITS}")),
+    );
     lines.extend(
         (model == Model::Opaque)
             .then(|| "public static String[] operations = {\"change\"};".to_owned()),
@@ -157,11 +170,14 @@ fn java(model: Model, class: &str) -> String {
             },
             if is_needed { "" } else { "// " },
         );
-        lines.push(format!("{mark}public static {result} {name}({list}) {{ throw new Error(\"fill in the adapter\"); }} // {what}"));
+        lines.push(format!(
+            "{mark}public static {result} {name}({list}) {{ throw new Misuse(); }} // {what}"
+        ));
     }
     format!(
         "// An adapter for `sibcheck check --library`. Import your library, and replace each T by its types.\n\
-         import java.util.*;\n\npublic class {class} {{\n    interface T {{}}\n\n    {}\n}}\n",
+         import java.util.*;\n\npublic class {class} {{\n    interface T {{}}\n    \
+         static class Misuse extends Error {{ Misuse() {{ super(\"fill in the adapter\"); }} }}\n\n    {}\n}}\n",
         lines.join("\n    ")
     )
 }
@@ -182,6 +198,14 @@ impl Language {
         if model == Model::Opaque {
             lines.push(self.spell(&format!("operations = [\"change\"]{end}")));
         }
+        if model == Model::Text {
+            let unit = if self == Self::Python {
+                "code-points"
+            } else {
+                "utf-16"
+            };
+            lines.push(self.spell(&format!("unit = \"{unit}\"{end}  {mark} {UNITS}")));
+        }
         let options = options(model);
         lines.extend(
             options
@@ -195,7 +219,7 @@ impl Language {
                 ),
                 Self::JavaScript => {
                     format!(
-                        "{name}({parameters}) {{\n  throw new Error(\"fill in the adapter\");\n}},"
+                        "{name}({parameters}) {{\n  throw new Misuse(\"fill in the adapter\");\n}},"
                     )
                 }
             };
@@ -224,7 +248,9 @@ impl Language {
         );
         match self {
             Self::Python => format!("\"\"\"{title}\"\"\"\n\n{body}\n"),
-            Self::JavaScript => format!("// {title}\nexport default {{\n{body}\n}};\n"),
+            Self::JavaScript => format!(
+                "// {title}\nclass Misuse extends Error {{}}\n\nexport default {{\n{body}\n}};\n"
+            ),
         }
     }
 }

@@ -10,17 +10,19 @@ use crate::contract::{Contract, Model};
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Operation<'a> {
-    /// `increment`, `decrement`, `add`, `put`, `insert`, `remove`, or one of [`Contract::operations`].
+    /// `increment`, `decrement`, `add`, `put`, `insert`, `remove`, `splice`, or one of [`Contract::operations`].
     pub name: &'a str,
     /// The element of a set, or the key of a map.
     pub key: &'a str,
-    /// The amount for a counter. Otherwise any number, to be taken modulo a length.
+    /// The amount for a counter, or the position of a splice. Otherwise any number, to be taken modulo a length.
     pub n: usize,
     /// A value that no other operation has.
     pub value: &'a str,
+    /// The length of what a splice replaces by its value, in [`Contract::unit`].
+    pub count: usize,
 }
 
-/// A replicated counter, set, map, list or other type. Only the methods that its contract names are called.
+/// A replicated counter, set, map, list, text or other type. Only the methods that its contract names are called.
 #[allow(unused_variables, reason = "the names document the parameters")]
 pub trait Crdt: Sized + 'static {
     /// What an operation sends to other replicas; `()` if only states are exchanged.
@@ -47,6 +49,18 @@ pub trait Crdt: Sized + 'static {
     /// What the other replica lacks.
     fn diff(&self, other: &Self) -> Self::State {
         unimplemented!("the contract names diff")
+    }
+    /// Makes several operations one update. It needs [`Contract::edition`] 2, as do the next two.
+    fn transaction(&mut self, operations: &[Operation<'_>]) -> Self::Update {
+        unimplemented!("the contract names transaction")
+    }
+    /// Names the present version.
+    fn version(&mut self) -> Vec<u8> {
+        unimplemented!("the contract names version")
+    }
+    /// What [`Crdt::read`] has returned at an earlier version.
+    fn read_at(&mut self, version: &[u8]) -> serde_json::Value {
+        unimplemented!("the contract names read_at")
     }
     /// Merges a state or a diff.
     fn merge(&mut self, state: Self::State) {

@@ -3,7 +3,7 @@
 //     /** @type {import("sibcheck").ClockAdapter<MyClock>} */
 //     export default { model: "clock", ... };
 
-type Async<T> = T | Promise<T>;
+type Async<T> = T | PromiseLike<T>;
 
 type Order = "before" | "after" | "equal" | "concurrent";
 
@@ -61,6 +61,12 @@ export interface ProcessClockAdapter<Clock = any, Stamp = any> extends Common {
   receive_ticks?: boolean;
   /** The greatest difference between two wall clocks. */
   max_drift_ms?: number;
+  /** Adds a large number to the clock's own counter. */
+  advance?(clock: Clock, events: number): unknown;
+  /** The largest counter. Default 2^31 - 1. */
+  max_counter?: number;
+  /** The unit to which wall times are rounded. Default 1. */
+  resolution_ms?: number;
 }
 
 interface Replicated<Replica> extends Common {
@@ -113,6 +119,17 @@ interface Crdt<Replica, Update, Value> extends Replicated<Replica> {
   exports_pending?: boolean;
   /** Whether saves include them. */
   saves_pending?: boolean;
+  /** Calls `body`, which makes several operations, and returns them as one update. */
+  transaction?(replica: Replica, body: () => Async<Update[]>): Async<Update>;
+  version?(replica: Replica): unknown;
+  /** Returns what `read` has returned at that version. */
+  read_at?(replica: Replica, version: any): Async<Value>;
+  /** With "distinct", all values are ASCII. Default "strings" in edition 2. */
+  values?: "distinct" | "strings";
+  /** Whether an operation acts on its own replica as on a plain collection. Default true in edition 2. */
+  local_effect?: boolean;
+  /** Whether a receiver may make updates of its own. */
+  writes_on_receive?: boolean;
 }
 
 /** With a policy, reads are compared with their exact value. */
@@ -148,7 +165,14 @@ type Operations<Replica, Update, Name extends string> = { operations?: Name[] } 
   (replica: Replica, n: number, value: string) => Async<Update>
 >;
 
-/** A list or a text. Take `n` modulo the length. */
+/** A text. The range of a splice is valid in `unit`. */
+export type TextAdapter<Replica = any, Update = any, Name extends string = never> = {
+  model: "text";
+  unit: "code-points" | "utf-16" | "utf-8";
+  splice(replica: Replica, at: number, count: number, text: string): Async<Update>;
+} & Crdt<Replica, Update, string> & Operations<Replica, Update, Name>;
+
+/** A list. Take `n` modulo the length. */
 export type ListAdapter<Replica = any, Update = any, Name extends string = never> = {
   model: "list" | "text";
   insert(replica: Replica, n: number, value: string): Async<Update>;

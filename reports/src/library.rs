@@ -99,6 +99,15 @@ impl CheckedLibrary {
         }
     }
 
+    fn not_checked(&self) -> Vec<&'static str> {
+        let mut all = self.contract.not_checked();
+        all.extend(
+            (self.statistics.untracked > 0)
+                .then_some("lost elements, where read does not show them as they were written"),
+        );
+        all
+    }
+
     /// What was and was not checked, as labelled rows.
     pub(super) fn rows(&self) -> Vec<(&'static str, String)> {
         let Statistics {
@@ -134,7 +143,8 @@ impl CheckedLibrary {
                     ),
                 )
             }));
-            let names = self.contract.not_checked().join(", ");
+            rows.extend(self.statistics.complete_scope().map(|updates| ("complete", format!("every history of up to {updates} updates, on 2 replicas and 2 keys or positions"))));
+            let names = self.not_checked().join(", ");
             rows.extend((!names.is_empty()).then_some(("not checked", names)));
             let mut kinds = self.statistics.not_reached();
             kinds.extend(
@@ -161,7 +171,8 @@ impl CheckedLibrary {
             "exit_code": self.exit().code(),
             "library": self.adapter,
             "model": self.contract.model,
-            "not_checked": self.contract.not_checked(),
+            "not_checked": self.not_checked(),
+            "complete_scope": self.statistics.complete_scope(),
             "unused": self.contract.unused(),
             "not_reached": self.statistics.not_reached(),
             "statistics": self.statistics,
@@ -198,6 +209,7 @@ pub(super) fn merge<'a>(parts: impl Iterator<Item = &'a Json>) -> (Json, Exit) {
     let exit = found.unwrap_or(exit_without_findings(&statistics));
     whole["not_reached"] = statistics.not_reached().into();
     whole["statistics"] = json!(statistics);
+    whole["complete_scope"] = statistics.complete_scope().into();
     whole["exit_code"] = exit.code().into();
     (whole, exit)
 }

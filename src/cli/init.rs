@@ -31,7 +31,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FILE", value_parser = super::format::file)]
     library: Option<PathBuf>,
 
-    /// Its model: clock, process-clock, siblings, counter, set, map, list, opaque
+    /// Its model: clock, process-clock, siblings, counter, set, map, list, text, opaque
     #[arg(long, default_value = "clock", conflicts_with = "bin")]
     model: Model,
 

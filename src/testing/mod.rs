@@ -49,7 +49,7 @@ pub use sibcheck_campaign::Tally;
 pub use sibcheck_checkers::{Claim, Outcome, transactions::Level};
 pub use sibcheck_libraries::{
     Contexts, Contract, Crdt, Delivery, Library, Model, Names, Operation, Policy, ProcessClock,
-    SiblingStore, Statistics, Values,
+    SiblingStore, Statistics, Unit, Values,
 };
 pub use sibcheck_simulator::{simulation::FaultName, workloads::Dialect};
 

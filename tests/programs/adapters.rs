@@ -33,14 +33,14 @@ const JAVASCRIPT: &str = r#"export default {
   },
 };"#;
 
-fn project(name: &str, file: &str, source: &str) -> PathBuf {
+pub(crate) fn project(name: &str, file: &str, source: &str) -> PathBuf {
     let folder = empty_folder(&format!("adapters-{name}"));
     fs::write(folder.join(file), source).unwrap();
     folder
 }
 
 /// Runs the command in a row of a report.
-fn follow(folder: &Path, said: &Said, label: &str) -> Said {
+pub(crate) fn follow(folder: &Path, said: &Said, label: &str) -> Said {
     let line = said
         .stdout
         .lines()
@@ -97,7 +97,15 @@ fn the_printed_commands_fail_until_the_bug_is_fixed() {
         if !have(interpreter) {
             continue;
         }
-        let folder = project("commands", file, &source.replace("BUG", bug));
+        let (library, adapter) = match interpreter {
+            "node" => (
+                "library.mjs",
+                "import library from './library.mjs';\nexport default library;",
+            ),
+            _ => ("library.py", "from library import *"),
+        };
+        let folder = project("commands", library, &source.replace("BUG", bug));
+        fs::write(folder.join(file), adapter).unwrap();
         let said = run_line(
             &folder,
             &format!("check --library '{file}' --seed 1 --runs 200"),
@@ -109,7 +117,7 @@ fn the_printed_commands_fail_until_the_bug_is_fixed() {
         let kept = follow(&folder, &said, "keep ").expect(0, &[]);
         follow(&folder, &kept, "run all kept scripts with:").expect(code, &[]);
         run_line(&folder, "replay sibcheck-results").expect(2, &["add --library"]);
-        fs::write(folder.join(file), source.replace("BUG", "0")).unwrap();
+        fs::write(folder.join(library), source.replace("BUG", "0")).unwrap();
         follow(&folder, &said, "test ").expect(0, &[]);
         follow(&folder, &kept, "run all kept scripts with:").expect(0, &[]);
         run_line(
@@ -255,9 +263,16 @@ fn templates_load_and_are_not_overwritten() {
         ("go", "go"),
         ("javac", "java"),
     ] {
-        for model in ["clock", "process-clock", "siblings", "map", "opaque"]
-            .into_iter()
-            .filter(|_| have(interpreter))
+        for model in [
+            "clock",
+            "process-clock",
+            "siblings",
+            "map",
+            "text",
+            "opaque",
+        ]
+        .into_iter()
+        .filter(|_| have(interpreter))
         {
             let file = format!("{}.{extension}", model.replace('-', "_"));
             let init = format!("init --library {file} --model {model}");

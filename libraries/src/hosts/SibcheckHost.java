@@ -20,8 +20,10 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /** Executes calls on the public static methods of a Java adapter. See docs/reference/library-protocol.md. */
 public final class SibcheckHost {
@@ -135,6 +137,8 @@ public final class SibcheckHost {
             return toJson(constant.name());
         } else if (value instanceof Object[] items) {
             return toJson(Arrays.asList(items));
+        } else if (value instanceof Set<?> items) {
+            return items.stream().map(SibcheckHost::toJson).sorted().collect(Collectors.joining(",", "[", "]"));
         } else if (value instanceof Iterable<?> items) {
             StringJoiner text = new StringJoiner(",", "[", "]");
             items.forEach(item -> text.add(toJson(item)));
@@ -145,7 +149,7 @@ public final class SibcheckHost {
             return text.toString();
         } else if (value instanceof CharSequence letters) {
             StringBuilder text = new StringBuilder("\"");
-            letters.chars().forEach(c -> text.append(c < ' ' || c == '"' || c == '\\' ? String.format("\\u%04x", c) : (char) c));
+            letters.chars().forEach(c -> text.append(c < ' ' || c > '~' || c == '"' || c == '\\' ? String.format("\\u%04x", c) : (char) c));
             return text.append('"').toString();
         }
         throw new Misuse("a " + value.getClass().getName() + " is no plain data");
@@ -229,6 +233,8 @@ public final class SibcheckHost {
         boolean isInt = type == int.class || type == Integer.class;
         if (given instanceof Long) {
             return variables.get(given);
+        } else if (given instanceof Map<?, ?> body && body.get("calls") instanceof List<?> calls) {
+            return (Runnable) () -> calls.forEach(call -> callWithin((List<?>) call));
         } else if (given instanceof Map<?, ?> list) {
             return new ArrayList<>(((List<?>) list.get("variables")).stream().map(variables::get).toList());
         }
@@ -265,6 +271,15 @@ public final class SibcheckHost {
         return mayChangeFirst && method.getReturnType() == void.class ? arguments[0] : result;
     }
 
+    /** Makes a call of a transaction. */
+    private void callWithin(List<?> call) {
+        try {
+            call((String) call.get(0), (List<?>) call.get(1));
+        } catch (ReflectiveOperationException thrown) {
+            throw thrown.getCause() instanceof RuntimeException cause ? cause : new RuntimeException(thrown.getCause());
+        }
+    }
+
     /** The fields of a response for a call that has thrown. */
     private static Map<String, Object> describe(Throwable error, int call) {
         Map<String, Object> fields = new TreeMap<>();
@@ -282,7 +297,7 @@ public final class SibcheckHost {
         fields.put("call", call);
         fields.put("message", error instanceof Misuse ? error.getMessage() : error.toString());
         fields.put("traceback", traceback.toString());
-        fields.put("misuse", error instanceof Misuse || "fill in the adapter".equals(error.getMessage()));
+        fields.put("misuse", error.getClass().getSimpleName().equals("Misuse"));
         fields.put("recoverable", error instanceof Exception);
         return fields;
     }

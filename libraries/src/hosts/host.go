@@ -111,6 +111,13 @@ func (host *sibcheckHost) argument(given any, parameter reflect.Type) reflect.Va
 	case json.Number:
 		return sibcheckFit(host.variables[given], parameter)
 	case map[string]any:
+		if calls, isBody := given["calls"].([]any); isBody {
+			return sibcheckFit(sibcheckHold(reflect.ValueOf(func() {
+				for _, call := range calls {
+					host.call(call.([]any)[0].(string), call.([]any)[1].([]any))
+				}
+			})), parameter)
+		}
 		if parameter.Kind() == reflect.Slice {
 			for _, variable := range given["variables"].([]any) {
 				target.Elem().Set(reflect.Append(target.Elem(), host.argument(variable, parameter.Elem())))
@@ -166,7 +173,8 @@ func (host *sibcheckHost) call(name string, given []any) reflect.Value {
 // sibcheckDescribe returns the fields of a response for a call that has panicked. It must be called while that unwinds.
 func sibcheckDescribe(cause any, at int) map[string]any {
 	_, isMisuse := cause.(sibcheckMisuse)
-	fields := map[string]any{"call": at, "message": fmt.Sprint(cause), "misuse": isMisuse || cause == "fill in the adapter"}
+	isMisuse = isMisuse || reflect.TypeOf(cause).Name() == "Misuse"
+	fields := map[string]any{"call": at, "message": fmt.Sprint(cause), "misuse": isMisuse}
 	if _, isError := cause.(sibcheckFailure); isError {
 		fields["recoverable"] = true
 		return fields

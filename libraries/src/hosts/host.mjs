@@ -1,12 +1,17 @@
 // Loads a JavaScript adapter and executes calls on it. See docs/reference/library-protocol.md.
-import { writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
 import { inspect } from "node:util";
-import { deepCopy, toJson } from "./values.mjs";
+import { Misuse, deepCopy, toJson } from "./values.mjs";
 
-/** A function does not fit the adapter's model. */
-class Misuse extends Error {}
+// The adapter should not notice that this runs under `node -e`.
+const path = process.argv.pop() ?? "";
+process.argv[1] = process.execPath;
+process.execArgv = [];
+for (const name of ["require", "module", "exports", "__filename", "__dirname"]) Reflect.deleteProperty(globalThis, name);
 
 /** @type {(value: any) => unknown} The state of a model as JSON that loses nothing. */
 const freeze = (value) => {
@@ -40,8 +45,33 @@ const sequential = (model) => ({
   fields: () => model.fields,
 });
 
-const loaded = await import(pathToFileURL(process.argv.pop() ?? "").href);
-const exported = { ...(loaded.default ?? loaded) };
+/** @type {(name: string, from: string) => string | undefined} The manifest of a package that a file can import. */
+const manifestOf = (name, from) =>
+  createRequire(from).resolve.paths(name)?.map((folder) => resolve(folder, name, "package.json")).find(existsSync);
+
+/** @type {(file: string, seen?: Set<string>) => string[]} The packages that a file and its local imports name, with versions. */
+const packagesOf = (file, seen = new Set()) => {
+  if (seen.has(file) || !/\.[cm]?[jt]s$/.test(file) || !existsSync(file)) return [];
+  seen.add(file);
+  const imports = readFileSync(file, "utf8").matchAll(/\b(?:from|import|require)\s*\(?["']([^"'\n]+)["']/g);
+  return [...imports].flatMap(([, specifier]) => {
+    if (specifier.startsWith(".")) return packagesOf(resolve(file, "..", specifier), seen);
+    const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
+    const manifest = manifestOf(name, file);
+    return manifest ? [`${name} ${JSON.parse(readFileSync(manifest, "utf8")).version}`] : [];
+  });
+};
+
+const isTypeScript = /\.[cm]?ts$/i.test(path);
+const loader = isTypeScript && manifestOf("tsx", path) ? pathToFileURL(createRequire(path).resolve("tsx")).href : null;
+if (loader) await import(loader);
+const loaded = await import(pathToFileURL(path).href).catch((error) => {
+  if (error?.code !== "ERR_UNKNOWN_FILE_EXTENSION") throw error;
+  console.error("TypeScript needs Node.js 22.18 or later, or tsx in the project: npm install --save-dev tsx");
+  process.exit(1);
+});
+// A compiler wraps the default export of CommonJS once more.
+const exported = { ...((loaded.default?.__esModule && loaded.default.default) || (loaded.default ?? loaded)) };
 const adapter = exported.step && "initial" in exported && !exported.new ? sequential(exported) : exported;
 /** @param {any} value A value as its library prints it, or else by its properties. */
 adapter.__show__ = (value) =>
@@ -56,12 +86,49 @@ writeFileSync(3, toJson({ ...Object.fromEntries(options), operations: adapter.op
 const inPlace = adapter.model === "clock" ? ["increment", "merge"] : [];
 const constructors = inPlace.length ? [...inPlace, "from_counters"] : ["new", "load"];
 if (adapter.model === "process-clock") constructors.push("tick", "receive");
-adapter.copy ??= deepCopy;
+/** The prototypes of the objects that were copied without the adapter's help. */
+const copiedPrototypes = new Set();
+adapter.copy ??= (/** @type {unknown} */ value) => {
+  const copies = new Map();
+  const copy = deepCopy(value, copies);
+  for (const object of copies.keys()) copiedPrototypes.add(Object.getPrototypeOf(object));
+  return copy;
+};
+/** @type {(prototype: object | null) => boolean} Whether a class has members that no copy gets, natively or compiled. */
+const hasPrivateMembers = (prototype) =>
+  prototype !== null &&
+  (/\.#\w|_classPrivate|__privateAdd/.test(String(prototype.constructor)) || hasPrivateMembers(Object.getPrototypeOf(prototype)));
+
+/** The functions that have returned a thenable, and those that have changed a clock in place. */
+const awaited = new Set();
+const changedInPlace = new Set();
+/** @type {(name: string, result: any) => boolean} */
+const isThenable = (name, result) => typeof result?.then === "function" && Boolean(awaited.add(name));
+
+/** @param {unknown[]} copied What a standalone test of the calls so far has to know. */
+adapter.__about__ = (copied) => ({
+  versions: [`Node.js ${process.versions.node}`, ...(loader ? ["tsx"] : []), ...new Set(packagesOf(path))],
+  awaited,
+  in_place: changedInPlace,
+  needs_copies: copied.some((value) => value instanceof Object && !(value instanceof Uint8Array)),
+  loader,
+});
+
+/** @type {(calls: [string, any[]][], results?: unknown[]) => unknown} Makes the calls of a transaction, each after the last has ended. */
+const runBody = (calls, results = []) => {
+  if (results.length === calls.length) return results;
+  const [name, given] = calls[results.length];
+  const result = adapter[name](...given.map(argument));
+  const proceed = (/** @type {unknown} */ value) => runBody(calls, [...results, value]);
+  return isThenable(name, result) ? Promise.resolve(result).then(proceed) : proceed(result);
+};
+
 /** @type {unknown[]} */
 const variables = [];
-/** @type {(given: string | number | unknown[] | { variables: number[] }) => unknown} */
+/** @type {(given: string | number | unknown[] | { variables: number[] } | { calls: [string, any[]][] }) => unknown} */
 const argument = (given) => {
   if (typeof given !== "object") return typeof given === "string" ? given : variables[given];
+  if ("calls" in given) return () => runBody(given.calls);
   return Array.isArray(given) ? given[0] : given.variables.map(argument);
 };
 
@@ -70,8 +137,10 @@ const argument = (given) => {
  * @param {any} error
  */
 function describe(error) {
-  const lacksCopy = !functions.includes("copy") && /private member|cannot be copied/.test(error?.message);
-  const message = error instanceof Misuse ? error.message : String(error).slice(0, 300);
+  const lacksCopy = error instanceof TypeError && [...copiedPrototypes].some(hasPrivateMembers);
+  // An adapter may declare this class too.
+  const isMisuse = error?.constructor?.name === Misuse.name;
+  const message = isMisuse ? error.message : String(error).slice(0, 300);
   const frames = String(error?.stack ?? "").split("\n");
   const own = frames.find((frame) => /^\s+at .*:\d+:\d+\)?$/.test(frame) && !/\[eval|\bnode:/.test(frame));
   const [, name, file, line] = /at (?:async )?(?:(.*?) \()?(?:.*\/)?(.*):(\d+):\d+/.exec(own ?? "") ?? [];
@@ -81,9 +150,9 @@ function describe(error) {
     origin: file && !isOfWasm ? { type, place: `${name ?? "a function"} of ${file}`, line: Number(line) } : null,
     // An error that passes through WebAssembly does not unwind its stack.
     recoverable: file !== undefined && !isOfWasm,
-    message: lacksCopy ? `${message}; such an object needs a function copy(value) in the adapter` : message,
+    message: lacksCopy ? `${message}; an object with private members needs a function copy(value) in the adapter` : message,
     traceback: frames.filter((frame) => !/\[eval|node:internal/.test(frame)).join("\n"),
-    misuse: error instanceof Misuse || lacksCopy || /fill in the adapter/.test(message),
+    misuse: isMisuse || lacksCopy,
   };
 }
 
@@ -93,10 +162,13 @@ for await (const line of createInterface({ input: process.stdin })) {
   for (const [call, [name, target, given]] of JSON.parse(line).entries()) {
     try {
       let value = adapter[name](...given.map(argument));
-      if (value instanceof Promise) value = await value;
+      if (isThenable(name, value)) value = await value;
       if (target === true) results.push(toJson(value));
       else if (target !== false) {
-        if (value === undefined && inPlace.includes(name) && !Object.isFrozen(variables[given[0]])) value = variables[given[0]];
+        if (value === undefined && inPlace.includes(name) && !Object.isFrozen(variables[given[0]])) {
+          value = variables[given[0]];
+          changedInPlace.add(name);
+        }
         if (value === undefined && constructors.includes(name)) throw new Misuse("it returned undefined");
         variables[target] = value;
       }

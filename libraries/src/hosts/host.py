@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import enum
 import faulthandler
+import functools
 import importlib.util
 import io
 import json
@@ -14,11 +15,15 @@ import re
 import signal
 import sys
 import traceback
-from collections.abc import Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from importlib.machinery import PathFinder
 from typing import Any
 
 IMMUTABLE = (tuple, frozenset, str, bytes, int)
+PRELOADED = set(sys.modules)
+# The functions that have returned an awaitable, and those that have changed a clock in place.
+awaited: set[str] = set()
+changed_in_place: set[str] = set()
 
 
 class Misuse(Exception):
@@ -49,7 +54,7 @@ def plain(value: Any) -> Any:
     if isinstance(value, Mapping):
         return dict(value)
     if isinstance(value, (set, frozenset)):
-        return sorted(value, key=repr)
+        return sorted(value, key=encode)
     if isinstance(value, Iterable):
         return list(value)
     raise TypeError(f"{value!r:.80} is no plain data")
@@ -70,6 +75,61 @@ def snapshot(value: Any) -> Any:
         raise Misuse(error) from None
 
 
+@functools.lru_cache(maxsize=None)
+def event_loop() -> Any:
+    """The one loop of all calls. Importing asyncio is slow, and few adapters need it."""
+    import asyncio
+
+    return asyncio.new_event_loop()
+
+
+def is_awaitable(name: str, result: Any) -> bool:
+    """Whether the result of a function has to be awaited."""
+    if not isinstance(result, Awaitable):
+        return False
+    awaited.add(name)
+    return True
+
+
+def body_of(calls: list[tuple[str, Callable[[], Any]]]) -> Callable[..., Any]:
+    """The body of a transaction. It returns the list of its results, or an awaitable of it if one of them is awaitable."""
+
+    async def finish(results: list[Any], pending: Awaitable[Any]) -> list[Any]:
+        results.append(await pending)
+        for name, call in calls[len(results) :]:
+            result = call()
+            results.append(await result if is_awaitable(name, result) else result)
+        return results
+
+    def body(*_: Any) -> Any:
+        results: list[Any] = []
+        for name, call in calls:
+            result = call()
+            if is_awaitable(name, result):
+                return finish(results, result)
+            results.append(result)
+        return results
+
+    return body
+
+
+def about(copied: list[Any]) -> dict[str, Any]:
+    """What a standalone test of the calls so far has to know."""
+    modules = {name.split(".")[0] for name in sys.modules.keys() - PRELOADED} - {"sibcheck_adapter"}
+    import inspect
+    from importlib import metadata
+
+    owners: dict[str, list[str]] = getattr(metadata, "packages_distributions", dict)()
+    names = {owner for module in modules for owner in owners.get(module, [module])}
+    packages = {f"{name} {found.version}" for name in names for found in [*metadata.distributions(name=name)][:1]}
+    return {
+        "versions": [f"Python {sys.version.split()[0]}", *sorted(packages)],
+        "awaited": [name for name, value in loaded.items() if name in awaited or inspect.iscoroutinefunction(value)],
+        "in_place": changed_in_place,
+        "needs_copies": any(type(value) not in (bytes, str, int, type(None)) for value in copied),
+    }
+
+
 def show(value: Any) -> str:
     """A value as its library prints it, or else by its attributes."""
     kind: Any = type(value)
@@ -86,7 +146,9 @@ def show(value: Any) -> str:
 def describe(error: BaseException, function: Any) -> dict[str, Any]:
     """The fields of a response for a call that raised."""
     frames = error.__traceback__ and error.__traceback__.tb_next
-    is_unfit = isinstance(error, TypeError) and frames is None or str(error) == "fill in the adapter"
+    # A stub raises in the adapter's function itself.
+    is_stub = isinstance(error, NotImplementedError) and frames is not None and frames.tb_next is None
+    is_unfit = is_stub or isinstance(error, TypeError) and frames is None
     frame, line = [*traceback.walk_tb(error.__traceback__)][-1]
     place = f"{frame.f_code.co_name} of {os.path.basename(frame.f_code.co_filename)}"
     return {
@@ -137,28 +199,37 @@ def serve(adapter: dict[str, Any]) -> None:
     responses = open(3, "w", buffering=1, closefd=False)
     print(encode({**options, "operations": adapter.get("operations", []), "functions": [*functions]}), file=responses)
     functions.setdefault("copy", copy.deepcopy)
+    functions["__about__"] = about
     in_place = {"increment", "merge"} if options.get("model") == "clock" else set()
     constructors = {"from_counters", *in_place} if in_place else {"new", "load"}
     if options.get("model") == "process-clock":
         constructors |= {"tick", "receive"}
     variables: dict[int, Any] = {}
 
-    def other(argument: Any) -> Any:
-        return argument[0] if type(argument) is list else [variables[number] for number in argument["variables"]]
+    def argument(given: Any) -> Any:
+        if type(given) is int:
+            return variables[given]
+        if type(given) is not dict:
+            return given if type(given) is str else given[0]
+        if "variables" in given:
+            return [variables[number] for number in given["variables"]]
+        calls = given["calls"]
+        return body_of([(name, functools.partial(functions[name], *map(argument, own))) for name, own in calls])
 
     for line in requests:
         results: list[Any] = []
         failure = None
         for at, (name, target, arguments) in enumerate(json.loads(line)):
             try:
-                value = functions[name](
-                    *[a if type(a) is str else variables[a] if type(a) is int else other(a) for a in arguments]
-                )
+                value = functions[name](*[variables[a] if type(a) is int else argument(a) for a in arguments])
+                if value is not None and is_awaitable(name, value):
+                    value = event_loop().run_until_complete(value)
                 if target is True:
                     results.append(snapshot(value))
                 elif target is not False:
                     if value is None and name in in_place and not isinstance(variables[arguments[0]], IMMUTABLE):
                         value = variables[arguments[0]]
+                        changed_in_place.add(name)
                     elif value is None and name in constructors:
                         raise Misuse("it returned None")
                     variables[target] = value

@@ -1,6 +1,9 @@
+/** A function does not fit the adapter's model. */
+export class Misuse extends Error {}
+
 /** @type {(value: any, copies?: Map<any, any>) => any} Copies objects with their classes. */
 export const deepCopy = (value, copies = new Map()) => {
-  if (typeof value === "function") throw new Error("a function may hold state, and cannot be copied");
+  if (typeof value === "function") throw new Misuse("a function may hold state, and cannot be copied");
   if (typeof value !== "object" || value === null) return value;
   if (copies.has(value)) return copies.get(value);
   if (value instanceof Uint8Array) return Uint8Array.prototype.slice.call(value);
@@ -18,9 +21,13 @@ export const deepCopy = (value, copies = new Map()) => {
   return copy;
 };
 
-/** @type {(value: unknown) => string} Serializes data that may hold maps, sets and big integers. */
+/** @type {(value: unknown) => string} Serializes data. Equal maps, sets and objects give equal texts. */
 export const toJson = (value) =>
   JSON.stringify(value, (_, item) => {
-    if (item instanceof Map) return Object.fromEntries(item);
-    return item instanceof Set ? [...item].sort() : typeof item === "bigint" ? Number(item) : item;
+    if (typeof item === "bigint") return Number.isSafeInteger(Number(item)) ? Number(item) : `${item}n`;
+    if (typeof item !== "object" || item === null || Array.isArray(item)) return item;
+    if (item instanceof Set) return Array.from(item, toJson).sort().map((text) => JSON.parse(text));
+    const entries = item instanceof Map ? [...item] : Object.entries(item);
+    const named = entries.map(([key, own]) => [typeof key === "object" ? toJson(key) : String(key), own]);
+    return entries.length === 0 || item instanceof String ? item : Object.fromEntries(named.sort(([a], [b]) => (a < b ? -1 : 1)));
   }) ?? "null";

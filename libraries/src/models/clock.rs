@@ -60,7 +60,7 @@ impl Oracle for Clocks {
             Action::Update { n, .. } => (old, n + 1),
             Action::Decode(events) => (old, out.function("from_counters").map(|_| events)?),
             Action::Reload => (old, out.function("load").map(|_| 0)?),
-            Action::Context | Action::Export | Action::Diff(_) => return None,
+            _ => return None,
         };
         let (ours, theirs) = (self.seen[&old], self.seen.get(&other)?);
         let mut seen: Events = std::array::from_fn(|at| ours[at].max(theirs[at]));

@@ -1,6 +1,8 @@
 //! The oracles. Each follows a script step by step, and emits its calls and what they must return.
 
 mod clock;
+mod edits;
+mod entries;
 mod process_clock;
 mod replicated;
 mod siblings;
@@ -241,7 +243,12 @@ impl<'c> Compiler<'c> {
         let contract = self.out.contract;
         let is_known = match &step.action {
             Action::Update { function, .. } => self.mutators.contains(&function.as_str()),
-            Action::Merge(peer) | Action::Diff(peer) => *peer < contract.max_replicas,
+            Action::Edits(edits) => edits.iter().all(|edit| {
+                self.mutators.contains(&edit.function.as_str()) && edit.key < contract.max_keys
+            }),
+            Action::Merge(peer) | Action::Diff(peer) | Action::Settle(peer) => {
+                *peer < contract.max_replicas
+            }
             _ => true,
         };
         let is_added = is_known

@@ -3,17 +3,29 @@
 //! One table from such sets to results checks convergence, the merge laws, updates against states, and saving. A library
 //! may drop or pass on more than it was given, within its contract, so each replica has a lower and an upper bound of its
 //! set. It is compared when the two agree.
+//!
+//! Under `writes_on_receive`, each receipt counts as a further update, which only states and diffs carry.
 
-use std::{collections::BTreeMap, rc::Rc};
+use std::collections::BTreeMap;
 
-use super::{Emitter, Oracle, name};
+use super::{
+    Emitter, Oracle,
+    edits::{Editor, key_name},
+    entries::Entry,
+    output_of,
+};
 use crate::{
-    assertion::{Assertion, Expected},
-    contract::{Contract, Delivery, MAX_KEYS, Model, Policy},
+    assertion::{Assertion, Expected, LOCAL_EFFECT, NO_LOST_UPDATE},
+    contract::{Contract, Delivery, MAX_KEYS, Model, Policy, Values},
     program::{Argument, Target},
-    script::{Action, Step},
+    script::{Action, Edit, Step},
+    sequence::Read,
+    splice::Splice,
     step_set::StepSet,
 };
+
+/// The rounds in which two replicas settle, besides one for each operation.
+const SETTLING_ROUNDS: usize = 3;
 
 /// The updates in a replica or a message.
 #[derive(Clone, Copy, Default)]
@@ -27,6 +39,11 @@ struct Bounds {
 }
 
 impl Bounds {
+    /// The updates that have been applied, if none may be waiting for another.
+    fn closed(self) -> Option<StepSet> {
+        (self.lower == self.upper).then_some(self.lower)
+    }
+
     fn add(&mut self, other: Self) {
         self.lower |= other.lower;
         self.given |= other.given;
@@ -37,12 +54,18 @@ impl Bounds {
 struct Update {
     /// What its author had.
     past: Bounds,
-    key: usize,
-    /// What it adds to a counter. Negative for a removal, too.
+    /// What it adds to a counter.
     amount: i64,
 }
 
-/// The oracle of counters, sets, maps, lists and opaque types.
+/// A version that a step has taken.
+struct Version {
+    replica: usize,
+    /// The position of the result that it must read as.
+    result: usize,
+}
+
+/// The oracle of counters, sets, maps, lists, texts and opaque types.
 #[derive(Default)]
 pub(super) struct Replicated {
     replicas: BTreeMap<usize, Bounds>,
@@ -51,69 +74,74 @@ pub(super) struct Replicated {
     messages: BTreeMap<usize, Bounds>,
     /// The position of the latest result for each set of updates.
     results: BTreeMap<StepSet, usize>,
+    /// The position of the latest result of each replica.
+    latest: BTreeMap<usize, usize>,
+    versions: BTreeMap<usize, Version>,
+    entries: [Entry; MAX_KEYS],
+    editor: Editor,
+    /// The number of operations so far.
+    operations: usize,
+    /// Whether one of them is the adapter's own, whose effect is unknown.
+    has_unknown_effect: bool,
 }
 
 impl Oracle for Replicated {
     fn step(&mut self, step: &Step, out: &mut Emitter<'_>) -> Option<()> {
-        let (contract, before) = (out.contract, self.bounds(step.replica));
-        let mut ours = before;
-        let receive = |out: &mut Emitter<'_>, function, message| {
-            let arguments = vec![out.replica(step.replica), message];
-            out.call(function, Target::Discard, arguments);
-        };
+        let replica = step.replica;
+        let ours = self.bounds(replica);
         match step.action {
-            Action::Update {
-                ref function, n, ..
-            } => ours.add(self.update(step, function, n, out)?),
+            Action::Update { .. } | Action::Edits(_) => self.update(replica, &step.edits(), out)?,
             Action::Export => {
-                let (function, replica) = (out.function("state")?, out.replica(step.replica));
-                out.export(function, vec![replica]);
+                let function = out.function("state")?;
+                let arguments = vec![out.replica(replica)];
+                out.export(function, arguments);
                 self.messages
-                    .insert(out.step, self.exported(ours, contract.exports_pending));
-                return Some(());
+                    .insert(out.step, self.exported(ours, out.contract.exports_pending));
             }
             Action::Merge(peer) | Action::Diff(peer) => {
-                let is_diff = step.action == Action::Diff(peer);
-                let function = out
-                    .function(if is_diff { "diff" } else { "state" })
-                    .filter(|_| peer != step.replica)?;
-                let mut arguments = vec![out.replica(peer)];
-                arguments.extend(is_diff.then(|| out.replica(step.replica)));
-                let message = out.export(function, arguments);
-                receive(out, "merge", message);
-                ours.add(self.exported(self.bounds(peer), contract.exports_pending));
-            }
-            Action::Deliver(source) => {
-                ours.add(*self.messages.get(&source)?);
-                let update = self.updates.get(&source);
-                let is_refused = |update: &Update| {
-                    contract.delivery == Delivery::Causal
-                        && !before.lower.includes(update.past.upper)
-                        || !contract.duplicates && before.given.contains(source)
+                let function = if step.action == Action::Diff(peer) {
+                    "diff"
+                } else {
+                    "state"
                 };
-                if update.is_some_and(is_refused) {
-                    return None;
-                }
-                let message = out.import(source);
-                receive(
-                    out,
-                    if update.is_some() { "apply" } else { "merge" },
-                    message,
+                let message = self.transfer(function, peer, replica, out)?;
+                self.receive(replica, message, out);
+            }
+            Action::Deliver(source) => self.deliver(source, replica, out)?,
+            Action::Settle(peer) => self.settle(replica, peer, out)?,
+            Action::Reload => {
+                out.reload(replica)?;
+                self.replicas
+                    .insert(replica, self.exported(ours, out.contract.saves_pending));
+                self.read(replica, "save and load", Vec::new(), out);
+            }
+            Action::Context => {
+                ours.closed().filter(|_| out.contract.offers("read_at"))?;
+                let result = *self.latest.get(&replica)?;
+                out.store(
+                    output_of(out.step),
+                    "version",
+                    vec![Argument::Variable(replica)],
+                );
+                self.versions.insert(out.step, Version { replica, result });
+            }
+            Action::ReadAt(source) => {
+                let version = self
+                    .versions
+                    .get(&source)
+                    .filter(|version| version.replica == replica)?;
+                let assertion = Assertion {
+                    same_as: Some((version.result, "earlier version")),
+                    value: None,
+                };
+                out.assert(
+                    "read_at",
+                    [replica, output_of(source)].map(Argument::Variable).into(),
+                    assertion,
                 );
             }
-            Action::Reload => {
-                out.reload(step.replica)?;
-                ours = self.exported(ours, contract.saves_pending);
-            }
-            Action::Context | Action::Decode(_) => return None,
+            Action::Decode(_) => return None,
         }
-        self.replicas.insert(step.replica, ours);
-        let law = match step.action {
-            Action::Reload => "save and load",
-            _ if ours.lower == before.lower => "idempotence",
-            _ => "convergence",
-        };
-        self.read(step.replica, law, out);
         Some(())
     }
 
@@ -143,91 +171,220 @@ impl Replicated {
         }
     }
 
-    /// Calls a function that changes a replica, and returns its update.
-    fn update(
-        &mut self,
-        step: &Step,
+    /// Merges the `state` or a `diff` of one replica into another, and returns what it held.
+    fn transfer(
+        &self,
         function: &str,
-        n: u64,
+        from: usize,
+        to: usize,
         out: &mut Emitter<'_>,
     ) -> Option<Bounds> {
-        let (contract, past, function) = (
-            out.contract,
-            self.bounds(step.replica),
-            out.function(function)?,
-        );
-        let is_negative =
-            matches!(function, "remove" | "decrement") && contract.model != Model::Opaque;
-        if is_negative
-            && !contract.removes_absent
-            && matches!(contract.model, Model::Set | Model::Map)
-        {
-            self.entry(past.lower, step.key, Policy::RemoveWins)
-                .filter(|values| past.lower == past.upper && !values.is_empty())?;
+        let function = out.function(function).filter(|_| from != to)?;
+        let mut arguments = vec![out.replica(from)];
+        arguments.extend((function == "diff").then(|| out.replica(to)));
+        let message = out.export(function, arguments);
+        let arguments = vec![out.replica(to), message];
+        out.call("merge", Target::Discard, arguments);
+        Some(self.exported(self.bounds(from), out.contract.exports_pending))
+    }
+
+    /// Gives a replica the update or the state of an earlier step.
+    fn deliver(&mut self, source: usize, replica: usize, out: &mut Emitter<'_>) -> Option<()> {
+        let message = *self.messages.get(&source)?;
+        let ours = self.bounds(replica);
+        let update = self.updates.get(&source);
+        let is_refused = |update: &Update| {
+            out.contract.delivery == Delivery::Causal && !ours.lower.includes(update.past.upper)
+                || !out.contract.duplicates && ours.given.contains(source)
+        };
+        if update.is_some_and(is_refused) {
+            return None;
         }
-        let amount = i64::try_from(n + 1).ok()?;
-        let mut arguments = vec![
-            out.replica(step.replica),
-            match contract.model {
-                Model::Counter => Argument::value(amount),
-                Model::Set | Model::Map => Argument::Text(name('k', step.key)),
-                _ => Argument::value(n),
+        let arguments = vec![out.replica(replica), out.import(source)];
+        out.call(
+            if update.is_some() { "apply" } else { "merge" },
+            Target::Discard,
+            arguments,
+        );
+        self.receive(replica, message, out);
+        Some(())
+    }
+
+    /// Notes what a replica has got, and reads it.
+    fn receive(&mut self, replica: usize, message: Bounds, out: &mut Emitter<'_>) {
+        let ours = self.replicas.entry(replica).or_default();
+        let law = if ours.lower.includes(message.lower) {
+            "idempotence"
+        } else {
+            "convergence"
+        };
+        ours.add(message);
+        if out.contract.writes_on_receive {
+            self.add_update(replica, 0, out.step);
+        }
+        self.read(replica, law, Vec::new(), out);
+    }
+
+    /// Exchanges states until two replicas must agree, and then once more, which must change nothing.
+    fn settle(&mut self, replica: usize, peer: usize, out: &mut Emitter<'_>) -> Option<()> {
+        let function = if out.contract.has("state") {
+            "state"
+        } else {
+            "diff"
+        };
+        for _ in 0..SETTLING_ROUNDS + self.operations {
+            for (from, to) in [(peer, replica), (replica, peer)] {
+                let message = self.transfer(function, from, to, out)?;
+                self.replicas.entry(to).or_default().add(message);
+            }
+        }
+        let written = self.add_update(replica, 0, out.step);
+        self.replicas.entry(peer).or_default().add(written);
+        self.read(peer, "convergence", Vec::new(), out);
+        self.read(replica, "convergence", Vec::new(), out);
+        self.transfer(function, peer, replica, out)?;
+        self.read(replica, "idempotence", Vec::new(), out);
+        Some(())
+    }
+
+    /// Notes that a replica has made an update in a step, and returns that update.
+    fn add_update(&mut self, replica: usize, amount: i64, step: usize) -> Bounds {
+        let ours = self.replicas.entry(replica).or_default();
+        self.updates.insert(
+            step,
+            Update {
+                past: *ours,
+                amount,
             },
-        ];
-        let has_value = !is_negative && !matches!(contract.model, Model::Counter | Model::Set);
-        arguments.extend(has_value.then(|| Argument::Text(name('v', out.step))));
-        let own = StepSet::of(out.step);
+        );
+        let own = StepSet::of(step);
         let message = Bounds {
             lower: own,
             given: own,
-            upper: past.upper | own,
+            upper: ours.upper | own,
         };
+        ours.add(message);
+        message
+    }
+
+    /// Whether a replica with these updates may make an operation, after `earlier` ones in the same transaction.
+    fn allows(
+        &self,
+        edit: &Edit,
+        earlier: &[Edit],
+        past: Option<StepSet>,
+        contract: &Contract,
+    ) -> bool {
+        let is_present = || match earlier.iter().rfind(|other| other.key == edit.key) {
+            Some(other) => other.function != "remove",
+            None => {
+                !contract.writes_on_receive
+                    && past
+                        .and_then(|past| {
+                            self.entries[edit.key].values(past, Some(Policy::RemoveWins))
+                        })
+                        .is_some_and(|values| !values.is_empty())
+            }
+        };
+        let needs_presence =
+            edit.function == "remove" && contract.model.has_entries() && !contract.removes_absent;
+        // The positions in a text are unknown after one of the adapter's own operations.
+        let has_positions =
+            contract.model != Model::Text || earlier.iter().all(|other| other.function == "splice");
+        (earlier.is_empty() || contract.offers("transaction"))
+            && has_positions
+            && (!needs_presence || is_present())
+            && (contract.written_values() != Values::Distinct
+                || edit.widths.iter().all(|width| *width == 1))
+    }
+
+    /// Makes one operation, or several in a transaction, and reads their replica.
+    fn update(&mut self, replica: usize, edits: &[Edit], out: &mut Emitter<'_>) -> Option<()> {
+        let contract = out.contract;
+        let past = self.bounds(replica).closed();
+        let first = out.function(&edits.first()?.function)?;
+        if !(0..edits.len()).all(|at| self.allows(&edits[at], &edits[..at], past, contract)) {
+            return None;
+        }
+        let mut operations =
+            self.editor
+                .operations(edits, replica, self.latest.get(&replica).copied(), out);
+        let (function, arguments) = match edits {
+            [_] => (first, operations.calls.pop()?.1),
+            _ => (
+                "transaction",
+                vec![
+                    Argument::Variable(replica),
+                    Argument::Body {
+                        calls: operations.calls,
+                    },
+                ],
+            ),
+        };
+        let amount = operations.effects.iter().map(|effect| effect.amount).sum();
+        let message = self.add_update(replica, amount, out.step);
         if contract.has("apply") {
             out.export(function, arguments);
             self.messages.insert(out.step, message);
         } else {
             out.call(function, Target::Discard, arguments);
         }
-        self.updates.insert(
-            out.step,
-            Update {
-                past,
-                key: step.key,
-                amount: if is_negative { -amount } else { amount },
-            },
-        );
-        Some(message)
+        for effect in &operations.effects {
+            self.entries[effect.key].record(out.step, past, effect);
+        }
+        self.operations += edits.len();
+        self.has_unknown_effect |= edits
+            .iter()
+            .any(|edit| contract.is_operation(&edit.function));
+        self.read(replica, "convergence", operations.splices, out);
+        Some(())
     }
 
-    fn read(&mut self, replica: usize, law: &'static str, out: &mut Emitter<'_>) {
-        let Bounds {
-            lower,
-            given,
-            upper,
-        } = self.bounds(replica);
+    /// Reads a replica, which has just made these splices.
+    fn read(
+        &mut self,
+        replica: usize,
+        law: &'static str,
+        splices: Vec<Splice>,
+        out: &mut Emitter<'_>,
+    ) {
+        let contract = out.contract;
+        let bounds @ Bounds { lower, given, .. } = self.bounds(replica);
+        let closed = bounds.closed();
         let is_known =
-            lower == upper || lower == given && out.contract.delivery == Delivery::Independent;
+            closed.is_some() || lower == given && contract.delivery == Delivery::Independent;
         let assertion = Assertion {
             same_as: self
                 .results
                 .get(&lower)
                 .filter(|_| is_known)
                 .map(|at| (*at, law)),
-            value: (lower == upper)
-                .then(|| self.value(lower, out.contract))
-                .flatten(),
+            value: closed.and_then(|updates| self.value(updates, out)),
         };
         let mut neighbours = lower.iter().zip(lower.iter().skip(1));
         let is_concurrent =
             neighbours.any(|(one, next)| !self.updates[&next].past.upper.contains(one));
         out.program.concurrent += u64::from(is_concurrent && assertion.is_effective());
-        let at = out.assert("read", vec![Argument::Variable(replica)], assertion);
-        self.results.extend(is_known.then_some((lower, at)));
+        let result = out.assert("read", vec![Argument::Variable(replica)], assertion);
+        self.results.extend(is_known.then_some((lower, result)));
+        let before = self.latest.insert(replica, result);
+        if contract.model.is_sequence() && !self.has_unknown_effect {
+            out.program.sequence.push(Read {
+                result,
+                before,
+                step: out.step,
+                splices,
+                has_local_effect: contract.has_local_effect() && closed.is_some(),
+                updates: closed.filter(|_| !contract.writes_on_receive),
+            });
+        }
     }
 
-    /// The value of a causally closed set of updates, if the contract defines it.
-    fn value(&self, updates: StepSet, contract: &Contract) -> Option<Expected> {
-        if contract.model == Model::Counter {
+    /// The value of a causally closed set of updates, as far as the contract defines it.
+    fn value(&self, updates: StepSet, out: &Emitter<'_>) -> Option<Expected> {
+        let contract = out.contract;
+        let is_certain = !contract.writes_on_receive;
+        if contract.model == Model::Counter && is_certain {
             return Some(Expected::Count(
                 updates
                     .iter()
@@ -235,48 +392,28 @@ impl Replicated {
                     .sum(),
             ));
         }
-        let policy = contract.policy?;
-        let entries = (0..MAX_KEYS)
-            .filter_map(|key| Some((name('k', key), self.entry(updates, key, policy)?)));
-        Some(Expected::Entries(entries.collect()))
-    }
-
-    /// The current values of an element or key, unless they are uncertain.
-    fn entry(&self, updates: StepSet, key: usize, policy: Policy) -> Option<Vec<Rc<str>>> {
-        let own: StepSet = updates
-            .iter()
-            .filter(|update| self.updates[update].key == key)
-            .collect();
-        let removals: StepSet = own
-            .iter()
-            .filter(|update| self.updates[update].amount < 0)
-            .collect();
-        let mut latest = own;
-        for update in own.iter() {
-            let past = self.updates[&update].past;
-            // Its author may or may not have applied what had arrived early.
-            if past.lower != past.upper {
-                return None;
-            }
-            latest = latest - past.lower;
+        if !contract.model.has_entries()
+            || contract.policy.is_none() && !contract.has_local_effect()
+        {
+            return None;
         }
-        if policy == Policy::RemoveWins {
-            if latest - removals != latest {
-                return Some(Vec::new());
+        let mut law = NO_LOST_UPDATE;
+        let mut entries = Vec::new();
+        for (key, entry) in self.entries.iter().enumerate() {
+            let written = entry
+                .written_in(out.step)
+                .filter(|_| contract.has_local_effect());
+            if written.is_some() {
+                law = LOCAL_EFFECT;
             }
-            // Definitions differ on an addition that is concurrent with a removal which another addition has undone.
-            if latest
-                .iter()
-                .any(|update| !self.updates[&update].past.lower.includes(removals))
-            {
-                return None;
-            }
+            let values = written.or_else(|| {
+                entry
+                    .values(updates, contract.policy)
+                    .filter(|_| is_certain)
+            });
+            entries.extend(values.map(|values| (key_name(key, contract), values)));
         }
-        let mut values: Vec<_> = (latest - removals)
-            .iter()
-            .map(|update| name('v', update))
-            .collect();
-        values.sort_unstable();
-        Some(values)
+        (!entries.is_empty())
+            .then(|| Expected::Entries(entries, contract.policy.is_none().then_some(law)))
     }
 }

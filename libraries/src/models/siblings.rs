@@ -102,7 +102,7 @@ impl Oracle for Siblings {
                 self.merge(step, out.import(*source), &theirs, out);
             }
             Action::Reload => out.reload(step.replica)?,
-            Action::Diff(_) | Action::Decode(_) => return None,
+            _ => return None,
         }
         let state = self.state(step.replica);
         for (at, (key, writes)) in &self.keys {
@@ -300,7 +300,7 @@ impl Siblings {
                 return None;
             }
             _ if function == "delete" => None,
-            Some(number) => Some(Rc::new(unusual_value(number, contract.sibling_values())?)),
+            Some(number) => Some(Rc::new(unusual_value(number, contract.written_values())?)),
             None => Some(Rc::new(json!(name('v', write)))),
         };
         let (covered, context) = self.context(step, function, context, out)?;

@@ -45,14 +45,16 @@ const MAX_SCANS: u32 = 200;
 const SCAN_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A connection to the guardian of this process.
-pub(super) struct Guardian {
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct Guardian {
     token: String,
     pipe: Mutex<ChildStdin>,
 }
 
 impl Guardian {
     /// Returns the guardian of this process, started by the first call; `None` if it cannot be started.
-    pub(super) fn of_this_process(program: &Path) -> Option<&'static Self> {
+    pub fn of_this_process(program: &Path) -> Option<&'static Self> {
         static GUARDIAN: OnceLock<Option<Guardian>> = OnceLock::new();
         GUARDIAN.get_or_init(|| Self::start(program)).as_ref()
     }
@@ -74,17 +76,17 @@ impl Guardian {
     }
 
     /// Returns the environment variable with which nodes must be started.
-    pub(super) fn env_variable(&self) -> (&'static str, &str) {
+    pub fn env_variable(&self) -> (&'static str, &str) {
         (RUN_VARIABLE, &self.token)
     }
 
     /// Registers a new process group.
-    pub(super) fn register_group(&self, group: u32) {
+    pub fn register_group(&self, group: u32) {
         self.send('+', group);
     }
 
     /// Unregisters a process group, whose id may soon be reused.
-    pub(super) fn unregister_group(&self, group: u32) {
+    pub fn unregister_group(&self, group: u32) {
         self.send('-', group);
     }
 

@@ -33,7 +33,7 @@ mod wakeups;
 pub use affinity::CpuPin;
 pub use files::StderrTail;
 pub use files::locate;
-pub use guardian::{GUARDIAN_COMMAND, run_guardian};
+pub use guardian::{GUARDIAN_COMMAND, Guardian, run_guardian};
 pub use idle::supported;
 pub use lines::{
     Limits, Line, MAX_BYTES_PER_BURST, MAX_BYTES_PER_RUN, MAX_LINE_BYTES, MAX_LINES_PER_BURST,

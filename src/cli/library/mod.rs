@@ -12,8 +12,10 @@ use std::{
 use clap::{Args, Command, Id};
 use sibcheck_base::interrupt::Interrupt;
 use sibcheck_checkers::outside::{self, Outside, OutsideLines};
-use sibcheck_libraries::{Adapter, Contract, Host, Language, LibraryError, Machine, Toolchain};
-use sibcheck_process::GUARD_COMMAND;
+use sibcheck_libraries::{
+    Adapter, Contract, Host, Language, LibraryError, Machine, Toolchain, Watchdog,
+};
+use sibcheck_process::{GUARD_COMMAND, Guardian};
 
 use super::{Exit, Failure, flag, output};
 use crate::{profile::values, settings::Profile};
@@ -89,6 +91,28 @@ impl SelectedLibrary {
     }
 }
 
+/// The guardian of this process, which starts with the first host.
+#[derive(Debug)]
+struct OwnGuardian;
+
+fn guardian() -> Option<&'static Guardian> {
+    Guardian::of_this_process(&std::env::current_exe().ok()?)
+}
+
+impl Watchdog for OwnGuardian {
+    fn mark(&self) -> Option<(&str, &str)> {
+        guardian().map(Guardian::env_variable)
+    }
+
+    fn watch(&self, group: u32, exists: bool) {
+        match guardian() {
+            Some(guardian) if exists => guardian.register_group(group),
+            Some(guardian) => guardian.unregister_group(group),
+            None => {}
+        }
+    }
+}
+
 /// A file for a host that dies with this process.
 pub(super) fn adapter(path: PathBuf, timeout: Option<Duration>) -> Adapter {
     let guard = |exe: PathBuf| {
@@ -104,6 +128,7 @@ pub(super) fn adapter(path: PathBuf, timeout: Option<Duration>) -> Adapter {
         folder: PathBuf::new(),
         env: [].into(),
         guard: std::env::current_exe().map(guard).unwrap_or_default(),
+        watchdog: &OwnGuardian,
         interrupt: Interrupt::default(),
     }
 }
@@ -154,7 +179,7 @@ fn start(adapter: &Adapter) -> Result<Host, Failure> {
             && metadata.permissions().mode() & 0o111 == 0
     {
         return Err(Failure::usage(format!(
-            "{file} is not an adapter: give a .py, .mjs, .js, .cjs, .go or .java file, or an executable host"
+            "{file} is not an adapter: give a .py, .mjs, .js, .cjs, .ts, .mts, .go or .java file, or an executable host"
         )));
     }
     let host = Host::start(adapter.clone()).map_err(|error| to_failure(adapter, &error))?;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use sibcheck_checkers::outside;
-use sibcheck_libraries::{Adapter, Finding, Host, Language, Script};
+use sibcheck_libraries::{Adapter, Finding, Host, Language, Script, StandaloneTest};
 use sibcheck_reports::{LibraryFinding, page, words::count};
 
 use super::SelectedLibrary;
@@ -29,22 +29,14 @@ impl SavedFinding {
     ) -> Self {
         let adapter = &library.adapter;
         let (path, language) = (adapter.path.to_string_lossy(), Language::of(&adapter.path));
-        let mut files = Vec::new();
+
         if let Some(language) = language {
             finding.permitted_by = finding.permitted_by.map(|option| language.spell(&option));
-            files.push((
-                language.test_file(),
-                language.test(
-                    &finding,
-                    host,
-                    &from_folder(adapter, &adapter.path).to_string_lossy(),
-                ),
-            ));
         }
-        files.extend([
+        let files = [
             (SCRIPT_FILE, finding.script.to_json()),
             (PAGE_FILE, page::of_script(&path, &finding)),
-        ]);
+        ];
         let files: Vec<_> = files
             .into_iter()
             .map(|(name, text)| (name.to_owned(), text.into_bytes()))
@@ -60,9 +52,12 @@ impl SavedFinding {
             Ok(folder) => {
                 output::tell(&format!("saved in {}", outside::path(folder)));
                 rows.push(("report", quoted(&folder.join(PAGE_FILE))));
-                rows.extend(
-                    language.map(|language| ("test", test_command(adapter, language, folder))),
-                );
+                rows.extend(language.map(|language| {
+                    match StandaloneTest::write(&finding, adapter, host, folder) {
+                        Ok(test) => ("test", test_command(adapter, language, &test)),
+                        Err(error) => ("no test", error.to_string()),
+                    }
+                }));
                 rows.push((
                     "replay",
                     format!("sibcheck replay{} {}", library.run_flags(), quoted(folder)),
@@ -138,8 +133,8 @@ fn from_folder(adapter: &Adapter, path: &Path) -> PathBuf {
         .unwrap_or_default()
 }
 
-/// The command that runs the standalone test in `saved`, with the folder and the variables of the adapter's host.
-fn test_command(adapter: &Adapter, language: Language, saved: &Path) -> String {
+/// The command that runs a standalone test, with the folder and the variables of the adapter's host.
+fn test_command(adapter: &Adapter, language: Language, test: &StandaloneTest) -> String {
     let mut interpreter = PathBuf::from(adapter.interpreter(language));
     if interpreter.is_relative() && interpreter.iter().count() > 1 {
         interpreter = from_folder(adapter, &interpreter);
@@ -153,10 +148,9 @@ fn test_command(adapter: &Adapter, language: Language, saved: &Path) -> String {
         .into_iter()
         .chain(variables)
         .collect();
-    words.extend([
-        quoted(&interpreter),
-        quoted(&from_folder(adapter, &saved.join(language.test_file()))),
-    ]);
+    words.push(quoted(&interpreter));
+    words.extend(test.flags.iter().map(|flag| quoted(flag.as_ref())));
+    words.push(quoted(&from_folder(adapter, &test.path)));
     if adapter.folder.as_os_str().is_empty() {
         return words.join(" ");
     }

@@ -2,6 +2,11 @@
 //!
 //! Each script has its own mix of steps (swarm testing), since an exchange of states repairs what a lost update broke.
 
+mod edits;
+mod orders;
+mod scopes;
+
+pub(crate) use scopes::Enumerated;
 use sibcheck_base::random::{Purpose, Random};
 
 use crate::{
@@ -13,6 +18,9 @@ use crate::{
 
 /// So many runs have a script of each size that a valid verdict needs.
 pub(crate) const COVERING_RUNS: u64 = 20;
+
+/// The number of runs in a default check.
+pub(crate) const DEFAULT_RUNS: u64 = 2_000;
 
 /// So many runs come before the large scripts that are left to chance, since each may take a slow library seconds.
 const SMALL_RUNS: u64 = 200;
@@ -37,15 +45,23 @@ pub(crate) enum Size {
     Widest { is_chain: bool },
     /// The most steps.
     Longest,
+    /// A short history, which new replicas get in many orders.
+    Orders,
+    /// The smallest history with this number.
+    Enumerated(u64),
 }
 
 impl Size {
     /// The size of a run's script. The very first are small, since a bug that they find shrinks fast.
-    pub(crate) const fn of_run(run: u64) -> Self {
+    pub(crate) fn of_run(run: u64, contract: &Contract) -> Self {
+        if let Some(number) = scopes::number_of_run(run, contract) {
+            return Self::Enumerated(number);
+        }
         match run {
             7 => Self::Widest { is_chain: false },
             17 => Self::Widest { is_chain: true },
             9 | 19 => Self::Longest,
+            4.. if run % 4 == 2 && orders::fits(contract) => Self::Orders,
             ..SMALL_RUNS => Self::Small,
             _ => Self::Any,
         }
@@ -62,6 +78,7 @@ enum Kind {
     Context,
     Reload,
     Decode,
+    ReadAt,
 }
 
 struct Generator<'a, 'c> {
@@ -80,6 +97,10 @@ struct Generator<'a, 'c> {
     blind: usize,
     /// How many of four writes have an unusual value.
     unusual: usize,
+    /// How many of four updates are transactions.
+    transactions: usize,
+    /// How many of four splices delete something.
+    deletions: usize,
 }
 
 /// Draws a script, and returns it with its program.
@@ -92,6 +113,7 @@ pub(crate) fn generate<'c>(
     let extra_steps = if contract.has("apply") { 90 } else { 340 };
     let (replicas, length) = match choose(64) {
         _ if matches!(size, Size::Widest { .. }) => (MAX_REPLICAS, 20 + choose(60)),
+        _ if size == Size::Orders => (2 + choose(3), 4 + choose(5)),
         _ if size == Size::Longest => (2 + choose(2), 59 + extra_steps),
         63 if size == Size::Any => (5 + choose(MAX_REPLICAS - 4), 20 + choose(60)),
         62 if size == Size::Any => (2 + choose(2), 60 + choose(extra_steps)),
@@ -122,24 +144,27 @@ pub(crate) fn generate<'c>(
         range: [2, 4, 12, usize::try_from(MAX_RUN).unwrap_or(1)][choose(4)],
         mutators,
         blind: [0, 1, 1, 4][choose(4)],
-        unusual: match contract.sibling_values() {
+        unusual: match contract.written_values() {
             Values::Distinct => 0,
             _ => [0, 0, 2, 4][choose(4)],
         },
+        deletions: if contract.model == Model::Text {
+            [0, 1, 2, 2][choose(4)]
+        } else {
+            0
+        },
+        transactions: if contract.offers("transaction") {
+            [0, 1, 2, 4][choose(4)]
+        } else {
+            0
+        },
         choose,
     };
-    let kinds = generator.kinds();
-    if let Size::Widest { is_chain } = size {
-        generator.gather(is_chain);
-    } else if replicas > 5 {
-        let is_chain = (generator.choose)(2) == 1;
-        generator.gather(is_chain);
+    match size {
+        Size::Orders => generator.deliver_in_orders(length),
+        Size::Enumerated(number) => generator.enumerate(number),
+        _ => generator.mix(size, length),
     }
-    for _ in 0..length {
-        let (kind, replica) = (generator.pick(&kinds), (generator.choose)(replicas));
-        generator.draw(kind.unwrap_or(Kind::Update), replica);
-    }
-    generator.converge();
     (
         Script::new(contract.model, generator.steps),
         generator.compiler.finish(),
@@ -147,6 +172,23 @@ pub(crate) fn generate<'c>(
 }
 
 impl Generator<'_, '_> {
+    /// Draws so many steps of any kind, and lets the replicas converge.
+    fn mix(&mut self, size: Size, length: usize) {
+        let kinds = self.kinds();
+        if let Size::Widest { is_chain } = size {
+            self.gather(is_chain);
+        } else if self.replicas > 5 {
+            let is_chain = (self.choose)(2) == 1;
+            self.gather(is_chain);
+        }
+        for _ in 0..length {
+            let kind = self.pick(&kinds).unwrap_or(Kind::Update);
+            let replica = (self.choose)(self.replicas);
+            self.draw(kind, replica);
+        }
+        self.converge();
+    }
+
     fn pick<T: Copy>(&mut self, items: &[T]) -> Option<T> {
         items.get((self.choose)(items.len().max(1))).copied()
     }
@@ -159,25 +201,16 @@ impl Generator<'_, '_> {
             (Kind::Merge, &["state", "compare", "descends"], 3),
             (Kind::Diff, &["diff"], 2),
             (Kind::Export, &["state"], 1),
-            (Kind::Context, &["context"], 2),
+            (Kind::Context, &["context", "read_at"], 2),
+            (Kind::ReadAt, &["read_at"], 1),
             (Kind::Reload, &["load"], 1),
             (Kind::Decode, &["from_counters", "advance"], 1),
         ] {
-            if functions.iter().any(|name| self.uses(name)) {
+            if functions.iter().any(|name| self.contract.offers(name)) {
                 kinds.extend(vec![kind; weight * [1, 0, 2][(self.choose)(3)]]);
             }
         }
         kinds
-    }
-
-    /// Whether the adapter has a function, and not only a helper with a name that another model gives meaning to.
-    fn uses(&self, function: &str) -> bool {
-        let own = match function {
-            "receive" | "advance" => Model::ProcessClock,
-            "descends" => Model::Clock,
-            _ => self.contract.model,
-        };
-        own == self.contract.model && self.contract.has(function)
     }
 
     fn push(&mut self, replica: usize, key: usize, action: Action) -> bool {
@@ -213,7 +246,8 @@ impl Generator<'_, '_> {
                     _ => self.earlier(|step| {
                         is_clock
                             || step.action == Action::Export
-                            || has_updates && matches!(step.action, Action::Update { .. })
+                            || has_updates
+                                && matches!(step.action, Action::Update { .. } | Action::Edits(_))
                     }),
                 }?;
                 key = self.steps[source].key;
@@ -224,6 +258,9 @@ impl Generator<'_, '_> {
             Kind::Export => Action::Export,
             Kind::Context => Action::Context,
             Kind::Reload => Action::Reload,
+            Kind::ReadAt => Action::ReadAt(
+                self.earlier(|step| step.action == Action::Context && step.replica == replica)?,
+            ),
             // Just below the limits of the usual number types.
             Kind::Decode => Action::Decode(
                 (1_u64 << self.pick(&[0, 0, 0, 7, 8, 15, 16, 24, 31, 32, 53, 63])?)
@@ -234,20 +271,23 @@ impl Generator<'_, '_> {
     }
 
     fn update(&mut self, replica: usize, key: usize) -> bool {
+        if self.contract.model.is_replicated() {
+            return self.edit(replica, key);
+        }
         let function = self.mutators[(self.choose)(self.mutators.len())];
         let n = match self.contract.model {
             Model::Siblings
                 if self.unusual > 0 && function != "delete" && (self.choose)(4) < self.unusual =>
             {
                 // Half of them are the first, so that equal values meet.
-                let count = if self.contract.sibling_values() == Values::Json {
+                let count = if self.contract.written_values() == Values::Json {
                     7
                 } else {
                     3
                 };
                 FIRST_UNUSUAL_VALUE + ((self.choose)(2) * (self.choose)(count)) as u64
             }
-            Model::Siblings | Model::Set | Model::Map => 0,
+            Model::Siblings => 0,
             Model::Clock | Model::ProcessClock
                 if function != "set_time" && (self.choose)(4) < 3 =>
             {
@@ -277,6 +317,17 @@ impl Generator<'_, '_> {
     /// Lets a replica receive another one's state, by whatever the adapter has.
     fn synchronize(&mut self, replica: usize, peer: usize, key: usize) -> bool {
         self.push(replica, key, Action::Merge(peer)) || self.push(replica, key, Action::Diff(peer))
+    }
+
+    /// Gives a replica all that it lacks, in the order in which it was made.
+    fn catch_up(&mut self, replica: usize) {
+        for source in self.compiler.missing(replica) {
+            if !self.push(replica, 0, Action::Deliver(source))
+                && self.compiler.missing(replica).contains(&source)
+            {
+                self.synchronize(replica, self.steps[source].replica, 0);
+            }
+        }
     }
 
     /// Brings an update of every replica to the first: either all concurrent, or each after the one before.
@@ -310,6 +361,16 @@ impl Generator<'_, '_> {
                 for turn in 0..2 * (replicas - 1) {
                     self.synchronize((turn + 1) % replicas, turn % replicas, key);
                 }
+            }
+        }
+        if self.contract.writes_on_receive {
+            for peer in (1..replicas).chain(1..replicas - 1) {
+                self.push(0, 0, Action::Settle(peer));
+            }
+        }
+        for source in 0..self.steps.len() {
+            if self.steps[source].action == Action::Context {
+                self.push(self.steps[source].replica, 0, Action::ReadAt(source));
             }
         }
     }

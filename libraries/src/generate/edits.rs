@@ -1,0 +1,69 @@
+//! Draws the operations of replicated types.
+
+use super::Generator;
+use crate::{
+    contract::Model,
+    script::{Edit, MAX_EDIT_SIZE, Step},
+};
+
+impl Generator<'_, '_> {
+    /// Draws an operation on a key, or a transaction that begins with one.
+    pub(super) fn edit(&mut self, replica: usize, key: usize) -> bool {
+        let mut edits = vec![self.operation(key)];
+        if self.happens(self.transactions) {
+            for _ in 0..self.small_size(MAX_EDIT_SIZE - 1) {
+                let key = (self.choose)(self.keys);
+                edits.push(self.operation(key));
+            }
+        }
+        self.push_edits(replica, edits)
+    }
+
+    pub(super) fn push_edits(&mut self, replica: usize, edits: Vec<Edit>) -> bool {
+        let step = Step::of_edits(replica, edits);
+        self.push(replica, step.key, step.action)
+    }
+
+    /// True in so many of four cases.
+    fn happens(&mut self, quarters: usize) -> bool {
+        quarters > 0 && (self.choose)(4) < quarters
+    }
+
+    /// A number from 1 to `most`, and mostly a low one.
+    fn small_size(&mut self, most: usize) -> usize {
+        let bound = [1, 2, 3, most][(self.choose)(4)];
+        1 + (self.choose)(bound)
+    }
+
+    fn operation(&mut self, key: usize) -> Edit {
+        let model = self.contract.model;
+        let function = self.mutators[(self.choose)(self.mutators.len())];
+        let mut edit = Edit {
+            function: function.to_owned(),
+            key,
+            ..Edit::default()
+        };
+        if !model.has_entries() {
+            edit.n = (self.choose)(self.range) as u64;
+        }
+        if model == Model::Text && function == "splice" {
+            if self.happens(self.deletions) {
+                edit.delete = self.small_size(MAX_EDIT_SIZE);
+            }
+            if edit.delete == 0 || self.happens(1) {
+                for _ in 0..self.small_size(MAX_EDIT_SIZE) {
+                    edit.widths.push(if self.happens(self.unusual.min(3)) {
+                        2 + (self.choose)(3)
+                    } else {
+                        1
+                    });
+                }
+            }
+        } else if model != Model::Set && function != "remove" && self.happens(self.unusual) {
+            // An adapter that computes positions itself could split a surrogate pair.
+            edit.widths
+                .push(2 + (self.choose)(if model == Model::Map { 3 } else { 2 }));
+        }
+        edit
+    }
+}

@@ -1,0 +1,70 @@
+//! The values of an element of a set, or of a key of a map.
+//!
+//! They follow from its latest updates: those that no other update of it has seen. If these include both an addition and a
+//! removal, the policy decides.
+
+use std::rc::Rc;
+
+use super::edits::Effect;
+use crate::{contract::Policy, step_set::StepSet};
+
+/// An update of one key.
+struct Write {
+    step: usize,
+    /// What its author had applied, if that is certain.
+    past: Option<StepSet>,
+    /// `None` for a removal.
+    value: Option<Rc<str>>,
+}
+
+/// All updates of one key.
+#[derive(Default)]
+pub(super) struct Entry {
+    writes: Vec<Write>,
+    /// The steps that remove it, even if they then add it again.
+    removals: StepSet,
+}
+
+impl Entry {
+    /// Adds an operation. Of those in one step, the last counts.
+    pub(super) fn record(&mut self, step: usize, past: Option<StepSet>, effect: &Effect) {
+        let value = (effect.amount > 0).then(|| effect.value.clone());
+        if value.is_none() {
+            self.removals |= StepSet::of(step);
+        }
+        self.writes.pop_if(|write| write.step == step);
+        self.writes.push(Write { step, past, value });
+    }
+
+    /// The values that a step has just left at its replica, if it has written this key.
+    pub(super) fn written_in(&self, step: usize) -> Option<Vec<Rc<str>>> {
+        let write = self.writes.last().filter(|write| write.step == step)?;
+        Some(write.value.iter().cloned().collect())
+    }
+
+    /// The values after a causally closed set of updates, unless they are uncertain.
+    pub(super) fn values(&self, updates: StepSet, policy: Option<Policy>) -> Option<Vec<Rc<str>>> {
+        let received = || {
+            self.writes
+                .iter()
+                .filter(|write| updates.contains(write.step))
+        };
+        let seen =
+            received().try_fold(StepSet::default(), |seen, write| Some(seen | write.past?))?;
+        let latest = || received().filter(|write| !seen.contains(write.step));
+        let mut values: Vec<_> = latest().filter_map(|write| write.value.clone()).collect();
+        values.sort_unstable();
+        if values.is_empty() || policy == Some(Policy::AddWins) {
+            return Some(values);
+        }
+        if values.len() < latest().count() {
+            return policy.map(|_| Vec::new());
+        }
+        // Definitions differ on an addition that is concurrent with a removal which another addition has undone.
+        let follows_removals = |write: &Write| {
+            (write.past.unwrap_or_default() | StepSet::of(write.step))
+                .includes(self.removals & updates)
+        };
+        latest().all(follows_removals).then_some(values)
+    }
+}
