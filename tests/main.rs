@@ -35,5 +35,6 @@ mod reports;
 mod search;
 mod shrinking;
 mod testing;
+mod texts;
 mod transactions;
 mod verify;

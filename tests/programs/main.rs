@@ -13,6 +13,7 @@ mod commands;
 mod conditional;
 mod conform;
 mod conventions;
+mod crdts;
 mod dialects;
 mod directed;
 mod evidence;
