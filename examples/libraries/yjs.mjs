@@ -12,17 +12,22 @@ function edit(doc, change) {
   let update = null;
   const record = (bytes) => (update = bytes);
   doc.on("update", record);
-  change(doc.getText("text"));
+  doc.transact(() => change(doc.getText("text")));
   doc.off("update", record);
   return update;
 }
 
 export default {
-  model: "list",
+  model: "text",
   edition: 2,
+  unit: "utf-16",
   new: create,
-  insert: (doc, n, value) => edit(doc, (text) => text.insert(n % (text.length + 1), value)),
-  remove: (doc, n) => edit(doc, (text) => text.length && text.delete(n % text.length, 1)),
+  splice: (doc, at, count, inserted) =>
+    edit(doc, (text) => {
+      text.delete(at, count);
+      text.insert(at, inserted);
+    }),
+  transaction: edit,
   read: (doc) => doc.getText("text").toString(),
   apply: (doc, update) => update && Y.applyUpdate(doc, update),
   state: (doc) => Y.encodeStateAsUpdate(doc),

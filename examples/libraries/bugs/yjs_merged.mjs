@@ -10,10 +10,11 @@ function receive(box, update) {
 }
 
 export default {
-  model: "list",
+  model: "text",
   edition: 2,
+  unit: "utf-16",
   new: (node) => ({ node, bytes: text.save(text.new(node)) }),
-  insert: (box, n, value) => receive(box, text.insert(open(box), n, value)),
+  splice: (box, ...rest) => receive(box, text.splice(open(box), ...rest)),
   read: (box) => text.read(open(box)),
   apply: receive,
   diff: (box, other) => Y.diffUpdate(box.bytes, Y.encodeStateVectorFromUpdate(other.bytes)),
