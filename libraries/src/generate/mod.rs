@@ -61,7 +61,7 @@ impl Size {
             7 => Self::Widest { is_chain: false },
             17 => Self::Widest { is_chain: true },
             9 | 19 => Self::Longest,
-            4.. if run % 4 == 2 && orders::fits(contract) => Self::Orders,
+            _ if run % 8 == 6 && orders::fits(contract) => Self::Orders,
             ..SMALL_RUNS => Self::Small,
             _ => Self::Any,
         }
@@ -113,7 +113,7 @@ pub(crate) fn generate<'c>(
     let extra_steps = if contract.has("apply") { 90 } else { 340 };
     let (replicas, length) = match choose(64) {
         _ if matches!(size, Size::Widest { .. }) => (MAX_REPLICAS, 20 + choose(60)),
-        _ if size == Size::Orders => (2 + choose(3), 4 + choose(5)),
+        _ if size == Size::Orders => (2 + choose(3), 4 + choose(15)),
         _ if size == Size::Longest => (2 + choose(2), 59 + extra_steps),
         63 if size == Size::Any => (5 + choose(MAX_REPLICAS - 4), 20 + choose(60)),
         62 if size == Size::Any => (2 + choose(2), 60 + choose(extra_steps)),
