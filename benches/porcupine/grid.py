@@ -1,6 +1,18 @@
 """Compares the CPU time of `verify` with Porcupine's on the same files, and prints a Markdown table.
 
-    python3 benches/porcupine/grid.py target/release/sibcheck PORCUPINE_CHECKOUT [SECONDS]
+    python3 benches/porcupine/grid.py target/release/sibcheck PEER [SECONDS [TEST_DATA]]
+
+PEER is a ready program. `PEER MODEL FILE` exits with 0 if the file is linearizable, and with 1 if it is not. The file
+has a JSON object for each event, in order: `type` (invoke, ok, fail or info), `process`, `f`, and perhaps `key`,
+`value`, `expected`, `version` and `err`. A failed operation is left out, and one with info ends after all others. Each
+key is a partition. The models are:
+
+- `register`, `unique`, `etcd`: read, write and cas, from null.
+- `kv`: get, put and append, from the empty string.
+- `versioned`: get, and put on a `version`, whose `err` is OK or ErrVersion.
+- `mutex`: acquire and release.
+
+TEST_DATA is a folder with Porcupine's test histories.
 
 Each gets SECONDS (default 20) of CPU time and 4 GiB. Times under 1 s are medians of three interleaved runs. Once
 Porcupine gives up, it skips the histories of that kind with at least as many operations, clients and timeouts.
@@ -97,7 +109,7 @@ def compare(kind: str, name: str, events: Iterator[Event], is_hopeless: bool = F
     theirs: list[tuple[int, float]] = []
     while not ours or len(ours) < 3 and ours[0][1] + theirs[0][1] < 1 and not is_hopeless:
         ours.append(run(sibcheck, "verify", *flags, "history.jsonl"))
-        theirs.append((3, 0) if is_hopeless else run("./main", kind, "history.jsonl"))
+        theirs.append((3, 0) if is_hopeless else run(peer, kind, "history.jsonl"))
     verdicts = [{0: "valid", 1: "violated"}.get(runs[0][0], "unknown") for runs in (ours, theirs)]
     times = [statistics.median(time for _, time in runs) for runs in (ours, theirs)]
     print(f"| {kind} {name} | {verdicts[0]} | {times[0]:.3f} | {verdicts[1]} | {times[1]:.3f} |", flush=True)
@@ -108,15 +120,11 @@ def compare(kind: str, name: str, events: Iterator[Event], is_hopeless: bool = F
     return verdicts[1] != "unknown"
 
 
-sibcheck, checkout, source = map(os.path.abspath, [*sys.argv[1:3], os.path.dirname(__file__)])
+sibcheck, peer, *test_data = map(os.path.abspath, [*sys.argv[1:3], *sys.argv[4:]])
 seconds = (sys.argv[3:] or ["20"])[0]
 ratios: dict[str, list[float]] = {}
 with tempfile.TemporaryDirectory() as scratch:
     os.chdir(scratch)
-    module = "github.com/anishathalye/porcupine"
-    Path("go.mod").write_text(f"module main\ngo 1.19\nrequire {module} v0.0.0\nreplace {module} => {checkout}\n")
-    Path("main.go").write_text(Path(source, "main.go").read_text())
-    subprocess.run(["go", "build", "-o", "main"], check=True)
     print("| operations, clients, % timeouts | sibcheck | s | Porcupine | s |\n|" + " --- |" * 5)
     for kind, is_violated in itertools.product(["register", "versioned", "mutex"], [False, True]):
         hopeless: list[tuple[int, ...]] = []
@@ -125,7 +133,7 @@ with tempfile.TemporaryDirectory() as scratch:
             skips = any(all(a <= b for a, b in zip(other, cell)) for other in hopeless)
             if not compare(kind, str(cell), simulate(kind, cell[0], cell[1], cell[2], is_violated), skips):
                 hopeless.append(cell)
-    for path in sorted(Path(checkout, "test_data").glob("*/*")):
+    for path in sorted(path for folder in test_data for path in Path(folder).glob("*/*")):
         if path.stat().st_size and path.suffix in (".txt", ".log"):
             compare("kv" if path.suffix == ".txt" else "etcd", path.stem, convert(path))
     compare("unique", "1000000", simulate("unique", 1_000_000, 10, 0, False))
