@@ -2,15 +2,17 @@
 //!
 //! The safe wrappers of ptrace support only signals with names, so they cannot pass on the real-time
 //! signals that thread libraries use. They also lack `PTRACE_LISTEN` and signals that carry a timer's
-//! data. This crate adds that, time slices and shared memory, and holds all the `unsafe` code of this repository.
+//! data. This crate adds that, time slices, shared memory and an allocator, and holds all the `unsafe` code of this repository.
 #![cfg(target_os = "linux")]
 //!
 //! This crate is internal: users depend on `sibcheck`.
 
+mod allocator;
 mod shared;
 
 use std::{io, time::Duration};
 
+pub use allocator::ExitingAllocator;
 pub use shared::SharedWords;
 
 /// How a stopped thread is resumed.
