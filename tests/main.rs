@@ -21,6 +21,7 @@ mod mixed;
 mod namespaces;
 mod neighbours;
 mod node;
+mod outcomes;
 mod page;
 mod parts;
 mod plans;

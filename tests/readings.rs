@@ -210,7 +210,7 @@ fn a_planted_violation_is_never_valid_and_its_original_always() {
 }
 
 /// EDN of operations in a row, each `PROCESS FUNCTION REQUEST > TYPE RESPONSE`.
-fn edn(operations: &str) -> String {
+pub(crate) fn edn(operations: &str) -> String {
     operations.split(';').fold(String::new(), |text, operation| {
         let (process, rest) = operation.trim().split_once(' ').unwrap();
         let (f, rest) = rest.split_once(' ').unwrap();
@@ -219,7 +219,7 @@ fn edn(operations: &str) -> String {
     })
 }
 
-fn verify(name: &str, text: &str, flags: &str) -> Said {
+pub(crate) fn verify(name: &str, text: &str, flags: &str) -> Said {
     let folder = empty_folder(&format!("readings-{name}"));
     fs::write(folder.join("history"), text).unwrap();
     run_line(&folder, &format!("verify history {flags}"))

@@ -11,6 +11,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod models;
 pub mod registers;
 pub mod siblings;
 mod split_mix;

@@ -11,6 +11,8 @@ mod anomaly;
 pub mod bounded;
 pub mod by_claim;
 pub mod calls;
+#[doc(hidden)]
+pub mod ending;
 pub mod explanation;
 mod finding_kinds;
 pub mod format;

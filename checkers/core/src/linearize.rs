@@ -6,10 +6,14 @@
 //!
 //! - orders that delay a read-only operation that is possible;
 //! - orders that place equal operations other than by deadline or, if they are optional, by invocation;
+//! - configurations in which it is too late for a pending operation;
 //! - configurations that have used more optional operations than an otherwise equal one.
 //!
 //! An optional operation can cover up a wrong choice, and then be missing much later. So one is used only after the others
 //! have made no progress for a while.
+//!
+//! A search with a *window* lets optional operations expire, so that such a mistake soon stops to matter. An order that it
+//! finds is valid, but it is not complete, and gives up when it is stuck.
 
 use std::{
     cmp::Reverse,
@@ -49,6 +53,9 @@ pub(crate) const NEVER: TimeNs = TimeNs::MAX;
 /// The usual number of futile extensions before an optional operation is tried.
 pub(crate) const PATIENCE: u64 = 64;
 
+/// The steps without progress after which a search with a window gives up.
+const MAX_STUCK: u64 = 10_000_000;
+
 /// The steps that a configuration costs besides its words: hashing, and the queues.
 const STEPS_PER_CONFIGURATION: usize = 24;
 
@@ -70,6 +77,11 @@ pub(crate) type Successors = SmallVec<[u32; 2]>;
 pub(crate) trait Transitions {
     /// The states after an operation. Adds what that has cost to `spent`.
     fn step(&mut self, state: u32, class: u32, spent: &mut Budget) -> Successors;
+
+    /// Whether an operation is impossible in this state and in all that can follow it.
+    fn is_too_late(&self, _state: u32, _class: u32) -> bool {
+        false
+    }
 }
 
 /// Why a search ended.
@@ -157,6 +169,10 @@ struct Search<'a> {
     best: (u32, u32),
     /// The extensions since it grew.
     stalled: u64,
+    /// The steps that were spent when it grew.
+    grown_at: u64,
+    /// For how many deadlines after its invocation an optional operation may be placed.
+    window: Option<usize>,
     spent: Budget,
 }
 
@@ -168,9 +184,22 @@ pub(crate) fn linearize(
     budget: Budget,
     patience: u64,
 ) -> Linearization {
+    linearize_within(machine, state, items, budget, patience, None)
+}
+
+/// Does the same, perhaps with a window.
+pub(crate) fn linearize_within(
+    machine: &mut dyn Transitions,
+    state: u32,
+    items: &[Item],
+    budget: Budget,
+    patience: u64,
+    window: Option<usize>,
+) -> Linearization {
     let mut positions: Vec<usize> = (0..items.len()).collect();
     positions.sort_by_key(|at| (items[*at].deadline, items[*at].invoked));
     let mut search = Search::new(machine, positions.iter().map(|at| items[*at]).collect());
+    search.window = window;
     search.add(Configuration {
         state,
         placed: u32::MAX,
@@ -227,6 +256,8 @@ impl<'a> Search<'a> {
             queues: Default::default(),
             best: (0, 0),
             stalled: 0,
+            grown_at: 0,
+            window: None,
             spent: Budget { steps: 0, bytes: 0 },
         }
     }
@@ -269,7 +300,9 @@ impl<'a> Search<'a> {
                 // The arenas are indexed by 32 bits.
                 if self.spent.bytes > budget.bytes.min(8 << 30) {
                     return End::Memory;
-                } else if self.spent.steps > budget.steps {
+                } else if self.spent.steps > budget.steps
+                    || self.window.is_some() && self.spent.steps > self.grown_at + MAX_STUCK
+                {
                     return End::Steps;
                 }
             }
@@ -280,6 +313,17 @@ impl<'a> Search<'a> {
     fn step(&mut self, state: u32, rank: u32) -> Successors {
         self.machine
             .step(state, self.items[rank as usize].class, &mut self.spent)
+    }
+
+    /// The number of optional operations that have left the window of a configuration.
+    fn expired(&self, of: &Configuration) -> usize {
+        let edge = self.window.and_then(|window| {
+            (*slice(&self.pending, of.pending).first()? as usize).checked_sub(window)
+        });
+        edge.map_or(0, |edge| {
+            self.items[self.invocations.len()..]
+                .partition_point(|item| item.invoked <= self.items[edge].deadline)
+        })
     }
 
     /// The operations that may come next in a stage, one of each class.
@@ -314,6 +358,12 @@ impl<'a> Search<'a> {
                 .get(bit / 64)
                 .is_some_and(|word| word >> (bit % 64) & 1 == 1)
         };
+        if self.window.is_some() {
+            let live = (number(self.invocations.len() + self.expired(from))
+                ..number(self.items.len()))
+                .take_while(is_invoked);
+            return live.filter(|rank| !is_used(rank)).collect();
+        }
         let classes =
             &self.optional[..self.optional.partition_point(|class| is_invoked(&class[0]))];
         self.spent.steps += classes.len() as u64;
@@ -367,13 +417,19 @@ impl<'a> Search<'a> {
             new.invoked - (new.pending.1 - new.pending.0),
         );
         self.configurations.push(new);
+        let is_dead_end = self.pending[start..].iter().any(|rank| {
+            self.machine
+                .is_too_late(new.state, self.items[*rank as usize].class)
+        });
         self.queues[0].extend(
             self.pending
                 .get(start)
+                .filter(|_| !is_dead_end)
                 .map(|urgent| (*urgent, Reverse((Stage::Urgent, at)))),
         );
         if length > self.best.0 {
             (self.best, self.stalled) = ((length, at), 0);
+            self.grown_at = self.spent.steps;
         }
     }
 
@@ -390,22 +446,25 @@ impl<'a> Search<'a> {
                 .wrapping_mul(0x9e37_79b9_7f4a_7c15)
                 .rotate_left(26)
         };
+        let mut compared = 0;
         let dominates = |(its_hash, at): &(u32, u32)| {
             *its_hash == hash && {
                 let old = &self.configurations[*at as usize];
                 let (fewer, more) = (slice(&self.used, old.used), slice(&self.used, new.used));
-                self.spent.steps += 4;
-                (old.used == new.used
-                    || fewer.len() <= more.len()
-                        && fewer
-                            .iter()
-                            .zip(more)
-                            .rev()
-                            .all(|(fewer, more)| fewer & !more == 0))
-                    && key(old) == key(new)
+                compared += 1;
+                let is_subset = || {
+                    let expired = self.expired(new);
+                    (expired / 64..fewer.len()).rev().all(|word| {
+                        (fewer[word] & !more.get(word).unwrap_or(&0))
+                            >> expired.saturating_sub(64 * word)
+                            == 0
+                    })
+                };
+                (old.used == new.used || is_subset()) && key(old) == key(new)
             }
         };
         let is_new = self.visited.find(widen(hash), dominates).is_none();
+        self.spent.steps += 4 * compared;
         if is_new {
             self.visited.insert_unique(
                 widen(hash),

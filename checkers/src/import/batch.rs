@@ -1,12 +1,15 @@
 //! The events in a piece of a file, as the scanner of each syntax collects them.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use super::{
     Fault, ImportError,
     columns::{Column, Columns, Fields},
     event::{Event, Function, is_nemesis},
-    records, verbatim,
+    outcome::Source,
+    records,
+    roles::Layout,
+    verbatim,
 };
 use crate::history::Name;
 
@@ -81,8 +84,7 @@ pub(super) struct Batch {
     pub(super) syntax: Syntax,
     /// Whether each object or row is a whole operation.
     pub(super) of_records: bool,
-    /// Whether events keep all their fields, for a model.
-    pub(super) is_verbatim: bool,
+    pub(super) layout: Arc<Layout>,
     /// Events and what is wrong in their place. A [`Fault`] leaves the events before it valid.
     pub(super) events: Vec<Result<Event, ImportError>>,
     pub(super) extras: Extras,
@@ -100,15 +102,29 @@ impl Batch {
 
     /// Adds the event or the record with these fields, unless it is none of a client.
     pub(super) fn push(&mut self, line: u64, fields: &mut Fields) {
+        match self.layout.rewritten(fields) {
+            Some(mut own) => self.push_as_named(line, &mut own),
+            None => self.push_as_named(line, fields),
+        }
+    }
+
+    fn push_as_named(&mut self, line: u64, fields: &mut Fields) {
         if is_nemesis(fields, self.is_edn()) {
             self.extras.skipped += 1;
             return;
         }
-        if self.is_verbatim {
-            match verbatim::events(line, fields, self.of_records) {
-                Ok(events) => self.events.extend(events.map(Ok)),
-                Err(fault) => self.fault(fault),
+        if self.layout.is_verbatim {
+            let source = match (self.of_records, self.is_edn()) {
+                (true, _) => Source::Record,
+                (_, true) => Source::JepsenEvent,
+                _ => Source::Event,
+            };
+            if let Err(fault) =
+                verbatim::events(line, fields, source, |event| self.events.push(Ok(event)))
+            {
+                self.fault(fault);
             }
+            return;
         } else if self.of_records {
             match records::events(line, fields) {
                 Ok(events) => self.events.extend(events.map(Ok)),
@@ -151,7 +167,7 @@ impl Batch {
 
     /// Gives each line to `scan`, with its line feed.
     pub(super) fn each_line(&mut self, text: &[u8], scan: fn(&mut Self, &[u8], &mut Fields)) {
-        let mut fields = Fields::new(self.is_verbatim);
+        let mut fields = self.layout.fields();
         while self.consumed < text.len() {
             let rest = &text[self.consumed..];
             let length = memchr::memchr(b'\n', rest).map_or(rest.len(), |end| end + 1);

@@ -13,12 +13,15 @@
 //! [`jepsen.independent`]: https://jepsen-io.github.io/jepsen/jepsen.independent.html
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
     Fault, Note, Remark, Settings,
     call_list::{Calls, whole},
-    event::{Function, Refusal},
+    event::Function,
     finals, kafka,
     pairing::{self, BadEvent, Operations},
 };
@@ -227,7 +230,7 @@ fn demand_keys(all: &Operations, are_pairs: bool) -> Result<(), Fault> {
 
 /// Whether a value is a word for an empty queue, such as `:exhausted`.
 fn says_empty(value: Raw<'_>) -> bool {
-    value.is_string() && Refusal::of(value, true) == Some(Refusal::Empty)
+    value.is_string() && super::outcome::of_maelstrom(value, true) == Some(Rejection::Empty)
 }
 
 impl Calls {
@@ -259,7 +262,7 @@ impl Calls {
         operation.key = key.unwrap_or(0);
         if call == Call::Dequeue
             && recorded.status == Status::Fail
-            && recorded.marks.refusal == Some(Refusal::Empty)
+            && recorded.marks.ending == Ending::Rejected(Rejection::Empty)
         {
             operation.status = Status::Ok;
         }

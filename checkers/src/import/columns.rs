@@ -36,6 +36,8 @@ pub(super) enum Column {
     Status,
     /// Whether a compare-and-set took effect.
     Swapped,
+    /// Whether its outcome is unknown.
+    TimedOut,
     /// Why an operation failed.
     Error,
     Node,
@@ -56,7 +58,7 @@ pub(super) enum Column {
 
 /// The spellings of each column, in small letters and without anything but letters and digits. If an object uses
 /// several spellings of one column, the first one here counts.
-const SPELLINGS: [(Column, &str); 25] = [
+const SPELLINGS: [(Column, &str); 26] = [
     (Column::Type, "type event eventtype"),
     (
         Column::Client,
@@ -73,7 +75,7 @@ const SPELLINGS: [(Column, &str); 25] = [
     ),
     (
         Column::Output,
-        "output out result returned response answer found",
+        "output out result returned response answer reply found",
     ),
     (
         Column::Expected,
@@ -95,8 +97,9 @@ const SPELLINGS: [(Column, &str); 25] = [
         Column::Status,
         "status outcome ok success succeeded committed",
     ),
-    (Column::Swapped, "swapped"),
-    (Column::Error, "error"),
+    (Column::Swapped, "swapped acquired accepted"),
+    (Column::TimedOut, "timedout unknown"),
+    (Column::Error, "error err"),
     (Column::Node, "node"),
     (Column::Tag, "tag"),
     (Column::Context, "context"),
@@ -230,6 +233,8 @@ pub(super) struct Fields {
     unknown: Vec<Name>,
     /// All fields as the members of a JSON object, each after a comma, if they are wanted.
     pub(super) verbatim: Option<String>,
+    /// The columns that are among them under the names that models get.
+    pub(super) for_models: Columns,
 }
 
 impl Fields {
@@ -245,6 +250,7 @@ impl Fields {
         self.unknown.clear();
         self.verbatim.iter_mut().for_each(String::clear);
         self.columns = Columns::default();
+        self.for_models = Columns::default();
     }
 
     /// The fields of a JSON object; none for another value.
@@ -324,12 +330,31 @@ impl Fields {
     fn place(&mut self, name: &str, spelled: Option<Spelled>, start: usize, end: usize) -> bool {
         if let Some(all) = &mut self.verbatim {
             all.push(',');
-            push_string(all, name.trim_start_matches(':'));
-            all.extend([":", &self.text[start..end]]);
+            let name = name.trim_start_matches(':');
+            push_string(all, name);
+            let value = &self.text[start..end];
+            match value
+                .strip_prefix("\":")
+                .filter(|_| name == "f" || name == "type")
+            {
+                Some(keyword) => all.extend([":\"", keyword]),
+                None => all.extend([":", value]),
+            }
+            if let Some((column, _)) =
+                spelled.filter(|_| matches!(name, "f" | "key" | "value" | "process"))
+            {
+                self.for_models.0 |= 1 << column as u32;
+            }
         }
         // Many logs number their events under a name that others use for the function.
         let fits = |spelled: &Spelled| match spelled {
             (Column::Function, _) => self.text.as_bytes()[start] == b'"',
+            // A log index or a time may have such a name.
+            (Column::Swapped, _) => {
+                end - start == 1
+                    || !self.text.as_bytes()[start].is_ascii_digit()
+                    || matches!(&self.text[start..end], "0.0" | "1.0")
+            }
             (Column::Value, FIRST_OF_TRANSACTIONS..) => self.text.as_bytes()[start] == b'[',
             _ => true,
         };

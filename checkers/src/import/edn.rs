@@ -58,11 +58,8 @@ pub(super) fn scan(batch: &mut Batch, bytes: &[u8], is_last: bool) {
             (valid, is_last || error.error_len().is_some())
         }
     };
-    let (first_line, mut reader, mut fields) = (
-        batch.line,
-        Reader::new(text),
-        Fields::new(batch.is_verbatim),
-    );
+    let (first_line, mut reader, mut fields) =
+        (batch.line, Reader::new(text), batch.layout.fields());
     let mut end = 0;
     let error = loop {
         let (start, flaw) = match reader.next_event(&mut fields) {

@@ -1,55 +1,25 @@
 //! One event of a foreign history, an invocation or a completion, in the same form for every format and object.
 
 use compact_str::{CompactString, format_compact};
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
     Fault, ImportError,
     columns::{Column, Fields},
     micro_ops::first_verb,
     moment::Moment,
+    outcome::{self, Source},
     spelling::Key,
 };
 use crate::history::Name;
 
+pub(super) use super::outcome::Kind;
+
 /// A value as JSON text.
 pub(super) type Text = CompactString;
-
-/// The type of an event: an invocation, or how the operation completed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
-    Invoke,
-    Ok,
-    Fail,
-    Info,
-}
-
-impl Kind {
-    /// The type of an event, or how an operation ended, in the words and signs that people use. An error may leave the
-    /// outcome open.
-    pub(super) fn of(said: Raw<'_>) -> Option<Self> {
-        match said.0.as_bytes() {
-            b"\"invoke\"" | b"\":invoke\"" => return Some(Self::Invoke),
-            b"\"ok\"" | b"\":ok\"" => return Some(Self::Ok),
-            _ => {}
-        }
-        let said = said.as_name().trim_start_matches(':').to_lowercase();
-        Some(match said.as_str() {
-            "invoke" => Self::Invoke,
-            "ok" | "true" | "success" | "succeeded" | "done" | "committed" => Self::Ok,
-            "fail" | "failed" | "refused" | "rejected" | "aborted" => Self::Fail,
-            "info" | "unknown" | "error" | "timeout" | "timed out" | "false" | "null" => Self::Info,
-            // A status code of HTTP.
-            code => match code.parse().ok()? {
-                200..=299 => Self::Ok,
-                // Too late, or the server failed: it may have happened.
-                408 | 500..=599 => Self::Info,
-                400..=499_u64 => Self::Fail,
-                _ => return None,
-            },
-        })
-    }
-}
 
 /// The function of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
@@ -155,16 +125,17 @@ pub(super) struct Marks {
     pub(super) is_final: bool,
     /// An assignment that rewinds all logs.
     pub(super) from_start: bool,
-    /// An answered compare-and-set that did not take effect.
-    pub(super) not_swapped: bool,
+
     /// The function has the name that it has in a map of strings.
     pub(super) of_map: bool,
     /// The key does not exist, if the operation is a read.
     pub(super) is_missing: bool,
     /// What the result of a record says, if it is read as a status.
     pub(super) result: Option<Kind>,
-    /// Why the operation failed, if that reveals something.
-    pub(super) refusal: Option<Refusal>,
+    /// How the operation has ended.
+    pub(super) ending: Ending,
+    /// What the result of a completion says of that, if the operation returns nothing else.
+    pub(super) said: Option<Ending>,
 }
 
 /// An invocation or a completion.
@@ -235,25 +206,35 @@ impl Event {
         let mut event = Self::common(line, kind, Key::of(client, is_edn).name, fields)?;
         event.time = fields.get(Column::Time).and_then(Moment::of);
         let flag = |column| fields.typed::<bool>(column).map_err(|why| wrong(&why));
-        event.marks.not_swapped = flag(Column::Swapped)? == Some(false);
+        if fields.spelling(Column::Swapped) == Some("swapped") {
+            flag(Column::Swapped)?;
+        }
         event.marks.from_start = flag(Column::FromStart)? == Some(true);
         if kind == Kind::Invoke {
             event.value = asked(fields, event.function);
             return Ok(event);
         }
+        let ending = outcome::ending(
+            kind,
+            fields,
+            if is_edn {
+                Source::JepsenEvent
+            } else {
+                Source::Event
+            },
+        );
+        event.marks.ending = ending;
         // Why something was refused is not what the register held.
         let output = fields
             .get(Column::Output)
-            .filter(|_| !event.marks.not_swapped);
+            .filter(|_| ending != Ending::Rejected(Rejection::NotSwapped));
         let value = fields.get(Column::Value).or(output);
         event.value = value.map(|value| value.0.into());
-        if kind == Kind::Fail {
-            let error = fields.given(Column::Error).or(value);
-            event.marks.refusal = error.and_then(|error| Refusal::of(error, is_edn));
-        }
+        event.marks.said = output.and_then(outcome::of_result);
         let is_shadowed = output.is_some() && output != value;
         // Jepsen's clients decide themselves what an error has shown.
-        event.marks.is_missing = !is_edn && says_missing(fields) && kind != Kind::Info;
+        event.marks.is_missing =
+            (!is_edn || kind == Kind::Ok) && outcome::found_nothing(ending, fields);
         if is_shadowed && fields.spelling(Column::Output) != Some("found") {
             fields.ignore(Column::Output);
         }
@@ -319,106 +300,7 @@ pub(super) fn asked(fields: &Fields, function: Option<Function>) -> Option<Text>
     }
 }
 
-/// A reason for a failure that reveals something about the object.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Refusal {
-    /// The register held another value than the expected one: Maelstrom's error 22.
-    PreconditionFailed,
-    /// The key did not exist: Maelstrom's error 20.
-    KeyDoesNotExist,
-    /// The queue was empty.
-    Empty,
-}
-
-/// How stores say which value they found in place of the expected one.
-const OF_VALUES: [&str; 5] = ["value", "but had", "but was", "but got", "but found"];
-
-/// What else stores compare.
-const OF_OTHERS: [&str; 7] = [
-    "version",
-    "revision",
-    "etag",
-    "index",
-    "generation",
-    "sequence",
-    "epoch",
-];
-
-impl Refusal {
-    /// Parses an error: a keyword, or a vector of a keyword and a text, as Maelstrom records it.
-    ///
-    /// Stores that compare versions refuse with the same keyword although the register holds the expected value. So in
-    /// Jepsen's formats a failed precondition needs a text that speaks of the value.
-    pub(super) fn of(error: Raw<'_>, needs_text: bool) -> Option<Self> {
-        let mut items = error.items();
-        let name = items.next().unwrap_or(error).as_str()?;
-        let speaks_of_values = |text: &str| {
-            let speaks_of = |words: &[&str]| words.iter().any(|word| text.contains(word));
-            speaks_of(&OF_VALUES) && !speaks_of(&OF_OTHERS)
-        };
-        match name.trim_start_matches(':') {
-            "precondition-failed" => {
-                // In `history.txt` the text has no quotes, so each word is an item.
-                let text = items.map(Raw::as_name).collect::<Vec<_>>().join(" ");
-                (!needs_text || speaks_of_values(&text.to_lowercase()))
-                    .then_some(Self::PreconditionFailed)
-            }
-            "key-does-not-exist" => Some(Self::KeyDoesNotExist),
-            "empty" | "exhausted" => Some(Self::Empty),
-            _ => None,
-        }
-    }
-}
-
-/// Whether a status or an error says that a key does not exist.
-pub(crate) fn is_not_found(said: Raw<'_>) -> bool {
-    let word: String = said
-        .as_name()
-        .chars()
-        .filter(char::is_ascii_alphanumeric)
-        .collect();
-    [
-        "404",
-        "410",
-        "404notfound",
-        "notfound",
-        "keynotfound",
-        "nosuchkey",
-        "errnokey",
-    ]
-    .iter()
-    .any(|known| known.eq_ignore_ascii_case(&word))
-}
-
-/// Whether a response says that its key does not exist.
-pub(super) fn says_missing(fields: &Fields) -> bool {
-    let said = |column| fields.get(column);
-    let has_failed = || {
-        said(Column::Error).is_some_and(is_error)
-            || [Column::Status, Column::Type]
-                .into_iter()
-                .filter_map(said)
-                .any(|status| Kind::of(status).is_some_and(|kind| kind != Kind::Ok))
-    };
-    said(Column::Type) == Some(Raw("404"))
-        || [Column::Status, Column::Error]
-            .into_iter()
-            .filter_map(said)
-            .any(is_not_found)
-        || said(Column::Output) == Some(Raw("false"))
-            && fields.spelling(Column::Output) == Some("found")
-            && !has_failed()
-}
-
 /// Whether the value is a list of micro-operations.
 pub(super) fn has_steps(fields: &Fields) -> bool {
     fields.get(Column::Value).and_then(first_verb).is_some()
-}
-
-/// Whether an error is one: some recorders always have the field.
-pub(super) fn is_error(error: Raw<'_>) -> bool {
-    let none = [
-        "", "0", "false", "null", "nil", "<nil>", "none", "ok", "no error",
-    ];
-    !none.contains(&&*error.as_name().trim().to_lowercase())
 }

@@ -37,7 +37,7 @@ pub(super) fn scan_line(batch: &mut Batch, line: &[u8], fields: &mut Fields) {
 
 /// Scans objects wherever their lines end. Brackets and commas between them are skipped.
 pub(super) fn scan(batch: &mut Batch, text: &[u8], is_last: bool) {
-    let mut fields = Fields::new(batch.is_verbatim);
+    let mut fields = batch.layout.fields();
     while !batch.is_broken {
         batch.advance(text, batch.consumed + between(&text[batch.consumed..]));
         let rest = &text[batch.consumed..];

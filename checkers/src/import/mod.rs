@@ -45,12 +45,14 @@ mod micro_ops;
 mod moment;
 mod notes;
 mod object;
+pub(crate) mod outcome;
 mod pairing;
 mod pipeline;
 mod plain;
 mod provenance;
 mod records;
 mod registers;
+pub(crate) mod roles;
 mod scan;
 mod sessions;
 mod siblings;
@@ -77,8 +79,9 @@ pub use plain::write_registers;
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 
 use columns::{Column, Fields};
-pub(crate) use event::is_not_found;
 use pipeline::Settings;
+#[doc(hidden)]
+pub use roles::FieldRole;
 
 use crate::{
     format::AnyHistory,
@@ -124,7 +127,9 @@ impl Format {
         let is_log = || {
             let mut lines = text.split(|byte| *byte == b'\n');
             let log = lines.any(log_lines::is_event).then_some(Self::JepsenLog);
-            log.or_else(|| table::Table::find(text).map(|_| Self::Records))
+            log.or_else(|| {
+                table::Table::find(text, &roles::Layout::default()).map(|_| Self::Records)
+            })
         };
         match text.first()? {
             b'{' if matches!(then(&text[1..]), Some(b'"' | b'}') | None) => {
@@ -273,7 +278,17 @@ pub struct Verbatim {
 ///
 /// When reading fails, the format is unknown, or not even the first operation can be read.
 pub fn import_verbatim(reader: impl BufRead, known: &Known) -> Result<Verbatim, ImportError> {
-    pipeline::read_verbatim(open(reader)?, known)
+    pipeline::read_verbatim(open(reader)?, known, &[])
+}
+
+/// Does the same for fields with roles of the user's.
+#[doc(hidden)]
+pub fn import_verbatim_with_roles(
+    reader: impl BufRead,
+    known: &Known,
+    roles: &[FieldRole],
+) -> Result<Verbatim, ImportError> {
+    pipeline::read_verbatim(open(reader)?, known, roles)
 }
 
 /// A line that does not have the form required by its format.
@@ -413,7 +428,19 @@ pub fn import_with_choices(
     known: &Known,
     choices: Choices,
 ) -> Result<(Imported, Vec<Remark>), ImportError> {
-    pipeline::read(open(reader)?, origin, (known, choices), true)
+    pipeline::read(open(reader)?, origin, (known, choices), &[], true)
+}
+
+/// Does the same for fields with roles of the user's.
+#[doc(hidden)]
+pub fn import_with_roles(
+    reader: impl BufRead,
+    origin: &str,
+    known: &Known,
+    choices: Choices,
+    roles: &[FieldRole],
+) -> Result<(Imported, Vec<Remark>), ImportError> {
+    pipeline::read(open(reader)?, origin, (known, choices), roles, true)
 }
 
 /// The first form of an EDN text, such as Jepsen's `results.edn`, as JSON; `None` if there is none. Keywords become
@@ -434,7 +461,13 @@ pub fn import_knowing(
     origin: &str,
     known: &Known,
 ) -> Result<Import, ImportError> {
-    let (imported, _) = pipeline::read(open(reader)?, origin, (known, Choices::default()), false)?;
+    let (imported, _) = pipeline::read(
+        open(reader)?,
+        origin,
+        (known, Choices::default()),
+        &[],
+        false,
+    )?;
     let content = match imported.history {
         AnyHistory::Registers(history) => Content::Registers(history),
         AnyHistory::Siblings(history) => Content::Siblings(history),
@@ -453,17 +486,4 @@ pub fn import_knowing(
         fault: imported.fault,
         notes: imported.notes,
     })
-}
-
-/// Whether a field is another spelling of one that [`import_verbatim`] has interpreted.
-pub(crate) fn is_alias(name: &str) -> bool {
-    use Column::{Client, End, Function, Irrelevant, Key, Output, Start, Time, Type, Value};
-    !matches!(name, "key" | "value")
-        && matches!(
-            Column::named(name),
-            Some((
-                Type | Client | Function | Key | Value | Output | Start | End | Time | Irrelevant,
-                _
-            ))
-        )
 }

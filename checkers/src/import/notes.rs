@@ -30,6 +30,10 @@ impl Remark {
     /// The kind of the remark that the conditions of puts were not checked.
     pub const IGNORED_CONDITIONS: &str = "ignored_conditions";
 
+    /// How the list of ignored fields names the numbers that the additions of a counter return.
+    #[doc(hidden)]
+    pub const SUMS: &str = "the results of additions";
+
     /// The remark on ignored fields, if there are any.
     pub fn unused_fields(names: impl IntoIterator<Item = impl fmt::Display>) -> Option<Self> {
         let names: Vec<_> = names.into_iter().map(|name| name.to_string()).collect();

@@ -8,7 +8,12 @@
 //! If all events have a time and are not listed in its order, they are sorted by it: the logs of several clients may have
 //! been joined.
 
-use sibcheck_checkers_core::{index::number, interned::NameTable, raw_json::Raw};
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    index::number,
+    interned::NameTable,
+    raw_json::Raw,
+};
 
 use super::{
     Fault, Note,
@@ -50,7 +55,7 @@ impl Operation {
         self.asked.as_deref().map(Raw)
     }
 
-    /// The value of the completion, if that is `ok` and the function returns something.
+    /// The value of the completion, if that is `ok` and the function returns something, or if a model may read it.
     pub(super) fn answered(&self) -> Option<Raw<'_>> {
         self.answered.as_deref().map(Raw)
     }
@@ -84,6 +89,7 @@ impl Operation {
 
     fn forget_completion(&mut self) {
         (self.status, self.answered) = (Status::Info, None);
+        self.marks.ending = Ending::Unknown;
     }
 }
 
@@ -121,6 +127,8 @@ pub(super) struct Operations {
     pub(super) are_records: bool,
     /// Whether a string that begins with a colon is a keyword.
     pub(super) has_keywords: bool,
+    /// Whether additions return numbers of their own, which only a model checks.
+    pub(super) has_sums: bool,
     states: Vec<Client>,
     /// The line of each event.
     lines: Vec<u64>,
@@ -248,18 +256,39 @@ impl Operations {
         operation.node = operation.node.or_else(node);
         operation.completed = position;
         if event.marks.is_missing && operation.function == Function::Read {
-            (event.kind, event.value) = (Kind::Ok, Some(Raw::NULL.0.into()));
+            (event.marks.ending, event.value) = (Ending::Succeeded, Some(Raw::NULL.0.into()));
         }
         let marks = &mut operation.marks;
         marks.is_final |= event.marks.is_final;
         marks.from_start |= event.marks.from_start;
-        (marks.not_swapped, marks.refusal) = (event.marks.not_swapped, event.marks.refusal);
-        operation.status = match event.kind {
-            Kind::Ok => Status::Ok,
-            Kind::Fail => Status::Fail,
-            Kind::Info | Kind::Invoke => Status::Info,
+        marks.ending = event.marks.ending;
+        if marks.ending == Ending::Succeeded
+            && (operation.function.returns_nothing()
+                || operation.function == Function::CompareAndSet)
+        {
+            marks.ending = event.marks.said.unwrap_or(marks.ending);
+        }
+        let is_verbatim = operation.function == Function::Operation;
+        operation.status = match if is_verbatim {
+            event.kind.into()
+        } else {
+            marks.ending
+        } {
+            Ending::Succeeded | Ending::Rejected(Rejection::NotSwapped) => Status::Ok,
+            Ending::Rejected(_) | Ending::Failed => Status::Fail,
+            Ending::Executed | Ending::Unknown => Status::Info,
         };
-        if event.kind == Kind::Ok {
+        if operation.status == Status::Ok
+            || is_verbatim && matches!(marks.ending, Ending::Rejected(_) | Ending::Executed)
+        {
+            self.has_sums |= matches!(
+                operation.function,
+                Function::Add | Function::Increment | Function::Decrement
+            ) && event.value != operation.asked
+                && event
+                    .value
+                    .as_deref()
+                    .is_some_and(|sum| Raw(sum).as_i64().is_some());
             operation.answered = event
                 .value
                 .filter(|_| !operation.function.returns_nothing());

@@ -1,6 +1,6 @@
 //! Takes a file through the steps of an import.
 
-use std::io::BufRead;
+use std::{io::BufRead, sync::Arc};
 
 use serde_json::Value as Json;
 use sibcheck_checkers_core::{bounded, numbers::make_numbers_exact};
@@ -17,12 +17,13 @@ use super::{
     pairing::Operations,
     plain::{self, HeaderLine, Numbers},
     records, registers,
+    roles::{FieldRole, Layout},
     scan::scan,
     sessions, siblings,
     table::Table,
     transactions, verbatim,
 };
-use crate::{format::AnyHistory, history::Tombstones};
+use crate::{calls::Model, format::AnyHistory, history::Tombstones};
 
 /// What the user, the header and the format say about how values are to be read.
 pub(super) struct Settings<'s> {
@@ -90,7 +91,7 @@ impl Paired {
     fn read(
         mut reader: impl BufRead,
         format: Format,
-        is_verbatim: bool,
+        layout: &Arc<Layout>,
     ) -> Result<Self, ImportError> {
         let io = |source| ImportError::Io { line: 1, source };
         let (mut paired, mut lines) = (Self::default(), 0);
@@ -103,12 +104,12 @@ impl Paired {
         };
         if format == Format::Records
             && !is_json
-            && let Some(table) = Table::find(beginning)
+            && let Some(table) = Table::find(beginning, layout)
         {
             let mut text = Vec::new();
             bounded::read_whole(&mut reader, &mut text).map_err(io)?;
-            table.scan(&text, is_verbatim, |batch| paired.take(batch))?;
-            return Ok(paired);
+            table.scan(&text, layout, |batch| paired.take(batch))?;
+            return layout.demand_all().map(|()| paired);
         }
         let start = json::between(beginning);
         if let Some(object) =
@@ -122,10 +123,10 @@ impl Paired {
         }
         scan(
             (reader, lines),
-            (syntax, format == Format::Records, is_verbatim),
+            (syntax, format == Format::Records, layout),
             |batch| paired.take(batch),
         )?;
-        Ok(paired)
+        layout.demand_all().map(|()| paired)
     }
 
     fn take(&mut self, batch: Batch) -> Result<(), ImportError> {
@@ -151,13 +152,16 @@ impl Paired {
     /// A remark on the fields of events that an object does not use.
     fn unused_fields(&self, object: Object) -> Option<Remark> {
         let is_used = |column: &Column| match column {
-            Column::Start | Column::End | Column::Status => self.operations.are_records,
+            Column::Start | Column::End => self.operations.are_records,
             Column::Type | Column::Time => !self.operations.are_records,
             other => object.uses(*other),
         };
         let unused = self.extras.columns.iter().filter(|column| !is_used(column));
         let mut names: Vec<String> = unused.map(|column| column.name().to_owned()).collect();
         names.extend(self.extras.unknown.iter().map(ToString::to_string));
+        let has_sums = self.operations.has_sums
+            && matches!(object, Object::Calls(Model::GCounter | Model::PnCounter));
+        names.extend(has_sums.then(|| Remark::SUMS.to_owned()));
         Remark::unused_fields(names)
     }
 }
@@ -167,6 +171,7 @@ pub(super) fn read(
     mut reader: impl BufRead,
     origin: &str,
     (known, choices): (&Known, Choices),
+    declared: &[FieldRole],
     any_object: bool,
 ) -> Result<(Imported, Vec<Remark>), ImportError> {
     let beginning = reader
@@ -175,9 +180,9 @@ pub(super) fn read(
     if let Some(syntax) = sessions::Syntax::detect(beginning).filter(|_| any_object) {
         return read_sessions(reader, syntax, origin, known);
     }
-    let format = Format::detect(beginning).filter(|format| *format != Format::Sibcheck);
-    let mut format = format.ok_or_else(|| unrecognised(beginning))?;
-    let mut paired = Paired::read(reader, format, false)?;
+    let layout = Arc::new(Layout::new(false, declared));
+    let mut format = detect(beginning, &layout)?;
+    let mut paired = Paired::read(reader, format, &layout)?;
     let header = paired.header.take();
     let named = Object::named(
         known.object.filter(|_| any_object),
@@ -266,13 +271,14 @@ pub(super) fn read(
 pub(super) fn read_verbatim(
     mut reader: impl BufRead,
     known: &Known,
+    declared: &[FieldRole],
 ) -> Result<Verbatim, ImportError> {
     let beginning = reader
         .fill_buf()
         .map_err(|source| ImportError::Io { line: 1, source })?;
-    let format = Format::detect(beginning).filter(|format| *format != Format::Sibcheck);
-    let format = format.ok_or_else(|| unrecognised(beginning))?;
-    let mut paired = Paired::read(reader, format, true)?;
+    let layout = Arc::new(Layout::new(true, declared));
+    let format = detect(beginning, &layout)?;
+    let mut paired = Paired::read(reader, format, &layout)?;
     if paired.operations.list.is_empty() {
         return Err(nothing(&mut paired.operations).into());
     } else if paired.operations.are_records {
@@ -360,6 +366,28 @@ fn demand_ends(paired: &Paired) -> Result<(), Fault> {
             .to_owned(),
         remedy: records::REMEDY,
     })
+}
+
+/// The format of a file, whose fields may show it only in the roles that the user gives them.
+fn detect(beginning: &[u8], layout: &Layout) -> Result<Format, ImportError> {
+    let of_json = || {
+        let mut first = layout.fields();
+        first
+            .read_json(json::first_object(&beginning[json::between(beginning)..])?)
+            .ok()?;
+        let first = layout.rewritten(&first)?;
+        records::is_record(&first)
+            .then_some(Format::Records)
+            .or(records::is_event(&first).then_some(Format::Plain))
+    };
+    of_json()
+        .or(Format::detect(beginning).filter(|format| *format != Format::Sibcheck))
+        .or_else(|| {
+            Table::find(beginning, layout)
+                .filter(|_| !beginning.starts_with(b"{"))
+                .map(|_| Format::Records)
+        })
+        .ok_or_else(|| unrecognised(beginning))
 }
 
 fn unrecognised(beginning: &[u8]) -> ImportError {

@@ -10,13 +10,17 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
     Fault, ImportError,
     columns::{Column, Fields},
-    event::{Event, Function, Kind, Text, asked, has_steps, is_error, is_not_found, says_missing},
+    event::{Event, Function, Kind, Text, asked, has_steps},
     moment::Moment,
+    outcome::{self, Source, is_false, is_not_found},
     pairing::{Operation, Operations},
     spelling::Key,
 };
@@ -85,28 +89,33 @@ pub(super) fn events(
     let output = fields.get(Column::Output);
     let mut completion = invocation.clone();
     completion.time = end;
-    completion.marks.not_swapped = function == Function::CompareAndSet
+    completion.kind = Kind::Ok;
+    let mut ending = ending(fields, end).map_err(fault)?;
+    if ending == Ending::Succeeded
+        && function == Function::CompareAndSet
         && output == Some(Raw("false"))
-        || fields.get(Column::Swapped) == Some(Raw("false"));
+    {
+        ending = Ending::Rejected(Rejection::NotSwapped);
+    }
     let writes = function.returns_nothing()
         || function == Function::CompareAndSet
         || function == Function::Txn && !output.is_some_and(Raw::is_array);
-    let is_missing = function == Function::Read && says_missing(fields);
-    let result =
-        output.filter(|output| !output.is_null() && !is_missing && !completion.marks.not_swapped);
+    let is_missing = function == Function::Read && outcome::found_nothing(ending, fields);
+    let result = output.filter(|output| {
+        !output.is_null() && !is_missing && ending != Ending::Rejected(Rejection::NotSwapped)
+    });
     invocation.marks.result = result.and_then(|word| {
         is_not_found(word)
             .then_some(Kind::Fail)
             .or_else(|| Kind::of(word))
     });
-    completion.kind = match fields.get(Column::Status).filter(|_| end.is_some()) {
-        _ if is_missing => Kind::Ok,
-        Some(said) => status(said).map_err(fault)?,
-        // An error alone does not say that nothing happened.
-        None if fields.get(Column::Error).is_some_and(is_error) => Kind::Info,
-        None if writes && !completion.marks.not_swapped => returned(function, output),
-        None => Kind::Ok,
-    };
+    if ending == Ending::Succeeded && writes && !fields.columns().has(Column::Status) {
+        ending = output
+            .and_then(|output| returned(function, output))
+            .unwrap_or(ending);
+    }
+    completion.marks.ending = ending;
+    completion.marks.is_missing = is_missing;
     let (value, output) = (
         asked(fields, Some(function)),
         output.map(|output| output.0.into()),
@@ -120,21 +129,34 @@ pub(super) fn events(
         Function::Txn if writes => (value.clone(), value),
         Function::Read | Function::Dequeue => (None, output.or(value).or(Some(Raw::NULL.0.into()))),
         Function::Generate | Function::Drain => (None, output.or(value)),
-        _ => (value, output.filter(|_| !writes)),
+        _ => (
+            value,
+            output.filter(|_| !writes || function.returns_nothing()),
+        ),
     };
     invocation.time = Some(start);
     Ok([invocation].into_iter().chain(end.map(|_| completion)))
 }
 
-/// How an operation with this status ended.
-pub(super) fn status(said: Raw<'_>) -> Result<Kind, String> {
-    let kind = Kind::of(said).filter(|kind| *kind != Kind::Invoke);
-    kind.ok_or_else(|| {
-        format!(
-            "expected a status of ok, fail or info, found {}",
-            Outside(said.to_json())
-        )
-    })
+/// How the operation of a record has ended, unless its status is not understood.
+pub(super) fn ending(fields: &Fields, end: Option<Moment>) -> Result<Ending, String> {
+    let is_flag = |said: Raw<'_>| {
+        (is_false(said) || said.0 == "1")
+            && !matches!(fields.spelling(Column::Status), Some("status" | "outcome"))
+    };
+    match end.and(fields.get(Column::Status)) {
+        Some(said)
+            if Kind::of(said).is_none_or(|kind| kind == Kind::Invoke)
+                && outcome::specific(said).is_none()
+                && !is_flag(said) =>
+        {
+            Err(format!(
+                "expected a status of ok, fail or info, found {}",
+                Outside(said.to_json())
+            ))
+        }
+        _ => Ok(outcome::ending(Kind::Ok, fields, Source::Record)),
+    }
 }
 
 /// Decides whether the results of a register's records are values or say how operations ended. They are the latter if each
@@ -271,13 +293,13 @@ fn unpack_output(fields: &mut Fields) {
 }
 
 /// How a write ended that returned this, and of which nothing else tells it. A number may also be a version.
-fn returned(function: Function, output: Option<Raw<'_>>) -> Kind {
-    match output {
-        Some(Raw("409" | "412")) if function == Function::CompareAndSet => Kind::Info,
-        Some(word) if word.is_string() || word == Raw("false") => Kind::of(word)
-            .filter(|kind| *kind != Kind::Invoke)
-            .unwrap_or(Kind::Ok),
-        _ => Kind::Ok,
+fn returned(function: Function, output: Raw<'_>) -> Option<Ending> {
+    match output.0 {
+        "409" | "412" if function == Function::CompareAndSet => Some(Ending::Unknown),
+        "false" => Some(Ending::Unknown),
+        _ => outcome::of_result(output).or(Kind::of(output)
+            .filter(|_| output.is_string())
+            .map(Ending::from)),
     }
 }
 

@@ -4,11 +4,14 @@
 //! compare-and-set, unless its error says that the register held another value.
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
     Fault, ImportError, Note, Remark, Settings,
-    event::{Function, Refusal},
+    event::Function,
     initial, keys,
     pairing::{self, BadEvent, Operations},
     spelling::{Key, Spellings},
@@ -290,9 +293,9 @@ impl Registers {
                 },
                 Status::Fail,
             ) => {
-                *swapped = match recorded.marks.refusal {
-                    Some(Refusal::PreconditionFailed) => false,
-                    Some(Refusal::KeyDoesNotExist) => self.names.named(*expected).is_null(),
+                *swapped = match recorded.marks.ending {
+                    Ending::Rejected(Rejection::Condition) => false,
+                    Ending::Rejected(Rejection::Missing) => self.names.named(*expected).is_null(),
                     _ => true,
                 };
                 if *swapped {
@@ -309,7 +312,7 @@ impl Registers {
                     swapped,
                 },
                 Status::Ok,
-            ) if recorded.marks.not_swapped => {
+            ) if recorded.marks.ending == Ending::Rejected(Rejection::NotSwapped) => {
                 *swapped = false;
                 let asked = [*expected, *new];
                 // An answer may only repeat the request.

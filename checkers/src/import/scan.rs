@@ -3,7 +3,7 @@
 //! Each piece is scanned as if it began with an event. If the previous piece turns out to end within one, that result is
 //! discarded, and both are scanned together.
 
-use std::io::BufRead;
+use std::{io::BufRead, sync::Arc};
 
 use sibcheck_checkers_core::{
     bounded,
@@ -14,6 +14,7 @@ use super::{
     ImportError,
     batch::{Batch, Syntax},
     edn, json, log_lines,
+    roles::Layout,
 };
 
 /// Gives all events of a text to `take`, batch by batch. `lines` have been read before it.
@@ -23,14 +24,14 @@ use super::{
 /// When reading fails, or `take` does.
 pub(super) fn scan(
     (reader, lines): (impl BufRead, u64),
-    (syntax, of_records, is_verbatim): (Syntax, bool, bool),
+    (syntax, of_records, layout): (Syntax, bool, &Arc<Layout>),
     mut take: impl FnMut(Batch) -> Result<(), ImportError>,
 ) -> Result<(), ImportError> {
     let scan = |text: &[u8], line, is_last| {
         let mut batch = Batch {
             syntax,
             of_records,
-            is_verbatim,
+            layout: Arc::clone(layout),
             line,
             events: Vec::with_capacity(text.len() / 64),
             ..Batch::default()

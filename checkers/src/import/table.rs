@@ -3,6 +3,7 @@
 //! The separator is found out, and whatever comes before the names of the columns is skipped. Empty rows are, too.
 
 use std::io;
+use std::sync::Arc;
 
 #[cfg(feature = "foreign-formats")]
 use csv::{ReaderBuilder, Trim};
@@ -10,13 +11,9 @@ use csv::{ReaderBuilder, Trim};
 use serde_json::{Number, Value as Json};
 use sibcheck_checkers_core::raw_json::Raw;
 
+use super::roles::Layout;
 use super::{
-    ImportError,
-    batch::Batch,
-    columns::{Column, Fields},
-    encoding::foreign_line,
-    event::not_utf8,
-    records,
+    ImportError, batch::Batch, columns::Column, encoding::foreign_line, event::not_utf8, records,
     time_cells::Notation,
 };
 use crate::sorting::Order;
@@ -40,7 +37,7 @@ pub(super) struct Table {
 
 impl Table {
     /// Looks for the names of columns in the first rows.
-    pub(super) fn find(beginning: &[u8]) -> Option<Self> {
+    pub(super) fn find(beginning: &[u8], layout: &Layout) -> Option<Self> {
         let mut start = 0;
         for (line, row) in (1..)
             .zip(beginning.split(|byte| *byte == b'\n'))
@@ -50,7 +47,7 @@ impl Table {
                 let cells = cells(row, *separator);
                 let mut known: Vec<_> = cells
                     .iter()
-                    .filter_map(|cell| Some(Column::named(cell)?.0))
+                    .filter_map(|cell| Some(layout.column(cell)?.0))
                     .filter(|column| *column != Column::Irrelevant)
                     .collect();
                 known.order();
@@ -80,7 +77,7 @@ impl Table {
     pub(super) fn scan(
         self,
         text: &[u8],
-        is_verbatim: bool,
+        layout: &Arc<Layout>,
         mut take: impl FnMut(Batch) -> Result<(), ImportError>,
     ) -> Result<(), ImportError> {
         const BATCH: usize = 10_000;
@@ -102,7 +99,7 @@ impl Table {
         let names = reader.headers().map_err(io)?.clone();
         let columns: Vec<_> = names
             .iter()
-            .map(|name| (name, Column::named(name)))
+            .map(|name| (name, layout.column(name)))
             .collect();
         let place = |wanted| {
             columns
@@ -135,8 +132,7 @@ impl Table {
                 }
             })?;
         let expected = place(Column::Expected).map(|at| columns[at]);
-        let (mut batch, mut row, mut of_records) =
-            (Batch::default(), Fields::new(is_verbatim), None);
+        let (mut batch, mut row, mut of_records) = (Batch::default(), layout.fields(), None);
         for record in reader.records() {
             let record = record.map_err(io)?;
             if record.iter().all(str::is_empty) {
@@ -166,7 +162,7 @@ impl Table {
                 row.add_as(name, column, Raw::NULL);
             }
             batch.of_records = *of_records.get_or_insert_with(|| !records::is_event(&row));
-            batch.is_verbatim = is_verbatim;
+            batch.layout = Arc::clone(layout);
             batch.push(line, &mut row);
             if batch.events.len() >= BATCH {
                 take(std::mem::take(&mut batch))?;
@@ -179,7 +175,7 @@ impl Table {
     pub(super) fn scan(
         self,
         _: &[u8],
-        _: bool,
+        _: &Arc<Layout>,
         _: impl FnMut(Batch) -> Result<(), ImportError>,
     ) -> Result<(), ImportError> {
         Err(super::Fault {

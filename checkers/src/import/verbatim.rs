@@ -3,6 +3,7 @@
 use std::{borrow::Cow, collections::BTreeSet};
 
 use sibcheck_checkers_core::{
+    ending::Ending,
     interned::NameTable,
     raw_json::{Raw, push_string},
 };
@@ -10,8 +11,9 @@ use sibcheck_checkers_core::{
 use super::{
     Fault,
     columns::{Column, Fields},
-    event::{Event, Function, Kind, Marks, Text, is_error, malformed, says_missing},
+    event::{Event, Function, Kind, Marks, Text, malformed},
     moment::Moment,
+    outcome::{self, Source, is_error},
     pairing::{self, BadEvent, Operations},
     records,
     spelling::Key,
@@ -51,163 +53,195 @@ fn merged(first: &[(&str, Option<Raw<'_>>)], inner: Option<Raw<'_>>, outer: Raw<
     text + "}"
 }
 
-/// The event with these fields, or the invocation and the completion of a record.
-pub(super) fn events(
-    line: u64,
-    fields: &Fields,
-    is_record: bool,
-) -> Result<impl Iterator<Item = Event> + use<>, Fault> {
-    let all = [
-        "{",
-        fields
+/// The parts of an event or a record, also of one that has an object for its input and one for its output, as in Porcupine.
+struct Parts<'f> {
+    fields: &'f Fields,
+    function: Option<Raw<'f>>,
+    key: Option<Raw<'f>>,
+}
+
+impl Parts<'_> {
+    /// An event with a value, the fields of an inner object, and all outer ones.
+    fn event(
+        &self,
+        line: u64,
+        time: Option<Moment>,
+        value: Option<Raw<'_>>,
+        inner: Option<Raw<'_>>,
+    ) -> Event {
+        let fields = self.fields;
+        let client = fields.get(Column::Client);
+        let named = [
+            ("f", self.function),
+            ("value", value),
+            ("key", self.key),
+            ("process", client),
+        ];
+        let outer = fields
             .verbatim
             .as_deref()
             .and_then(|all| all.get(1..))
-            .unwrap_or_default(),
-        "}",
-    ]
-    .concat();
-    let [client, mut function, mut key, mut value, mut output] = [
-        Column::Client,
-        Column::Function,
-        Column::Key,
-        Column::Value,
-        Column::Output,
-    ]
-    .map(|column| fields.get(column));
-    // Porcupine's operations have an object for the input, and one for the output.
+            .unwrap_or_default();
+        let mut text = String::with_capacity(outer.len() + 2);
+        text.push('{');
+        let mut replaces = inner.is_some();
+        for ((name, given), column) in
+            named
+                .into_iter()
+                .zip([Column::Function, Column::Value, Column::Key, Column::Client])
+        {
+            match given {
+                Some(_) if fields.for_models.has(column) => {
+                    replaces |= given != fields.get(column)
+                        || fields.unknown().iter().any(|other| other.as_str() == name);
+                }
+                Some(given) => {
+                    replaces |= given.0.starts_with("\":");
+                    text.extend(["\"", name, "\":", given.0, ","]);
+                }
+                None => {}
+            }
+        }
+        text.extend([outer, "}"]);
+        Event {
+            line,
+            time,
+            kind: Kind::Invoke,
+            client: client
+                .map(|client| Key::of(client, true).name)
+                .unwrap_or_default(),
+            function: Some(Function::Operation),
+            key: None,
+            node: None,
+            value: Some(Text::from(if replaces {
+                merged(&named, inner, Raw(&text))
+            } else {
+                text
+            })),
+            marks: Marks::default(),
+            versions: None,
+        }
+    }
+}
+
+/// Gives `push` the event with these fields, or the invocation and the completion of a record.
+pub(super) fn events(
+    line: u64,
+    fields: &Fields,
+    source: Source,
+    mut push: impl FnMut(Event),
+) -> Result<(), Fault> {
+    let is_record = source == Source::Record;
+    let [mut function, mut key, mut value, mut output] =
+        [Column::Function, Column::Key, Column::Value, Column::Output]
+            .map(|column| fields.get(column));
     let input = value.filter(|input| is_record && function.is_none() && input.is_object());
     let nested_output = input.and(output).filter(|output| output.is_object());
-    let nested = input.map(|input| [input, nested_output.unwrap_or(Raw::NULL)].map(Fields::of));
-    if let Some([request, response]) = &nested {
-        [function, key, value] =
-            [Column::Function, Column::Key, Column::Value].map(|column| request.get(column));
-        output = response
+    let nested =
+        input.map(|input| Box::new([input, nested_output.unwrap_or(Raw::NULL)].map(Fields::of)));
+    let mut response = fields;
+    if let Some([request, inner]) = nested.as_deref() {
+        function = request.get(Column::Function);
+        key = key.or(request.get(Column::Key));
+        value = request.get(Column::Value);
+        output = inner
             .get(Column::Value)
-            .or(response.get(Column::Output))
+            .or(inner.get(Column::Output))
             .or(output.filter(|_| nested_output.is_none()));
+        response = inner;
     }
-    let responses = [Some(fields), nested.as_ref().map(|[_, response]| response)];
-    let is_read = matches!(
-        function.and_then(|name| Function::named(&name.as_name())),
-        Some((Function::Read, _))
-    );
-    let is_missing = is_read && responses.into_iter().flatten().any(says_missing);
-    // A result may be a word for how the operation ended. That of a read is its value, unless it has another.
-    let said = output
-        .filter(|word| word.is_string() && word.0.contains(char::is_alphabetic) && input.is_none())
-        .and_then(Kind::of);
-    let said = said
-        .filter(|kind| *kind != Kind::Invoke && (!is_read || value.is_some() || *kind != Kind::Ok));
-    let is_flag =
-        output == Some(Raw("true")) && fields.spelling(Column::Output) == Some("found") && is_read;
-    let returned = output
-        .filter(|_| !is_flag && (said.is_none() || value.is_none()))
-        .or(value.filter(|_| input.is_none()));
-    let returned = if is_missing {
-        Some(Raw::NULL)
-    } else {
-        returned
+    let parts = Parts {
+        fields,
+        function,
+        key,
     };
-    let event = |kind, time, value, inner| Event {
-        line,
-        time,
-        kind,
-        client: client
-            .map(|client| Key::of(client, true).name)
-            .unwrap_or_default(),
-        function: Some(Function::Operation),
-        key: None,
-        node: None,
-        value: Some(Text::from(merged(
-            &[
-                ("f", function),
-                ("value", value),
-                ("key", key),
-                ("process", client),
-            ],
-            inner,
-            Raw(&all),
-        ))),
-        marks: Marks::default(),
-        versions: None,
-    };
-    if !is_record {
-        let kind = event_kind(line, fields, is_missing, said)?;
-        return Ok(std::iter::once(event(
-            kind,
-            fields.get(Column::Time).and_then(Moment::of),
-            if kind == Kind::Invoke || !is_missing && value.is_some_and(|value| !value.is_null()) {
-                value
-            } else {
-                returned
-            },
-            None,
-        ))
-        .chain(None));
-    }
-    let (start, end, kind) =
-        record_end(fields, nested_output, is_missing, said).map_err(|problem| Fault {
+    let (kind, end, mut ending) = if is_record {
+        let fault = |problem| Fault {
             line,
             problem,
             remedy: records::REMEDY,
+        };
+        let (start, end) = records::span(fields).map_err(fault)?;
+        let ending = records::ending(fields, end).map_err(fault)?;
+        push(parts.event(line, Some(start), value, input));
+        if end.is_none() {
+            return Ok(());
+        }
+        (Kind::Ok, end, ending)
+    } else {
+        let kind = fields
+            .get(Column::Client)
+            .and(fields.get(Column::Type))
+            .and_then(Kind::of);
+        let kind = kind.ok_or_else(|| {
+            malformed(
+                line,
+                "expected a \"client\", and a \"type\" of invoke, ok, fail or info",
+            )
         })?;
-    let returned = returned.or(Some(Raw::NULL));
-    let completion = end.map(|_| event(kind, end, returned, nested_output));
-    Ok(std::iter::once(event(Kind::Invoke, Some(start), value, input)).chain(completion))
-}
-
-/// The type of an event, whose result may have `said` how it ended.
-fn event_kind(
-    line: u64,
-    fields: &Fields,
-    is_missing: bool,
-    said: Option<Kind>,
-) -> Result<Kind, Fault> {
-    let kind = fields
-        .get(Column::Client)
-        .and(fields.get(Column::Type))
-        .and_then(Kind::of);
-    let kind = kind.ok_or_else(|| {
-        malformed(
-            line,
-            "expected a \"client\", and a \"type\" of invoke, ok, fail or info",
+        let time = fields.get(Column::Time).and_then(Moment::of);
+        if kind == Kind::Invoke {
+            push(parts.event(line, time, value, None));
+            return Ok(());
+        }
+        (kind, time, outcome::ending(kind, fields, source))
+    };
+    if ending == Ending::Succeeded && nested.is_some() {
+        ending = outcome::ending(kind, response, source);
+    }
+    let is_read = || {
+        matches!(
+            function.and_then(|name| Function::named(&name.as_name())),
+            Some((Function::Read, _))
         )
-    })?;
-    let status = fields
-        .given(Column::Status)
-        .filter(|status| status.0 != "false")
-        .and_then(Kind::of);
-    Ok(match kind {
-        Kind::Ok | Kind::Fail if is_missing => Kind::Ok,
-        Kind::Ok => status
-            .or(said)
-            .filter(|kind| *kind != Kind::Invoke)
+    };
+    let is_missing = outcome::found_nothing(ending, response) && is_read();
+    // A result may be a word for how the operation ended. That of a read is its value, unless it has another.
+    let said = output
+        .filter(|_| input.is_none())
+        .and_then(outcome::of_result)
+        .filter(|said| value.is_some() || *said != Ending::Succeeded || !is_read());
+    let is_flag = output == Some(Raw("true"))
+        && fields.spelling(Column::Output) == Some("found")
+        && is_read();
+    let is_status = said.and(value).and(output).and_then(Kind::of).is_some();
+    let returned = match value {
+        _ if is_missing => Some(Raw::NULL),
+        Some(value) if !is_record && !value.is_null() => Some(value),
+        _ => output
+            .filter(|_| !is_flag && !is_status)
+            .or(value.filter(|_| input.is_none()))
+            .or(is_record.then_some(Raw::NULL)),
+    };
+    let mut completion = parts.event(line, end, returned, nested_output);
+    completion.marks.ending = said
+        .filter(|_| ending == Ending::Succeeded)
+        .unwrap_or(ending);
+    completion.kind = match kind {
+        _ if is_missing => Kind::Ok,
+        Kind::Ok => envelope([fields, response], is_record)
+            .or(said.and(output).and_then(Kind::of))
             .unwrap_or(kind),
         _ => kind,
-    })
+    };
+    push(completion);
+    Ok(())
 }
 
-/// The times of a record, and how it ended.
-fn record_end(
-    fields: &Fields,
-    nested_output: Option<Raw<'_>>,
-    is_missing: bool,
-    said: Option<Kind>,
-) -> Result<(Moment, Option<Moment>, Kind), String> {
-    let (start, end) = records::span(fields)?;
-    let has_error = [fields, &Fields::of(nested_output.unwrap_or(Raw::NULL))]
-        .into_iter()
-        .any(|fields| fields.get(Column::Error).is_some_and(is_error))
-        || nested_output.and_then(|output| output.field("Unknown").or(output.field("unknown")))
-            == Some(Raw("true"));
-    let kind = match fields.get(Column::Status).filter(|_| end.is_some()) {
-        _ if is_missing => Kind::Ok,
-        Some(status) => records::status(status)?,
-        None if has_error => Kind::Info,
-        None => said.unwrap_or(Kind::Ok),
+/// What the status or the error of a completion says. A user's model gets any other response, and reads it itself.
+fn envelope([fields, response]: [&Fields; 2], is_record: bool) -> Option<Kind> {
+    let status = fields
+        .get(Column::Status)
+        .filter(|status| is_record || !matches!(status.0, "false" | "null"));
+    let has_error = |fields: &Fields| {
+        fields.spelling(Column::Error) == Some("error")
+            && fields.get(Column::Error).is_some_and(is_error)
+            || fields.get(Column::TimedOut) == Some(Raw("true"))
     };
-    Ok((start, end, kind))
+    status
+        .and_then(Kind::of)
+        .filter(|kind| *kind != Kind::Invoke)
+        .or((is_record && (has_error(fields) || has_error(response))).then_some(Kind::Info))
 }
 
 /// The history. If values are pairs, each key is a partition.
@@ -228,17 +262,14 @@ pub(super) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
             ));
         }
         let mut operation = all.timed(recorded, recorded.client, Exchange::default());
-        let unpair = |event: Raw<'_>| match event
-            .field("value")
-            .filter(|_| are_pairs)
-            .and_then(Raw::tuple)
-        {
-            Some([key, value]) => (
-                Some(Key::of(key, true).name),
-                merged(&[("key", Some(key)), ("value", Some(value))], None, event).into(),
-            ),
-            None => (None, event.0.into()),
-        };
+        let unpair =
+            |event: Raw<'_>| match are_pairs.then(|| event.field("value")?.tuple()).flatten() {
+                Some([key, value]) => (
+                    Some(Key::of(key, true).name),
+                    merged(&[("key", Some(key)), ("value", Some(value))], None, event).into(),
+                ),
+                None => (None, event.0.into()),
+            };
         let (key, request) = unpair(request);
         if are_pairs && key.is_none() && recorded.status != Status::Fail {
             return Err(recorded.bad_request(
@@ -249,6 +280,13 @@ pub(super) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
         operation.key = key.map_or(0, |key| keys.number(key.as_str()));
         (operation.action.request, operation.action.response) =
             (request, response.map(|response| unpair(response).1));
+        operation.action.ending = Some(recorded.marks.ending);
+        let rejection = operation
+            .action
+            .response
+            .take_if(|_| recorded.status != Status::Ok);
+        operation.action.rejection =
+            rejection.map(|text| Box::new((all.time(recorded.completed), text)));
         operation.action.line = Some(all.line(recorded.invoked));
         list.push(operation);
         Ok(())

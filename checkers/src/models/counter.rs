@@ -1,73 +1,155 @@
-//! A counter that starts at 0.
+//! A counter that starts at 0, with the operations of Java's `AtomicLong` and Redis's `INCR`.
+//!
+//! An addition that returns a number returns the new value, unless all of them only repeat their amounts.
 
 use super::{
-    Decode,
-    event::{Event, integer, unknown},
+    Convention, Decode,
+    event::{Event, REQUEST, RESPONSE, integer, unknown},
 };
-use crate::sequential::{Call, Model, Step};
+use crate::{
+    import::roles::Role,
+    sequential::{Call, Model, Step},
+};
 
-pub(super) struct Counter;
+#[derive(Default)]
+pub(super) struct Counter {
+    has_decrements: bool,
+    /// The least and the greatest result of the additions that do not repeat their amounts.
+    results: Option<(i128, i128)>,
+}
+
+/// What a response shows of the value before its operation.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Found {
+    Nothing,
+    Value(i128),
+    /// This value, unless the response only repeats its request.
+    ValueOrEcho(i128),
+}
 
 impl Model for Counter {
     type State = i128;
     /// The amount that is added.
     type Request = i128;
-    /// The value before that, if the response shows it.
-    type Response = Option<i128>;
+    type Response = Found;
 
     fn initial(&mut self) -> i128 {
         0
     }
 
-    fn step(&mut self, state: &i128, amount: &i128, found: Option<&Option<i128>>) -> Step<i128> {
+    fn step(&mut self, state: &i128, amount: &i128, found: Option<&Found>) -> Step<i128> {
         match found {
-            Some(Some(found)) if found != state => Step::refuse("the counter has another value"),
-            _ => Step::Next(state.wrapping_add(*amount)),
+            Some(Found::Value(found)) if found != state => {
+                Step::refuse("the counter has another value")
+            }
+            _ => Step::Next(state.saturating_add(*amount)),
         }
     }
 
-    fn is_read_only(&self, amount: &i128, _: Option<&Option<i128>>) -> Option<bool> {
+    fn is_read_only(&self, amount: &i128, _: Option<&Found>) -> Option<bool> {
         Some(*amount == 0)
     }
 
-    fn is_observation(&self, _: &i128, found: &Option<i128>) -> bool {
-        found.is_some()
+    fn is_observation(&self, _: &i128, found: &Found) -> bool {
+        *found != Found::Nothing
+    }
+
+    fn is_too_late(&self, state: &i128, _: &i128, found: Option<&Found>) -> bool {
+        !self.has_decrements && matches!(found, Some(Found::Value(found)) if found < state)
+    }
+}
+
+impl Counter {
+    /// What an addition has found, by its result.
+    fn found_by(&mut self, amount: i128, event: &Event<'_>) -> Found {
+        let own = event.result();
+        let Some(result) = own
+            .or(event.given(RESPONSE, Role::Value))
+            .and_then(|result| integer(result).ok())
+        else {
+            return Found::Nothing;
+        };
+        let before = result.saturating_sub(if event.follows(Convention::ReturnsOldValue) {
+            0
+        } else {
+            amount
+        });
+        if event.follows(Convention::ReturnsNoValue) {
+            return Found::Nothing;
+        }
+        if own.is_none() {
+            // A record without a result has its own value in that place.
+            let has_outputs = event
+                .schema
+                .paths
+                .iter()
+                .any(|path| matches!(path.role, Some(Role::Output | Role::Start)));
+            return if has_outputs {
+                Found::Nothing
+            } else {
+                Found::ValueOrEcho(before)
+            };
+        }
+        let (least, greatest) = self.results.unwrap_or((result, result));
+        self.results = Some((least.min(result), greatest.max(result)));
+        Found::Value(before)
     }
 }
 
 impl Decode for Counter {
-    fn decode(
-        &mut self,
-        request: &Event<'_>,
-        response: Option<&Event<'_>>,
-    ) -> Result<Option<Call<Self>>, String> {
-        if response.is_some_and(Event::is_rejection) {
-            return Ok(None);
-        }
-        let (function, given) = (request.function(), || {
-            request
-                .given(&["amount", "delta", "value"])
+    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+        let function = event.function();
+        let given = || {
+            event
+                .given(REQUEST, Role::Amount)
+                .or(event.given(REQUEST, Role::Value))
                 .map_or(Ok(1), integer)
-        });
-        let (amount, is_observation) = match &*function {
-            "read" | "get" => (0, true),
-            "add" | "increment" | "incr" | "inc" => (given()?, false),
-            "decrement" | "decr" | "dec" => (given()?.wrapping_neg(), false),
-            "addandget" | "getandadd" | "fetchadd" => (given()?, true),
-            "incrementandget" | "getandincrement" => (1, true),
+        };
+        let amount = match &*function {
+            "read" | "get" if !event.has_read() => return Ok(None),
+            "read" | "get" => {
+                let is_empty = event.is_missing() || event.value(RESPONSE)?.is_null();
+                return Ok(Some((
+                    0,
+                    Some(Found::Value(if is_empty {
+                        0
+                    } else {
+                        integer(event.value(RESPONSE)?)?
+                    })),
+                )));
+            }
+            "add" | "increment" | "incr" | "inc" | "incrby" | "addandget" | "getandadd"
+            | "fetchadd" => given()?,
+            "decrement" | "decr" | "dec" | "decrby" => given()?.saturating_neg(),
+            "incrementandget" | "getandincrement" => 1,
             _ => return unknown("read, add, increment, decrement, add-and-get and get-and-add"),
         };
-        let included = if function.ends_with("andget") {
-            amount
-        } else {
-            0
+        self.has_decrements |= amount < 0;
+        let found = match &*function {
+            _ if event.is_rejected() => return Ok(None),
+            _ if event.response().is_none() => return Ok(Some((amount, None))),
+            "addandget" | "incrementandget" => {
+                Found::Value(integer(event.value(RESPONSE)?)?.saturating_sub(amount))
+            }
+            "getandadd" | "fetchadd" | "getandincrement" => {
+                Found::Value(integer(event.value(RESPONSE)?)?)
+            }
+            _ => self.found_by(amount, event),
         };
-        let found =
-            |response: &Event<'_>| match is_observation.then(|| response.value()).transpose()? {
-                None => Ok(None),
-                Some(value) if value.is_null() && amount == 0 => Ok(Some(0)),
-                Some(value) => integer(value).map(|value| Some(value.wrapping_sub(included))),
-            };
-        Ok(Some((amount, response.map(found).transpose()?)))
+        Ok(Some((amount, Some(found))))
+    }
+
+    fn refine(&mut self, call: &mut Option<Call<Self>>) {
+        if let Some((_, Some(found))) = call
+            && let Found::ValueOrEcho(value) = *found
+        {
+            *found = self.results.map_or(Found::Nothing, |_| Found::Value(value));
+        }
+    }
+
+    fn allows(&self, convention: Convention) -> bool {
+        self.results.is_some_and(|(least, greatest)| {
+            convention != Convention::ReturnsNoValue || least == greatest
+        })
     }
 }

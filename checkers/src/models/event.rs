@@ -1,19 +1,37 @@
-//! The fields of an event, as built-in models read them.
+//! An operation as built-in models read it: its fields by their roles, and how it has ended.
 
-use std::{borrow::Cow, cell::Cell};
+use std::{
+    cell::{Cell, RefCell},
+    fmt,
+};
 
 use compact_str::{CompactString, ToCompactString};
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
-use crate::{sequential::Exchange, shown};
+use super::{
+    Convention, Options,
+    schema::{Field, Path, Schema},
+};
+use crate::{
+    history::TimeNs,
+    import::{outcome::plain, roles::Role},
+    shown,
+};
 
 /// A value as canonical JSON.
 pub(super) type Value = CompactString;
 
 pub(super) const NULL: Value = Value::const_new("null");
 
+/// The sides of an operation.
+pub(super) const REQUEST: usize = 0;
+pub(super) const RESPONSE: usize = 1;
+
 pub(super) fn value(raw: Raw<'_>) -> Value {
-    if raw.as_i64().is_some() || raw.is_string() && !raw.0.contains('\\') {
+    if raw.as_i64().is_some() || raw.is_null() || raw.is_string() && !raw.0.contains('\\') {
         return raw.0.into();
     }
     raw.to_json_with(true).to_compact_string()
@@ -26,115 +44,213 @@ pub(super) fn integer(raw: Raw<'_>) -> Result<i128, String> {
         .map_err(|_| format!("expected an integer, found {}", shown::value(&raw.0)))
 }
 
-/// A name in small letters, without separators.
-pub(super) fn plain(name: &str) -> CompactString {
-    if name.bytes().all(|byte| byte.is_ascii_lowercase()) {
-        return name.into();
+/// A version or a token.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(super) enum Version {
+    Number(u64),
+    Tag(Value),
+}
+
+impl Version {
+    /// `4`, `4.0` and `"4"` are one number. A tag is the same with and without the quotes of HTTP.
+    pub(super) fn of(raw: Raw<'_>) -> Self {
+        if let Some(number) = raw.as_u64() {
+            return Self::Number(number);
+        }
+        let value = value(raw);
+        let text = Raw(&value).as_name();
+        let text = text.strip_prefix("W/\"").unwrap_or(&text).trim_matches('"');
+        text.parse()
+            .map_or_else(|_| Self::Tag(text.into()), Self::Number)
     }
-    name.chars()
-        .filter(char::is_ascii_alphanumeric)
-        .map(|letter| letter.to_ascii_lowercase())
-        .collect()
+
+    pub(super) const fn number(&self) -> Option<u64> {
+        match self {
+            Self::Number(number) => Some(*number),
+            Self::Tag(_) => None,
+        }
+    }
 }
 
-struct Field<'t> {
-    name: Cow<'t, str>,
-    plain: CompactString,
-    value: Raw<'t>,
-    is_used: Cell<bool>,
+impl fmt::Display for Version {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Number(number) => number.fmt(f),
+            Self::Tag(tag) => write!(f, "{tag:?}"),
+        }
+    }
 }
 
-/// A request or a response. It remembers which fields were asked for.
-pub(super) struct Event<'t>(Vec<Field<'t>>);
+/// A request with its response. It notes which fields are read.
+pub(super) struct Event<'a> {
+    pub(super) schema: &'a Schema<'a>,
+    pub(super) sides: &'a [Vec<Field<'a>>; 2],
+    pub(super) options: &'a Options,
+    /// The conventions that operations have given reason to consider.
+    pub(super) possible: &'a RefCell<Vec<Convention>>,
+    pub(super) ending: Cell<Ending>,
+    /// The number of its key.
+    pub(super) key: u32,
+    pub(super) invoked: TimeNs,
+    pub(super) completed: Option<TimeNs>,
+}
 
-impl<'t> Event<'t> {
-    pub(super) fn new(text: &'t str) -> Self {
-        let field = |(name, value): (Cow<'t, str>, _)| Field {
-            plain: plain(&name),
-            name,
-            value,
-            is_used: Cell::new(false),
+impl<'a> Event<'a> {
+    /// The fields of one side.
+    pub(super) fn fields(
+        &self,
+        side: usize,
+    ) -> impl Iterator<Item = (&'a Path, Raw<'a>)> + use<'a> {
+        let paths = &self.schema.paths;
+        self.sides[side]
+            .iter()
+            .map(|field| (&paths[field.path], field.value))
+    }
+
+    /// The field with a role, without noting that. One that is null comes last.
+    pub(super) fn peek(&self, side: usize, role: Role) -> Option<(&'a Path, Raw<'a>)> {
+        // A field that is named as the condition of requests is still the version of responses.
+        let has_role = |path: &Path| {
+            path.role == Some(role)
+                || role == Role::Version
+                    && side == RESPONSE
+                    && path.role == Some(Role::Condition)
+                    && matches!(&*path.name, "version" | "revision" | "etag")
+                    && path.depth == 0
         };
-        let mut fields = Vec::with_capacity(8);
-        fields.extend(Raw(text).fields().map(field));
-        Self(fields)
+        // Other names of the value and the key may be those of the other side of a record.
+        let is_alias = |path: &Path| {
+            role == Role::Value && path.name != "value" || role == Role::Key && path.name != "key"
+        };
+        self.fields(side)
+            .filter(|(path, _)| has_role(path) && !is_alias(path))
+            .min_by_key(|(path, value)| (value.is_null(), path.rank))
     }
 
-    /// The first field with one of these plain names, even if it is null.
-    pub(super) fn get(&self, names: &[&str]) -> Option<Raw<'t>> {
-        let field = names.iter().find_map(|name| {
-            self.0
-                .iter()
-                .find(|field| field.plain.len() == name.len() && field.plain == name)
-        })?;
-        field.is_used.set(true);
-        Some(field.value)
+    /// The value with a role, even if it is null.
+    pub(super) fn get(&self, side: usize, role: Role) -> Option<Raw<'a>> {
+        let (path, value) = self.peek(side, role)?;
+        path.is_read[side].set(true);
+        Some(value)
     }
 
     /// The same, unless it is null.
-    pub(super) fn given(&self, names: &[&str]) -> Option<Raw<'t>> {
-        self.get(names).filter(|value| !value.is_null())
+    pub(super) fn given(&self, side: usize, role: Role) -> Option<Raw<'a>> {
+        self.get(side, role).filter(|value| !value.is_null())
     }
 
-    /// The field `value`, which must be there.
-    pub(super) fn value(&self) -> Result<Raw<'t>, String> {
-        self.get(&["value"])
-            .ok_or_else(|| "expected a value, found none".to_owned())
+    /// The value, which must be there.
+    pub(super) fn value(&self, side: usize) -> Result<Raw<'a>, String> {
+        self.get(side, Role::Value)
+            .ok_or_else(|| "expected a value, found none; --field value=PATH names it".to_owned())
     }
 
-    /// The items of the field `value`, which must be a list or null.
-    pub(super) fn list(&self) -> Result<impl Iterator<Item = Raw<'t>>, String> {
-        let list = Some(self.value()?).filter(|list| list.is_array() || list.is_null());
+    /// The items of the response's value, which must be a list or null.
+    pub(super) fn list(&self) -> Result<impl Iterator<Item = Raw<'a>> + use<'a>, String> {
+        if self.is_missing() {
+            return Ok(Raw::NULL.items());
+        }
+        let list = Some(self.value(RESPONSE)?).filter(|list| list.is_array() || list.is_null());
         Ok(list.ok_or("expected a list as the value")?.items())
     }
 
     /// The plain name of its function.
     pub(super) fn function(&self) -> CompactString {
-        self.get(&["f", "op"])
+        self.get(REQUEST, Role::Function)
             .map(|name| plain(&name.as_name()))
             .unwrap_or_default()
     }
 
-    /// The field `value`, if it is true or false.
+    /// What it has returned, unless that only repeats the request's value.
+    pub(super) fn result(&self) -> Option<Raw<'a>> {
+        let [asked, returned] =
+            [REQUEST, RESPONSE].map(|side| self.peek(side, Role::Value).map(|(_, value)| value));
+        self.get(RESPONSE, Role::Output)
+            .or(returned.filter(|value| returned != asked && !value.is_null()))
+    }
+
+    /// Its result, if that is true or false.
     pub(super) fn flag(&self) -> Option<bool> {
-        let field = self.0.iter().find(|field| field.plain == "value")?;
-        field
-            .value
-            .0
-            .parse()
-            .ok()
-            .inspect(|_| field.is_used.set(true))
+        let flag = self.result()?.0.parse().ok()?;
+        self.get(RESPONSE, Role::Value);
+        Some(flag)
     }
 
-    /// Whether a response says that a condition did not hold.
-    pub(super) fn is_rejection(&self) -> bool {
-        self.get(&["swapped", "succeeded", "success", "ok", "acquired"]) == Some(Raw("false"))
+    pub(super) fn is_missing(&self) -> bool {
+        self.ending.get() == Ending::Rejected(Rejection::Missing)
     }
 
-    /// The same, or its result is false although the request's value is not.
-    pub(super) fn rejects(&self, request: &Self) -> bool {
-        self.is_rejection()
-            || request.flag().is_none()
-                && (self.flag() == Some(false) || self.get(&["result"]) == Some(Raw("false")))
+    /// Whether it had no effect because of what it found.
+    pub(super) fn is_rejected(&self) -> bool {
+        matches!(self.ending.get(), Ending::Rejected(_))
     }
 
-    /// The names of the fields that say something, and that neither it nor the other event was asked for.
-    pub(super) fn unused<'a>(&'a self, other: Option<&'a Self>) -> impl Iterator<Item = &'a str> {
-        let all = move || {
-            self.0
-                .iter()
-                .chain(other.into_iter().flat_map(|other| &other.0))
+    /// Takes a success for a rejection, by a result that only its model understands.
+    pub(super) fn reject_if(&self, is_rejected: bool) {
+        if is_rejected && self.ending.get() == Ending::Succeeded {
+            self.ending.set(Ending::Rejected(Rejection::Condition));
+        }
+    }
+
+    /// Whether a read has observed something.
+    pub(super) fn has_read(&self) -> bool {
+        matches!(
+            self.ending.get(),
+            Ending::Succeeded | Ending::Rejected(Rejection::Missing | Rejection::NotSwapped)
+        )
+    }
+
+    /// `Some` if it has succeeded or was rejected.
+    pub(super) fn response(&self) -> Option<()> {
+        matches!(self.ending.get(), Ending::Succeeded | Ending::Rejected(_)).then_some(())
+    }
+
+    /// Whether the store follows a convention, which matters for this operation.
+    pub(super) fn follows(&self, convention: Convention) -> bool {
+        let mut possible = self.possible.borrow_mut();
+        if !possible.contains(&convention) {
+            possible.push(convention);
+        }
+        self.options.conventions.contains(&convention)
+    }
+
+    /// Notes the fields that say something which was not read.
+    pub(super) fn note_skipped(&self) {
+        use Role::{
+            Accepted, Client, End, Error, Function, Ignore, Node, Output, Start, Status, Time, Type,
         };
-        let is_unused = move |field: &&Field<'_>| {
-            !field.is_used.get()
-                && !matches!(field.value.0, "null" | "\"\"" | "\"ok\"")
-                && !Exchange::is_envelope(&field.plain)
-                && !all().any(|used| {
-                    used.is_used.get() && used.plain == field.plain && used.value == field.value
-                })
-                && !crate::import::is_alias(&field.name)
-        };
-        self.0.iter().filter(is_unused).map(|field| &*field.name)
+        for side in [REQUEST, RESPONSE] {
+            for (path, value) in self.fields(side) {
+                let is_settled = path.is_read[side].get()
+                    || path.is_skipped[side].get()
+                    || matches!(
+                        path.role,
+                        Some(
+                            Type | Client
+                                | Function
+                                | Output
+                                | Start
+                                | End
+                                | Time
+                                | Status
+                                | Accepted
+                                | Error
+                                | Node
+                                | Ignore
+                        )
+                    )
+                    || matches!(value.0, "null" | "\"\"" | "\"ok\"" | "[]")
+                    || path.name == "input";
+                let repeats = |side| {
+                    self.fields(side).any(|(other, its)| {
+                        other.is_read[side].get() && other.role == path.role && its == value
+                    })
+                };
+                if !is_settled && !repeats(REQUEST) && !repeats(RESPONSE) {
+                    path.is_skipped[side].set(true);
+                }
+            }
+        }
     }
 }
 

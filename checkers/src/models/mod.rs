@@ -1,23 +1,42 @@
 //! The built-in [sequential models](crate::sequential). `docs/models/sequential.md` has their functions and fields.
 
 mod counter;
+mod detect;
 mod event;
+mod explain;
 mod multi_register;
 mod mutex;
+mod readings;
+mod schema;
 mod set;
+mod shared_array;
 mod stream;
 mod versioned;
+mod written;
 
-use std::collections::BTreeSet;
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+    ops::ControlFlow,
+};
 
-use sibcheck_checkers_core::{interned::NameTable, raw_json::Raw};
+use sibcheck_checkers_core::{ending::Ending, interned::NameTable, raw_json::Raw};
 
 use crate::{
     Judged,
-    history::Status,
+    history::{Operation, Status},
+    import::{FieldRole, Remark, outcome, roles::Role},
     sequential::{Budget, Call, Exchange, History, Model, ModelError, check_calls},
 };
-use event::Event;
+use event::{Event, REQUEST, RESPONSE};
+#[doc(hidden)]
+pub use explain::explain_fields;
+#[doc(hidden)]
+pub use readings::{Convention, Options, OtherRoles};
+use schema::Schema;
+
+/// The most names of unused fields.
+const MAX_UNUSED: usize = 20;
 
 /// A built-in model.
 #[derive(
@@ -49,11 +68,15 @@ pub enum BuiltIn {
 /// A model that reads events.
 trait Decode: Model {
     /// The call of an operation; `None` if it had no effect and observed nothing.
-    fn decode(
-        &mut self,
-        request: &Event<'_>,
-        response: Option<&Event<'_>>,
-    ) -> Result<Option<Call<Self>>, String>;
+    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String>;
+
+    /// Completes or drops a call by what all operations have shown.
+    fn refine(&mut self, _call: &mut Option<Call<Self>>) {}
+
+    /// Whether the whole file allows a convention that one of its operations does.
+    fn allows(&self, _convention: Convention) -> bool {
+        true
+    }
 }
 
 /// A verdict, and the fields that it does not depend on.
@@ -64,6 +87,41 @@ pub struct Checked {
     pub judged: Judged<Exchange>,
     /// The names of the fields that the model did not read.
     pub unused: BTreeSet<String>,
+    /// The conventions that the store may follow, unless they were given.
+    #[doc(hidden)]
+    pub conventions: Vec<Convention>,
+    /// The other roles that fields may have.
+    #[doc(hidden)]
+    pub other_roles: Vec<OtherRoles>,
+    /// The field of requests that `versioned` has taken for their condition, unless errors show the store to be that of MIT.
+    #[doc(hidden)]
+    pub bare_condition: Option<FieldRole>,
+    /// Whether every request's value is a pair, whose first item may be a key.
+    #[doc(hidden)]
+    pub has_pairs: bool,
+    /// The description of the reading, if one was asked for.
+    #[doc(hidden)]
+    pub explanation: Vec<Remark>,
+}
+
+impl Checked {
+    /// Whether only the very first operation of keys is refused, which another initial state could explain.
+    #[doc(hidden)]
+    pub fn fails_at_once(&self) -> bool {
+        let mut ends = self
+            .judged
+            .verdict
+            .violations
+            .iter()
+            .map(|violation| &violation.finding);
+        ends.all(|end| {
+            end.length == 0
+                && !end
+                    .refused
+                    .iter()
+                    .any(|(_, why)| why.starts_with(stream::READ_LATER))
+        })
+    }
 }
 
 impl BuiltIn {
@@ -72,56 +130,7 @@ impl BuiltIn {
 
     /// The model that the functions and fields of a history show, if any.
     pub fn detect(history: &History) -> Option<Self> {
-        // Then the version of a put is the new one, and no condition.
-        let has_value_at_zero = std::cell::LazyCell::new(|| {
-            history.operations.iter().any(|operation| {
-                let response = Event::new(operation.action.response.as_deref().unwrap_or("null"));
-                Event::new(&operation.action.request).function() == "get"
-                    && response.get(&["version"]) == Some(Raw("0"))
-                    && response
-                        .given(&["value"])
-                        .is_some_and(|value| value.0 != "\"\"")
-            })
-        });
-        history.operations.iter().find_map(|operation| {
-            let request = Event::new(&operation.action.request);
-            let (has, value) = (
-                |names| request.get(names).is_some(),
-                request.given(&["value"]),
-            );
-            Some(match request.function().as_str() {
-                "acquire" | "release" | "lock" | "unlock" | "trylock" => Self::Mutex,
-                "addandget" | "getandadd" | "incrementandget" | "getandincrement" | "fetchadd" => {
-                    Self::Counter
-                }
-                "contains" | "remove" if value.is_some() => Self::Set,
-                "append" if has(stream::CONDITIONS) => Self::Stream,
-                "txn"
-                    if value?
-                        .items()
-                        .next()?
-                        .items()
-                        .next()
-                        .is_some_and(|verb| matches!(&*event::plain(verb.0), "read" | "write")) =>
-                {
-                    Self::MultiRegister
-                }
-                // A bare `expected` is the condition of a register.
-                "put" | "write" | "set" | "cas"
-                    if (has(versioned::CONDITIONS) || has(&["ifnonematch"]))
-                        && !has(&["expected"]) =>
-                {
-                    Self::Revisioned
-                }
-                // The first put of MIT 6.5840.
-                "put" | "1"
-                    if request.get(&["version"]) == Some(Raw("0")) && !*has_value_at_zero =>
-                {
-                    Self::Versioned
-                }
-                _ => return None,
-            })
-        })
+        Self::detect_with(history, &Options::default())
     }
 
     /// Checks a history of [`import_verbatim`](crate::import::import_verbatim). Each `key` is an object of its own.
@@ -130,68 +139,220 @@ impl BuiltIn {
     ///
     /// When an event does not fit the model.
     pub fn check(self, history: History, budget: Budget) -> Result<Checked, ModelError> {
+        self.check_with(history, budget, &Options::default())
+    }
+
+    /// Does the same with what the user says about the file.
+    #[doc(hidden)]
+    pub fn check_with(
+        self,
+        history: History,
+        budget: Budget,
+        options: &Options,
+    ) -> Result<Checked, ModelError> {
         match self {
-            Self::Versioned | Self::Revisioned => check(
+            Self::Versioned | Self::Revisioned => self.run(
+                versioned::Versioned::new(self == Self::Versioned, options),
                 history,
-                versioned::Versioned {
-                    counts: self == Self::Versioned,
-                },
                 budget,
+                options,
             ),
-            Self::Mutex | Self::OwnedMutex | Self::FencedMutex => check(
+            Self::Mutex | Self::OwnedMutex | Self::FencedMutex => {
+                self.run(mutex::Mutex::new(self), history, budget, options)
+            }
+            Self::Counter => self.run(counter::Counter::default(), history, budget, options),
+            Self::Set => self.run(set::Set::default(), history, budget, options),
+            Self::Stream => self.run(stream::Stream::default(), history, budget, options),
+            Self::MultiRegister => self.run(
+                multi_register::MultiRegister::default(),
                 history,
-                mutex::Mutex {
-                    clients_own: self == Self::OwnedMutex,
-                    values_are_tokens: self == Self::FencedMutex,
-                },
                 budget,
+                options,
             ),
-            Self::Counter => check(history, counter::Counter, budget),
-            Self::Set => check(history, set::Set::default(), budget),
-            Self::Stream => check(history, stream::Stream::default(), budget),
-            Self::MultiRegister => check(history, multi_register::MultiRegister::default(), budget),
         }
+    }
+
+    fn run(
+        self,
+        mut model: impl Decode,
+        mut history: History,
+        budget: Budget,
+        options: &Options,
+    ) -> Result<Checked, ModelError> {
+        history.operations.iter_mut().for_each(apply_ending);
+        let mut reader = Reader::new(
+            options,
+            matches!(self, Self::Mutex | Self::OwnedMutex | Self::FencedMutex),
+        );
+        let mut calls = Vec::with_capacity(history.operations.len());
+        let mut keys = Vec::with_capacity(calls.capacity());
+        let mut sample = readings::Sample::default();
+        let mut examples = explain::Examples::default();
+        let mut has_pairs = true;
+        let error = reader.each(&history, |operation, event| {
+            keys.push(event.key);
+            if event.ending.get() == Ending::Failed {
+                calls.push(None);
+            } else {
+                match model.decode(event) {
+                    Ok(call) => calls.push(call),
+                    Err(problem) => return ControlFlow::Break(ModelError::new(operation, problem)),
+                }
+                if event.response().is_some() {
+                    event.note_skipped();
+                }
+                sample.add(event);
+                has_pairs = has_pairs
+                    && event
+                        .peek(REQUEST, Role::Value)
+                        .and_then(|(_, value)| value.tuple())
+                        .is_some_and(|[key, _]| !key.is_array());
+            }
+            if options.explains {
+                examples.add(operation, event);
+            }
+            ControlFlow::Continue(())
+        });
+        error.map_or(Ok(()), Err)?;
+        for ((operation, key), call) in history.operations.iter_mut().zip(keys).zip(&mut calls) {
+            operation.key = key;
+            model.refine(call);
+        }
+        history.keys = reader.keys.names;
+        let schema = reader.schema;
+        let unused = schema
+            .paths
+            .iter()
+            .filter(|path| path.is_unused(REQUEST) || path.is_unused(RESPONSE));
+        let bare = schema
+            .paths
+            .iter()
+            .find(|path| path.role == Some(Role::Version) && path.is_read[REQUEST].get());
+        let has_errors = schema.paths.iter().any(|path| path.name == "err");
+        let mut conventions = reader.possible.into_inner();
+        conventions
+            .retain(|convention| options.conventions.is_empty() && model.allows(*convention));
+        Ok(Checked {
+            judged: check_calls(history, &calls, &mut model, budget)?,
+            unused: unused
+                .take(MAX_UNUSED)
+                .map(|path| path.text.clone())
+                .collect(),
+            conventions,
+            other_roles: sample.other_roles(self, &schema),
+            has_pairs,
+            bare_condition: bare.filter(|_| !has_errors).map(|path| FieldRole {
+                role: Role::Condition,
+                path: path.text.clone(),
+            }),
+            explanation: if options.explains {
+                examples.remarks(&schema, options)
+            } else {
+                Vec::new()
+            },
+        })
     }
 }
 
-fn check(
-    mut history: History,
-    mut model: impl Decode,
-    budget: Budget,
-) -> Result<Checked, ModelError> {
-    let (mut keys, mut calls, mut unused) = (NameTable::default(), Vec::new(), BTreeSet::new());
-    for operation in &mut history.operations {
-        if operation.status == Status::Fail {
-            calls.push(None);
-            continue;
-        }
-        let (request, response) = (
-            Event::new(&operation.action.request),
-            operation.action.response.as_deref().map(Event::new),
-        );
-        let key = request
-            .given(&["key"])
-            .or_else(|| response.as_ref()?.given(&["key"]));
-        operation.key = keys.number(&key.map(Raw::as_name).unwrap_or_default());
-        calls.push(
-            model
-                .decode(&request, response.as_ref())
-                .map_err(|problem| ModelError::new(operation, problem))?,
-        );
-        if let Some(response) = &response {
-            let names = request
-                .unused(Some(response))
-                .chain(response.unused(Some(&request)));
-            unused.extend(
-                names
-                    .take(20_usize.saturating_sub(unused.len()))
-                    .map(str::to_owned),
-            );
+/// How an operation has ended, also if it comes from no file.
+fn ending_of(operation: &Operation<Exchange>) -> Ending {
+    let Exchange {
+        ending, response, ..
+    } = &operation.action;
+    ending.unwrap_or_else(|| match response {
+        _ if operation.status == Status::Fail => Ending::Failed,
+        Some(response) => outcome::of_response(response),
+        None => Ending::Unknown,
+    })
+}
+
+/// Lets the status and the response of an operation follow from its ending.
+fn apply_ending(operation: &mut Operation<Exchange>) {
+    if let Some(rejection) = operation.action.rejection.take() {
+        let (time, response) = *rejection;
+        operation.status = Status::Ok;
+        operation.completed = Some(time);
+        operation.action.response = Some(response);
+    } else if ending_of(operation) == Ending::Unknown {
+        operation.status = Status::Info;
+        operation.completed = None;
+        operation.action.response = None;
+    }
+}
+
+/// Turns operations into events.
+struct Reader<'o> {
+    options: &'o Options,
+    schema: Schema<'o>,
+    keys: NameTable,
+    is_lock: bool,
+    possible: RefCell<Vec<Convention>>,
+}
+
+impl<'o> Reader<'o> {
+    fn new(options: &'o Options, is_lock: bool) -> Self {
+        Self {
+            options,
+            schema: Schema::new(&options.fields, is_lock),
+            is_lock,
+            keys: NameTable::default(),
+            possible: RefCell::default(),
         }
     }
-    history.keys = keys.names;
-    Ok(Checked {
-        judged: check_calls(history, &calls, &mut model, budget)?,
-        unused,
-    })
+
+    /// Visits all operations, until one gives a result. One that has failed has no fields, unless they are to be explained.
+    fn each<T>(
+        &mut self,
+        history: &History,
+        mut visit: impl FnMut(&Operation<Exchange>, &Event<'_>) -> ControlFlow<T>,
+    ) -> Option<T> {
+        // A lock may return a key of its own, by which it is released.
+        let mut handles = BTreeMap::new();
+        let mut sides = [Vec::new(), Vec::new()];
+        history.operations.iter().find_map(|operation| {
+            let ending = ending_of(operation);
+            let is_skipped = ending == Ending::Failed && !self.options.explains;
+            for (side, text) in [
+                (REQUEST, Some(&operation.action.request)),
+                (RESPONSE, operation.action.response.as_ref()),
+            ] {
+                self.schema.read(
+                    text.filter(|_| !is_skipped).map_or("null", |text| text),
+                    side == RESPONSE,
+                    &mut sides[side],
+                );
+            }
+            let mut event = Event {
+                schema: &self.schema,
+                sides: &sides,
+                options: self.options,
+                possible: &self.possible,
+                ending: ending.into(),
+                key: 0,
+                invoked: operation.invoked,
+                completed: operation.completed,
+            };
+            if ending != Ending::Failed {
+                let [asked, returned] =
+                    [REQUEST, RESPONSE].map(|side| event.given(side, Role::Key).map(Raw::as_name));
+                let key = asked.as_deref().or(returned.as_deref()).unwrap_or_default();
+                event.key = handles
+                    .get(key)
+                    .copied()
+                    .unwrap_or_else(|| self.keys.number(key));
+                if let Some(handle) = returned
+                    .as_deref()
+                    .filter(|returned| self.is_lock && *returned != key)
+                {
+                    handles.insert(handle.to_owned(), event.key);
+                }
+            }
+            event.reject_if(event.fields(RESPONSE).any(|(path, flag)| {
+                path.depth > 0
+                    && matches!(path.role, Some(Role::Status | Role::Accepted))
+                    && flag.0 == "false"
+            }));
+            visit(operation, &event).break_value()
+        })
+    }
 }

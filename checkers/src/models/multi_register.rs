@@ -1,63 +1,94 @@
-//! Registers that are read and written several at once. They start empty if any is read so, and otherwise at 0.
+//! Registers that are read and written several at once, as in Knossos's `multi-register`.
+//!
+//! All have the same initial value. That is 0, unless one is read as empty and none as a 0 that nobody wrote.
 
-use std::collections::BTreeMap;
-
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{interned::NameTable, raw_json::Raw};
 
 use super::{
-    Decode,
-    event::{Event, NULL, Value, plain, unknown, value},
+    Convention, Decode,
+    event::{Event, REQUEST, RESPONSE, unknown, value},
+    shared_array::{Array, SharedArrays},
+    written::Written,
 };
-use crate::sequential::{Call, Model, Step};
+use crate::{
+    history::TimeNs,
+    import::{outcome::plain, roles::Role},
+    sequential::{Call, Model, Step},
+};
 
+/// A state has, for each register, the number of its value plus 1, or 0 until it is written.
 #[derive(Default)]
 pub(super) struct MultiRegister {
-    start_empty: bool,
+    registers: NameTable,
+    values: NameTable,
+    states: SharedArrays,
+    written: Written<(u32, u32)>,
+    is_read_as_empty: bool,
+    /// The number of the initial value, once all operations are read.
+    initial: Option<u32>,
 }
 
-#[derive(PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) struct Access {
     writes: bool,
-    key: Value,
-    value: Value,
+    register: u32,
+    value: u32,
 }
 
 impl Model for MultiRegister {
-    type State = BTreeMap<Value, Value>;
+    type State = Array;
     type Request = Vec<Access>;
     type Response = ();
 
-    fn initial(&mut self) -> Self::State {
-        BTreeMap::new()
-    }
-
-    fn step(
-        &mut self,
-        state: &Self::State,
-        accesses: &Vec<Access>,
-        response: Option<&()>,
-    ) -> Step<Self::State> {
-        let (mut state, initial) = (
-            std::borrow::Cow::Borrowed(state),
-            if self.start_empty { NULL } else { "0".into() },
-        );
-        for Access { writes, key, value } in accesses {
-            let held = state.get(key).unwrap_or(&initial);
-            if *writes {
-                state.to_mut().insert(key.clone(), value.clone());
-            } else if response.is_some() && held != value {
-                return Step::refuse(format!("{key} is {held}"));
+    fn initial(&mut self) -> Array {
+        let zero = self.values.number("0");
+        let mut zeros = (0..)
+            .take(self.registers.names.len())
+            .map(|register| self.written.of(&(register, zero)));
+        self.initial.get_or_insert_with(|| {
+            if self.is_read_as_empty
+                && !zeros.any(|uses| uses.writes == 0 && uses.read_by.is_some())
+            {
+                self.values.number("null")
+            } else {
+                zero
             }
-        }
-        Step::Next(state.into_owned())
+        });
+        0
     }
 
-    fn describe(&mut self, state: &Self::State) -> String {
-        let entries: Vec<_> = state
+    fn step(&mut self, state: &Array, accesses: &Vec<Access>, _: Option<&()>) -> Step<Array> {
+        if self.wrong_read(*state, accesses).is_some() {
+            return Step::refuse("a register has another value");
+        }
+        let writes = accesses.iter().filter(|access| access.writes);
+        Step::Next(writes.fold(*state, |state, write| {
+            self.states.with(state, write.register, write.value + 1)
+        }))
+    }
+
+    fn refusal(&self, state: &Array, accesses: &Vec<Access>) -> Option<String> {
+        let (register, held) = self.wrong_read(*state, accesses)?;
+        Some(format!(
+            "{} is {}",
+            self.registers.name(register).as_str(),
+            self.values.name(held).as_str()
+        ))
+    }
+
+    fn describe(&mut self, state: &Array) -> String {
+        let entries = self
+            .registers
+            .names
             .iter()
-            .map(|(key, value)| format!("{key}={value}"))
-            .collect();
-        format!("{{{}}}", entries.join(", "))
+            .zip(0..)
+            .filter_map(|(name, register)| {
+                let value = self
+                    .values
+                    .name(self.states.get(*state, register).checked_sub(1)?);
+                Some(format!("{}={}", name.as_str(), value.as_str()))
+            });
+        format!("{{{}}}", entries.collect::<Vec<_>>().join(", "))
     }
 
     fn is_read_only(&self, accesses: &Vec<Access>, _: Option<&()>) -> Option<bool> {
@@ -67,55 +98,130 @@ impl Model for MultiRegister {
     fn is_observation(&self, accesses: &Vec<Access>, (): &()) -> bool {
         accesses.iter().any(|access| !access.writes)
     }
+
+    fn deadline(&self, writes: &Vec<Access>) -> Option<TimeNs> {
+        writes
+            .iter()
+            .filter(|write| Some(write.value) != self.initial)
+            .filter_map(|write| self.written.of(&(write.register, write.value)).deadline())
+            .min()
+    }
+
+    fn shared_bytes(&self) -> u64 {
+        self.states.bytes()
+    }
 }
 
-fn access(verb: &str, key: &str, held: Raw<'_>) -> Result<Access, String> {
-    let writes = match &*plain(verb) {
-        "r" | "read" | "get" => false,
-        "w" | "write" | "put" => true,
-        _ => return unknown("txn, read and write"),
-    };
-    Ok(Access {
-        writes,
-        key: key.trim_start_matches(':').into(),
-        value: value(held),
-    })
+impl MultiRegister {
+    /// The first register that is read with another value than it has, and that value.
+    fn wrong_read(&self, state: Array, accesses: &[Access]) -> Option<(u32, u32)> {
+        let mut reads = accesses
+            .iter()
+            .enumerate()
+            .filter(|(_, access)| !access.writes);
+        reads.find_map(|(at, read)| {
+            let own = accesses[..at]
+                .iter()
+                .rfind(|other| other.register == read.register);
+            let held = own
+                .map(|own| own.value)
+                .or(self.states.get(state, read.register).checked_sub(1))
+                .or(self.initial)?;
+            (held != read.value).then_some((read.register, held))
+        })
+    }
+
+    fn access(&mut self, verb: &str, key: &str, held: Raw<'_>) -> Result<Access, String> {
+        let writes = match &*plain(verb) {
+            "r" | "read" | "get" => false,
+            "w" | "write" | "put" => true,
+            _ => return unknown("txn, read and write"),
+        };
+        let register = self.registers.number(key.trim_start_matches(':'));
+        self.states.allow(register);
+        Ok(Access {
+            writes,
+            register,
+            value: self.values.number(&value(held)),
+        })
+    }
+
+    /// The steps in the value of one side.
+    fn accesses(&mut self, side: usize, event: &Event<'_>) -> Result<Vec<Access>, String> {
+        let function = event.function();
+        let all = event.get(side, Role::Value).unwrap_or(Raw::NULL);
+        let wrong = || {
+            "expected a list of steps such as [\"read\", \"x\", 1], or a map from keys to values"
+                .to_owned()
+        };
+        if all.is_object() {
+            return all
+                .fields()
+                .map(|(key, held)| self.access(&function, &key, held))
+                .collect();
+        } else if !all.is_array() && !all.is_null() {
+            return Err(wrong());
+        }
+        let steps = all.items().map(|step| match (step.tuple(), step.tuple()) {
+            (Some([verb, key, held]), _) => self.access(verb.0, &key.as_name(), held),
+            (_, Some([key, held])) => self.access(&function, &key.as_name(), held),
+            _ => Err(wrong()),
+        });
+        steps.collect()
+    }
 }
 
 impl Decode for MultiRegister {
-    fn decode(
-        &mut self,
-        request: &Event<'_>,
-        response: Option<&Event<'_>>,
-    ) -> Result<Option<Call<Self>>, String> {
-        if response.is_some_and(Event::is_rejection) {
+    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+        if event.is_rejected() {
             return Ok(None);
         }
-        let (function, returned) = (
-            request.function(),
-            response.and_then(|response| response.given(&["value"])),
-        );
-        let all = returned.or(request.given(&["value"])).unwrap_or(Raw::NULL);
-        let listed = all.items().map(|step| match (step.tuple(), step.tuple()) {
-            (Some([verb, key, held]), _) => access(verb.0, &key.as_name(), held),
-            (_, Some([key, held])) => access(&function, &key.as_name(), held),
-            _ => Err("expected steps such as [\"read\", \"x\", 1]".to_owned()),
-        });
-        let accesses: Vec<_> = listed
-            .chain(
-                all.fields()
-                    .map(|(key, held)| access(&function, &key, held)),
-            )
-            .collect::<Result<_, _>>()?;
-        let mut reads = accesses
-            .iter()
-            .filter(|access| response.is_some() && !access.writes);
-        if !all.is_array() && !all.is_object() && !all.is_null()
-            || returned.is_none() && reads.clone().next().is_some()
-        {
-            return Err("expected a list of steps, or a map from keys to values".to_owned());
+        let mut accesses = self.accesses(RESPONSE, event)?;
+        // A read may be asked for by its keys alone.
+        let mut asked = self.accesses(REQUEST, event).or_else(|why| {
+            if accesses.is_empty() {
+                Err(why)
+            } else {
+                Ok(Vec::new())
+            }
+        })?;
+        let writes = |all: &[Access]| all.iter().any(|access| access.writes);
+        if event.response().is_none() {
+            asked.retain(|access| access.writes);
+            accesses = asked;
+        } else if accesses.is_empty() || writes(&asked) && !writes(&accesses) {
+            // The response lists only the reads.
+            let mut reads = accesses.into_iter();
+            for read in asked.iter_mut().filter(|access| !access.writes) {
+                *read = reads
+                    .next()
+                    .filter(|its| its.register == read.register)
+                    .ok_or("expected the result of each read, in their order")?;
+            }
+            accesses = asked;
         }
-        self.start_empty |= reads.any(|read| read.value == NULL);
-        Ok(Some((accesses, response.map(drop))))
+        let null = self.values.number("null");
+        for access in &accesses {
+            if access.writes {
+                self.written.write((access.register, access.value));
+            } else {
+                self.written
+                    .read((access.register, access.value), event.completed);
+                self.is_read_as_empty |=
+                    access.value == null && !event.follows(Convention::StartsAtZero);
+            }
+        }
+        Ok(Some((accesses, event.response())))
+    }
+
+    /// Drops a transaction that timed out if none of its values is read: it could only hide others.
+    fn refine(&mut self, call: &mut Option<Call<Self>>) {
+        let is_unread = |write: &Access| {
+            self.written
+                .of(&(write.register, write.value))
+                .read_by
+                .is_none()
+        };
+        call.take_if(|(writes, response)| response.is_none() && writes.iter().all(is_unread));
     }
 }

@@ -1,37 +1,52 @@
-//! A lock that is not reentrant and does not expire, with owners and fencing tokens.
+//! A lock that does not expire, as in Knossos's `mutex`, with owners and fencing tokens (Kleppmann 2016).
+//!
+//! It is acquired only while it is free, and released only by its holder. Each acquisition has a greater token than those
+//! before it, whether its response shows that, its release, or nothing. A token that is no number only names its holder. An
+//! attempt may fail although the lock is free.
+
+use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
-    Decode,
-    event::{Event, Value, integer, unknown, value},
+    BuiltIn, Convention, Decode,
+    event::{Event, REQUEST, RESPONSE, Value, Version, unknown, value},
 };
-use crate::sequential::{Call, Model, Step};
+use crate::{
+    import::{outcome::is_false, roles::Role},
+    sequential::{Call, Model, Step},
+};
 
 pub(super) struct Mutex {
-    /// Whether a request without an owner is made for its client.
-    pub(super) clients_own: bool,
-    /// Whether the value that an acquisition returns is its token.
-    pub(super) values_are_tokens: bool,
+    kind: BuiltIn,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct State {
-    is_held: bool,
+    /// How often it is held.
+    depth: u32,
     owner: Option<Value>,
-    /// The holder's token, if it is known, and the highest one so far.
-    token: Option<i128>,
-    highest: Option<i128>,
+    /// The holder's token, if it is known.
+    token: Option<Version>,
+    /// The least that the latest token can be, once one was seen.
+    floor: Option<u64>,
 }
 
 #[derive(PartialEq, Eq, Hash)]
 pub(super) struct Request {
     acquires: bool,
+    is_reentrant: bool,
     owner: Option<Value>,
     /// The token that an acquisition got, or that a release presents.
-    token: Option<i128>,
+    token: Option<Version>,
 }
 
 fn differ<T: PartialEq>(one: Option<&T>, other: Option<&T>) -> bool {
     one.zip(other).is_some_and(|(one, other)| one != other)
+}
+
+impl Mutex {
+    pub(super) const fn new(kind: BuiltIn) -> Self {
+        Self { kind }
+    }
 }
 
 impl Model for Mutex {
@@ -43,46 +58,51 @@ impl Model for Mutex {
         State::default()
     }
 
-    fn step(
-        &mut self,
-        state: &State,
-        Request {
-            acquires,
-            owner,
-            token,
-        }: &Request,
-        _: Option<&()>,
-    ) -> Step<State> {
-        match (acquires, state.is_held) {
-            (true, true) => Step::refuse("the lock is held"),
-            (true, false) if token.is_some() && *token <= state.highest => {
-                Step::refuse("its token does not exceed the earlier ones")
+    fn step(&mut self, state: &State, request: &Request, _: Option<&()>) -> Step<State> {
+        let mut next = match (request.acquires, state.depth) {
+            (true, 0) => State {
+                depth: 1,
+                owner: request.owner.clone(),
+                token: None,
+                floor: state.floor.map(|floor| floor.saturating_add(1)),
+            },
+            (true, depth) if request.is_reentrant && request.owner == state.owner => State {
+                depth: depth + 1,
+                ..state.clone()
+            },
+            (true, _) => return Step::refuse("the lock is held"),
+            (false, 0) => return Step::refuse("the lock is free"),
+            _ if differ(request.owner.as_ref(), state.owner.as_ref()) => {
+                return Step::refuse("the lock has another owner");
             }
-            (true, false) => Step::Next(State {
-                is_held: true,
-                owner: owner.clone(),
-                token: *token,
-                highest: token.or(state.highest),
-            }),
-            (false, false) => Step::refuse("the lock is free"),
-            _ if differ(owner.as_ref(), state.owner.as_ref()) => {
-                Step::refuse("the lock has another owner")
-            }
-            _ if differ(token.as_ref(), state.token.as_ref()) => {
-                Step::refuse("the holder has another token")
-            }
-            _ => Step::Next(State {
-                highest: state.highest,
-                ..State::default()
-            }),
+            (false, depth) => State {
+                depth: depth - 1,
+                ..state.clone()
+            },
+        };
+        let number = request.token.as_ref().and_then(Version::number);
+        if differ(request.token.as_ref(), next.token.as_ref()) {
+            return Step::refuse("the holder has another token");
+        } else if number.is_some() && number < next.floor {
+            return Step::refuse("its token does not exceed the earlier ones");
         }
+        next.floor = number.or(next.floor);
+        next.token = next.token.or_else(|| request.token.clone());
+        Step::Next(if next.depth == 0 {
+            State {
+                floor: next.floor,
+                ..State::default()
+            }
+        } else {
+            next
+        })
     }
 
     fn describe(&mut self, state: &State) -> String {
         let owner = state.owner.iter().map(|owner| format!(" by {owner}"));
-        let token = state.highest.map(|token| format!(", token {token}"));
+        let token = state.floor.map(|token| format!(", token {token}"));
         owner.chain(token).fold(
-            if state.is_held { "held" } else { "free" }.to_owned(),
+            if state.depth > 0 { "held" } else { "free" }.to_owned(),
             |all, part| all + &part,
         )
     }
@@ -90,41 +110,46 @@ impl Model for Mutex {
     fn is_read_only(&self, _: &Request, _: Option<&()>) -> Option<bool> {
         Some(false)
     }
+
+    fn is_too_late(&self, state: &State, request: &Request, _: Option<&()>) -> bool {
+        request
+            .token
+            .as_ref()
+            .and_then(Version::number)
+            .is_some_and(|token| Some(token) < state.floor)
+    }
 }
 
 impl Decode for Mutex {
-    fn decode(
-        &mut self,
-        request: &Event<'_>,
-        response: Option<&Event<'_>>,
-    ) -> Result<Option<Call<Self>>, String> {
-        let acquires = match &*request.function() {
+    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+        let acquires = match &*event.function() {
             "acquire" | "lock" | "trylock" => true,
             "release" | "unlock" => false,
             _ => return unknown("acquire and release"),
         };
-        let owner = request
-            .given(&["owner"])
-            .or(request.given(&["process"]).filter(|_| self.clients_own))
-            .map(value);
-        let token = if acquires { response } else { Some(request) }
-            .and_then(|event| event.given(&["token", "fence", "fencingtoken"]));
-        let token = token.or_else(|| {
-            response
-                .filter(|it| acquires && self.values_are_tokens && it.flag().is_none())?
-                .given(&["value"])
-        });
-        // An attempt may fail although the lock is free.
-        if response.is_some_and(|response| response.rejects(request)) {
-            return Ok(None);
+        let is_reentrant = event.follows(Convention::Reentrant);
+        let clients_own = is_reentrant || self.kind == BuiltIn::OwnedMutex;
+        let owner = event
+            .given(REQUEST, Role::Owner)
+            .or_else(|| clients_own.then(|| event.given(REQUEST, Role::Client))?);
+        let mut token = event.given(if acquires { RESPONSE } else { REQUEST }, Role::Token);
+        let returned = event.peek(RESPONSE, Role::Value).map(|(_, value)| value);
+        if let Some(Raw(flag @ ("true" | "false"))) = returned {
+            event.get(RESPONSE, Role::Value);
+            event.reject_if(flag == "false");
+        } else if acquires && self.kind == BuiltIn::FencedMutex {
+            token = token.or(event.given(RESPONSE, Role::Value));
+        } else {
+            event.reject_if(event.get(RESPONSE, Role::Output).is_some_and(|result| {
+                result.0 == "false" || is_false(result) && event.follows(Convention::ZeroIsFalse)
+            }));
         }
-        Ok(Some((
-            Request {
-                acquires,
-                owner,
-                token: token.map(integer).transpose()?,
-            },
-            response.map(drop),
-        )))
+        let request = Request {
+            acquires,
+            is_reentrant,
+            owner: owner.map(value),
+            token: token.map(Version::of),
+        };
+        Ok((!event.is_rejected()).then_some((request, event.response())))
     }
 }

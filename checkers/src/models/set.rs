@@ -1,119 +1,233 @@
-//! A set with removal, which starts empty.
+//! A set with removal, which starts empty, as Java's `Set`: `add` and `remove` may return whether they have changed it.
+
+use std::{collections::BTreeMap, rc::Rc};
 
 use sibcheck_checkers_core::{interned::NameTable, raw_json::Raw};
 
 use super::{
     Decode,
-    event::{Event, unknown, value},
+    event::{Event, REQUEST, unknown, value},
+    shared_array::{Array, SharedArrays},
+    written::Written,
 };
-use crate::sequential::{Call, Model, Step};
+use crate::{
+    history::TimeNs,
+    sequential::{Call, Model, Step},
+};
 
-/// Elements are numbered, and a state is their sorted list.
+/// The most elements of a set that is never partitioned.
+const MAX_WHOLE: usize = 32;
+
+/// Elements are numbered, and a state has a bit for each.
 #[derive(Default)]
-pub(super) struct Set(NameTable);
+pub(super) struct Set {
+    elements: NameTable,
+    states: SharedArrays,
+    /// The additions of each element, and the responses that show it.
+    written: Written<u32>,
+    /// The removals that may have changed it.
+    removed: Written<u32>,
+    /// When each element was present, by the response to an addition.
+    added_by: BTreeMap<u32, TimeNs>,
+    /// The invocation, the completion and the elements of each read of all.
+    reads: Vec<(TimeNs, TimeNs, Rc<[u32]>)>,
+    has_keys: bool,
+}
 
 #[derive(PartialEq, Eq, Hash)]
 pub(super) enum Request {
     Add(u32),
     Remove(u32),
     Contains(u32),
-    /// With the elements that it returned.
-    Read(Vec<u32>),
+    /// A read with the sorted elements that it returned. It becomes `Equals`, unless it has one twice.
+    Read(Rc<[u32]>),
+    Equals(Array),
+}
+
+impl Set {
+    fn has(&self, state: Array, element: u32) -> bool {
+        self.states.get(state, element / 32) >> (element % 32) & 1 == 1
+    }
+
+    /// The end of the first read that lacks an element after its addition, if only one removal can explain that.
+    fn removed_by(&self, element: u32) -> Option<TimeNs> {
+        let added = self
+            .added_by
+            .get(&element)
+            .copied()
+            .or(self.written.of(&element).read_by)
+            .filter(|_| self.removed.of(&element).writes == 1 && !self.has_keys)?;
+        let mut later = self.reads.iter().filter(|(start, ..)| *start > added);
+        later
+            .find(|(.., all)| all.binary_search(&element).is_err())
+            .map(|(_, end, _)| *end)
+    }
+
+    fn number(&mut self, element: Raw<'_>) -> u32 {
+        let number = self.elements.number(&value(element));
+        self.states.allow(number / 32);
+        number
+    }
 }
 
 impl Model for Set {
-    type State = Vec<u32>;
+    type State = Array;
     type Request = Request;
     /// Whether the element was present, if the response shows it.
     type Response = Option<bool>;
 
-    fn initial(&mut self) -> Vec<u32> {
-        Vec::new()
+    fn initial(&mut self) -> Array {
+        0
     }
 
     fn step(
         &mut self,
-        state: &Vec<u32>,
+        &state: &Array,
         request: &Request,
         found: Option<&Option<bool>>,
-    ) -> Step<Vec<u32>> {
-        let element = match request {
-            Request::Read(all) if all == state => return Step::Next(state.clone()),
-            Request::Read(_) => return Step::refuse("the set has other elements"),
+    ) -> Step<Array> {
+        let element = match *request {
+            Request::Equals(all) if all == state => return Step::Next(state),
+            Request::Equals(_) | Request::Read(_) => {
+                return Step::refuse("the set has other elements");
+            }
             Request::Add(element) | Request::Remove(element) | Request::Contains(element) => {
                 element
             }
         };
-        match (state.binary_search(element), found, request) {
-            (Ok(_), Some(Some(false)), _) => Step::refuse("the element is present"),
-            (Err(_), Some(Some(true)), _) => Step::refuse("the element is absent"),
-            (Err(at), _, Request::Add(_)) => {
-                Step::Next([&state[..at], &[*element], &state[at..]].concat())
+        match (self.has(state, element), found, request) {
+            (true, Some(Some(false)), _) => Step::refuse("the element is present"),
+            (false, Some(Some(true)), _) => Step::refuse("the element is absent"),
+            (false, _, Request::Add(_)) | (true, _, Request::Remove(_)) => {
+                let word = self.states.get(state, element / 32) ^ (1 << (element % 32));
+                Step::Next(self.states.with(state, element / 32, word))
             }
-            (Ok(at), _, Request::Remove(_)) => {
-                Step::Next([&state[..at], &state[at + 1..]].concat())
-            }
-            _ => Step::Next(state.clone()),
+            _ => Step::Next(state),
         }
     }
 
-    fn describe(&mut self, state: &Vec<u32>) -> String {
-        let elements: Vec<_> = state
+    /// Without reads of all, elements are independent. A small set stays whole, so that reports show it.
+    fn partition(&mut self, request: &Request) -> Option<String> {
+        let (Request::Add(element) | Request::Remove(element) | Request::Contains(element)) =
+            request
+        else {
+            return None;
+        };
+        (self.reads.is_empty() && self.elements.names.len() > MAX_WHOLE)
+            .then(|| self.elements.name(*element).as_str().to_owned())
+    }
+
+    fn describe(&mut self, state: &Array) -> String {
+        let present = self
+            .elements
+            .names
             .iter()
-            .map(|element| self.0.name(*element).as_str())
-            .collect();
-        format!("{{{}}}", elements.join(", "))
+            .zip(0..)
+            .filter(|(_, element)| self.has(*state, *element));
+        format!(
+            "{{{}}}",
+            present
+                .map(|(name, _)| name.as_str())
+                .collect::<Vec<_>>()
+                .join(", ")
+        )
     }
 
     fn is_read_only(&self, request: &Request, found: Option<&Option<bool>>) -> Option<bool> {
-        Some(matches!(
-            (request, found),
-            (Request::Contains(_) | Request::Read(_), _)
-                | (Request::Add(_), Some(Some(true)))
-                | (Request::Remove(_), Some(Some(false)))
-        ))
+        Some(match request {
+            Request::Add(_) => found == Some(&Some(true)),
+            Request::Remove(_) => found == Some(&Some(false)),
+            _ => true,
+        })
     }
 
     fn is_observation(&self, request: &Request, found: &Option<bool>) -> bool {
-        found.is_some() || matches!(request, Request::Read(_))
+        found.is_some() || matches!(request, Request::Read(_) | Request::Equals(_))
+    }
+
+    fn deadline(&self, request: &Request) -> Option<TimeNs> {
+        match request {
+            Request::Add(element) => self.written.of(element).deadline(),
+            Request::Remove(element) => self.removed_by(*element),
+            _ => None,
+        }
+    }
+
+    fn shared_bytes(&self) -> u64 {
+        self.states.bytes()
     }
 }
 
 impl Decode for Set {
-    fn decode(
-        &mut self,
-        request: &Event<'_>,
-        response: Option<&Event<'_>>,
-    ) -> Result<Option<Call<Self>>, String> {
-        if response.is_some_and(Event::is_rejection) {
-            return Ok(None);
-        }
-        let mut number = |element: Raw<'_>| self.0.number(&value(element));
-        let flag = response
-            .and_then(|response| {
-                response
-                    .flag()
-                    .or_else(|| response.get(&["result"])?.0.parse().ok())
-            })
-            .filter(|_| request.flag().is_none());
-        let (request, found) = match (&*request.function(), response) {
-            ("add" | "insert", _) => (
-                Request::Add(number(request.value()?)),
-                flag.map(|is_new| !is_new),
-            ),
-            ("remove" | "delete", _) => (Request::Remove(number(request.value()?)), flag),
-            ("contains" | "read" | "get", None) => return Ok(None),
-            ("contains", _) => (
-                Request::Contains(number(request.value()?)),
-                Some(flag.ok_or("expected true or false as the result")?),
-            ),
-            ("read" | "get", Some(response)) => {
-                let mut all: Vec<_> = response.list()?.map(number).collect();
+    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+        let flag = event.flag();
+        self.has_keys |= event.key > 0;
+        let mut element = || event.value(REQUEST).map(|element| self.number(element));
+        let (request, found) = match &*event.function() {
+            "contains" | "read" | "get" if !event.has_read() => return Ok(None),
+            "read" | "get" => {
+                let mut all: Vec<_> = event.list()?.map(|element| self.number(element)).collect();
                 all.sort_unstable();
+                for element in &all {
+                    self.written.read(*element, event.completed);
+                }
+                let all: Rc<[u32]> = all.into();
+                self.reads.extend(
+                    event
+                        .completed
+                        .map(|end| (event.invoked, end, Rc::clone(&all))),
+                );
                 (Request::Read(all), None)
             }
+            _ if event.is_rejected() => return Ok(None),
+            "add" | "insert" => (Request::Add(element()?), flag.map(|is_new| !is_new)),
+            "remove" | "delete" => (Request::Remove(element()?), flag),
+            "contains" => (
+                Request::Contains(element()?),
+                Some(flag.ok_or("expected true or false as the result")?),
+            ),
             _ => return unknown("add, remove, contains and read"),
         };
-        Ok(Some((request, response.map(|_| found))))
+        match (&request, found) {
+            (
+                Request::Add(element) | Request::Remove(element) | Request::Contains(element),
+                Some(true),
+            ) => self.written.read(*element, event.completed),
+            (Request::Add(element), _) => self.written.write(*element),
+            _ => {}
+        }
+        match request {
+            Request::Add(element) => self.added_by.extend(
+                event
+                    .response()
+                    .and(event.completed)
+                    .map(|end| (element, end)),
+            ),
+            Request::Remove(element) if found != Some(false) => self.removed.write(element),
+            _ => {}
+        }
+        Ok(Some((request, event.response().map(|()| found))))
+    }
+
+    fn refine(&mut self, call: &mut Option<Call<Self>>) {
+        match call {
+            // An element that nobody has seen need not have been added.
+            Some((Request::Add(element), None)) if self.written.of(element).read_by.is_none() => {
+                *call = None;
+            }
+            Some((Request::Read(all), _)) if all.is_sorted_by(|one, next| one < next) => {
+                let state =
+                    all.chunk_by(|one, next| one / 32 == next / 32)
+                        .fold(0, |state, word| {
+                            self.states.with(
+                                state,
+                                word[0] / 32,
+                                word.iter().map(|element| 1 << (element % 32)).sum(),
+                            )
+                        });
+                *call = Some((Request::Equals(state), Some(None)));
+            }
+            _ => {}
+        }
     }
 }

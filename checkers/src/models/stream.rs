@@ -1,146 +1,202 @@
-//! A stream of records. An append may name the length that it expects.
+//! An append-only stream of records, in which an append may name the length that it expects, as in S2's `match_seq_num`.
+//!
+//! A record never moves, so all reads together say which one is at each offset that was read. Each append is held to that,
+//! and a state needs only the length.
 
 use std::collections::BTreeMap;
 
 use super::{
     Decode,
-    event::{Event, Value, integer, unknown, value},
+    event::{Event, REQUEST, RESPONSE, Value, integer, unknown, value},
+    written::Written,
 };
-use crate::sequential::{Call, Model, Step};
+use crate::{
+    history::TimeNs,
+    import::roles::Role,
+    sequential::{Call, Model, Step},
+};
 
-/// The names of an append's condition.
-pub(super) const CONDITIONS: &[&str] = &[
-    "expectedlength",
-    "expectedoffset",
-    "expectedseq",
-    "matchseqnum",
-];
+/// How the refusal of an append begins that a read contradicts.
+pub(super) const READ_LATER: &str = "a read shows";
 
-/// Contents share their prefixes in a trie, so that an append takes constant space.
 #[derive(Default)]
 pub(super) struct Stream {
-    /// The parent and the last record of each node. The root, 0, has no entry.
-    nodes: Vec<(usize, Value)>,
-    numbers: BTreeMap<(usize, Value), usize>,
+    /// The record at each key and offset, according to the first read of it.
+    records: BTreeMap<(u32, i128), Value>,
+    /// The last offset at which a record was read.
+    offsets: BTreeMap<(u32, Value), i128>,
+    written: Written<(u32, Value)>,
 }
-
-/// A length, and a node of the trie.
-type State = (i128, usize);
 
 #[derive(PartialEq, Eq, Hash)]
 pub(super) enum Request {
-    /// The records, and the lengths that its condition and its response say it found. Without records it only observes.
-    Append(Vec<Value>, [Option<i128>; 2]),
+    /// The key, the records, and the lengths that its condition, its response and the reads say it found.
+    Append(u32, Vec<Value>, [Option<i128>; 3]),
     /// An append that did not find this length.
     Rejected(i128),
-    /// The first offset, and the records from there to the end.
-    Read(i128, Vec<Value>),
-}
-
-impl Stream {
-    fn backwards(&self, node: usize) -> impl Iterator<Item = &Value> {
-        let entry = |node: usize| self.nodes.get(node.checked_sub(1)?);
-        std::iter::successors(entry(node), move |(parent, _)| entry(*parent))
-            .map(|(_, record)| record)
-    }
-
-    fn append(&mut self, (length, node): State, record: &Value) -> State {
-        let next = self
-            .numbers
-            .entry((node, record.clone()))
-            .or_insert_with_key(|entry| {
-                self.nodes.push(entry.clone());
-                self.nodes.len()
-            });
-        (length + 1, *next)
-    }
+    /// The least and the greatest length that a read allows.
+    Length(i128, i128),
+    /// A read that differs from another at this offset.
+    Differs(i128),
 }
 
 impl Model for Stream {
-    type State = State;
+    type State = i128;
     type Request = Request;
     type Response = ();
 
-    fn initial(&mut self) -> State {
-        (0, 0)
+    fn initial(&mut self) -> i128 {
+        0
     }
 
-    fn step(&mut self, &state: &State, request: &Request, _: Option<&()>) -> Step<State> {
-        let (length, node) = state;
+    fn step(&mut self, &length: &i128, request: &Request, _: Option<&()>) -> Step<i128> {
         match request {
-            Request::Append(_, found) if found.iter().flatten().any(|found| *found != length) => {
+            Request::Append(_, _, [expected, returned, _])
+                if [expected, returned]
+                    .iter()
+                    .any(|found| found.is_some_and(|found| found != length)) =>
+            {
                 Step::refuse("the stream has another length")
             }
-            Request::Append(records, _) => Step::Next(
-                records
-                    .iter()
-                    .fold(state, |state, record| self.append(state, record)),
-            ),
+            Request::Append(_, _, [.., Some(offset)]) if *offset != length => {
+                Step::refuse("a read shows it at another offset")
+            }
+            Request::Append(key, records, _) => {
+                for (offset, record) in (length..).zip(records) {
+                    if let Some(read) = self
+                        .records
+                        .get(&(*key, offset))
+                        .filter(|read| *read != record)
+                    {
+                        return Step::refuse(format!("{READ_LATER} {read} at offset {offset}"));
+                    }
+                }
+                Step::Next(length + records.len() as i128)
+            }
             Request::Rejected(expected) if *expected == length => {
                 Step::refuse("its condition holds")
             }
-            Request::Read(from, records)
-                if length.saturating_sub(*from).max(0) != records.len() as i128
-                    || !self
-                        .backwards(node)
-                        .take(records.len())
-                        .eq(records.iter().rev()) =>
-            {
-                Step::refuse("the stream has other records")
+            Request::Length(least, most) if !(*least..=*most).contains(&length) => {
+                Step::refuse("the stream has another length")
             }
-            _ => Step::Next(state),
+            Request::Differs(offset) => {
+                Step::refuse(format!("the stream has another record at offset {offset}"))
+            }
+            _ => Step::Next(length),
         }
     }
 
-    fn describe(&mut self, (length, node): &State) -> String {
-        let mut last: Vec<_> = self.backwards(*node).take(4).map(Value::as_str).collect();
-        last.reverse();
-        format!("length {length}, ending in [{}]", last.join(", "))
+    fn describe(&mut self, length: &i128) -> String {
+        format!("length {length}")
     }
 
     fn is_read_only(&self, request: &Request, _: Option<&()>) -> Option<bool> {
-        Some(!matches!(request, Request::Append(records, _) if !records.is_empty()))
+        Some(!matches!(request, Request::Append(_, records, _) if !records.is_empty()))
     }
 
     fn is_observation(&self, request: &Request, (): &()) -> bool {
-        !matches!(request, Request::Append(_, [None, None]))
+        !matches!(request, Request::Append(_, _, [None, None, _]))
+    }
+
+    fn is_too_late(&self, length: &i128, request: &Request, _: Option<&()>) -> bool {
+        match request {
+            Request::Append(_, _, found) => found.iter().flatten().any(|found| found < length),
+            Request::Length(_, most) => most < length,
+            _ => false,
+        }
+    }
+
+    fn deadline(&self, request: &Request) -> Option<TimeNs> {
+        let Request::Append(key, records, _) = request else {
+            return None;
+        };
+        records
+            .iter()
+            .filter_map(|record| self.written.of(&(*key, record.clone())).deadline())
+            .min()
+    }
+}
+
+impl Stream {
+    /// Notes the records that a read has returned from an offset on.
+    fn read(&mut self, from: i128, event: &Event<'_>) -> Result<Request, String> {
+        let mut end = from;
+        for record in event.list()?.map(value) {
+            if end < 0
+                || *self
+                    .records
+                    .entry((event.key, end))
+                    .or_insert_with(|| record.clone())
+                    != record
+            {
+                return Ok(Request::Differs(end));
+            }
+            self.offsets.insert((event.key, record.clone()), end);
+            self.written.read((event.key, record), event.completed);
+            end = end.saturating_add(1);
+        }
+        Ok(Request::Length(if end == from { 0 } else { end }, end))
     }
 }
 
 impl Decode for Stream {
-    fn decode(
-        &mut self,
-        request: &Event<'_>,
-        response: Option<&Event<'_>>,
-    ) -> Result<Option<Call<Self>>, String> {
-        let number = |event: Option<&Event<'_>>, names| {
-            event
-                .and_then(|event| event.given(names))
-                .map(integer)
-                .transpose()
-        };
-        let request = match (&*request.function(), response) {
-            ("append", _) => {
-                let (expected, given) = (number(Some(request), CONDITIONS)?, request.value()?);
-                if response.is_some_and(|response| response.rejects(request)) {
-                    return Ok(expected.map(|expected| (Request::Rejected(expected), Some(()))));
+    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+        let number = |side, role| event.given(side, role).map(integer).transpose();
+        let request = match &*event.function() {
+            "append" => {
+                let expected = number(
+                    REQUEST,
+                    if event.schema.declares(Role::Condition) {
+                        Role::Condition
+                    } else {
+                        Role::ExpectedLength
+                    },
+                )?;
+                let offset = number(RESPONSE, Role::Offset)?;
+                let given = event.value(REQUEST)?;
+                event.reject_if(event.flag() == Some(false));
+                if event.is_rejected() {
+                    return Ok(expected
+                        .filter(|_| !event.is_missing())
+                        .map(|expected| (Request::Rejected(expected), Some(()))));
                 }
-                let records = given.items().chain((!given.is_array()).then_some(given));
-                Request::Append(
-                    records.map(value).collect(),
-                    [expected, number(response, &["offset"])?],
-                )
+                let records: Vec<_> = given
+                    .items()
+                    .chain((!given.is_array()).then_some(given))
+                    .map(value)
+                    .collect();
+                for record in &records {
+                    self.written.write((event.key, record.clone()));
+                }
+                Request::Append(event.key, records, [expected, offset, None])
             }
-            ("read" | "length" | "tail" | "checktail", None) => return Ok(None),
-            ("read", Some(response)) => Request::Read(
-                number(Some(request), &["from"])?.unwrap_or(0),
-                response.list()?.map(value).collect(),
-            ),
-            ("length" | "tail" | "checktail", Some(response)) => {
-                Request::Append(Vec::new(), [None, Some(integer(response.value()?)?)])
+            "read" | "length" | "tail" | "checktail" if !event.has_read() => return Ok(None),
+            "read" => self.read(number(REQUEST, Role::From)?.unwrap_or(0), event)?,
+            "length" | "tail" | "checktail" => {
+                let length = if event.is_missing() {
+                    0
+                } else {
+                    integer(event.value(RESPONSE)?)?
+                };
+                Request::Length(length, length)
             }
             _ => return unknown("append, read and length"),
         };
-        Ok(Some((request, response.map(drop))))
+        Ok(Some((request, event.response())))
+    }
+
+    /// Makes the records that nobody has read alike, and gives an append the offset at which it alone can have been read.
+    fn refine(&mut self, call: &mut Option<Call<Self>>) {
+        let Some((Request::Append(key, records, [.., found]), _)) = call else {
+            return;
+        };
+        for (at, record) in (0..).zip(records) {
+            let place = (*key, record.clone());
+            match self.offsets.get(&place) {
+                None => record.clear(),
+                Some(offset) if self.written.of(&place).writes == 1 => *found = Some(offset - at),
+                Some(_) => {}
+            }
+        }
     }
 }

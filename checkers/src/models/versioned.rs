@@ -1,132 +1,185 @@
-//! A register with a version. A put or a delete may name the version that it expects; an absent key has version 0.
+//! A register with a version, which a put or a delete may name as its condition. An absent key has version 0.
+//!
+//! - `versioned` counts its puts, as the key/value server of MIT 6.5840 does. A delete starts the count again.
+//! - `revisioned` chooses its versions. Numbers increase with each put, also across deletes, as etcd's `mod_revision` does.
+//!   Tags change with the value, as the entity tags of RFC 9110 do.
+//!
+//! If a response hides the version, the state keeps what is known of it: a lower bound, and what conditions have ruled out.
 
-use std::collections::BTreeSet;
-
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
-    Decode,
-    event::{Event, NULL, Value, plain, unknown, value},
+    Convention, Decode, Options,
+    event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
+    schema::Path,
+    written::Written,
 };
 use crate::{
-    import::is_not_found,
+    history::TimeNs,
+    import::{outcome::is_false, roles::Role},
     sequential::{Call, Model, Step},
 };
 
-/// The names of a condition, and those of the version in a response.
-pub(super) const CONDITIONS: &[&str] = &[
-    "expectedversion",
-    "expectedrevision",
-    "ifmatch",
-    "ifversion",
-    "prevrevision",
-    "expected",
-];
-const VERSIONS: &[&str] = &["modrevision", "version", "revision", "etag"];
-
-pub(super) struct Versioned {
-    /// Whether each put adds 1. Otherwise numbers increase, and tags change with the value.
-    pub(super) counts: bool,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Version {
-    Number(u64),
-    Tag(Value),
-}
-
 const ABSENT: Version = Version::Number(0);
+
+/// Stands for any value that is written once, by a put that timed out, and never read.
+const UNREAD: Value = Value::const_new("an unread value");
+
+#[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
+pub(super) struct Versioned {
+    /// Whether each put adds 1.
+    counts: bool,
+    /// What is added to the numbers of a file, so that 0 means absent.
+    shift: u64,
+    restarts: bool,
+    keeps_tombstones: bool,
+    /// What the file has: versions that are numbers, tags, a version 1, deletes, flags of success, and several keys.
+    has_numbers: bool,
+    has_tags: bool,
+    has_first: bool,
+    has_deletes: bool,
+    has_flags: bool,
+    has_keys: bool,
+    written: Written<(u32, Value)>,
+}
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct State {
     value: Value,
-    version: Version,
-    /// If there were puts since `version` was seen: the value that it had.
-    outdated: Option<Value>,
-    /// While the version is unknown: those that rejected conditions have ruled out.
-    excluded: BTreeSet<Version>,
+    /// `None` if no response has shown it.
+    version: Option<Version>,
+    /// The least number that the latest write can have.
+    floor: u64,
+    /// While the version is unknown: those that it is not, in order.
+    excluded: Vec<Version>,
 }
 
 /// What an operation found, and what it wrote.
 #[derive(Default, PartialEq, Eq, Hash)]
 pub(super) struct Request {
+    key: u32,
     value: Option<Value>,
     version: Option<Version>,
     other_than: Option<Version>,
+    /// Whether it found some value.
+    is_present: bool,
+    /// A number that the version does not exceed.
+    at_most: Option<u64>,
     put: Option<(Value, Option<Version>)>,
-    /// Whether it may have been rejected, as with `ErrMaybe`.
-    is_uncertain: bool,
-}
-
-impl State {
-    fn may_have(&self, version: &Version) -> bool {
-        match (&self.outdated, &self.version, version) {
-            _ if self.excluded.contains(version) => false,
-            (None, ..) => self.version == *version,
-            (_, Version::Number(old), Version::Number(new)) => new > old,
-            (Some(value), ..) => {
-                *version != ABSENT && (self.version != *version || *value == self.value)
-            }
-        }
-    }
-
-    fn seen_as(self, version: Option<&Version>) -> Self {
-        match version {
-            Some(version) => Self {
-                version: version.clone(),
-                outdated: None,
-                excluded: BTreeSet::new(),
-                ..self
-            },
-            None => self,
-        }
-    }
+    /// Whether it does nothing if it finds another version.
+    may_be_rejected: bool,
 }
 
 impl Versioned {
-    fn apply(&mut self, state: &State, request: &Request) -> Result<State, &'static str> {
-        if request
-            .version
-            .as_ref()
-            .is_some_and(|version| !state.may_have(version))
+    pub(super) fn new(counts: bool, options: &Options) -> Self {
+        let follows = |convention| options.conventions.contains(&convention);
+        let keeps_tombstones = follows(Convention::DeletesHaveVersions);
+        Self {
+            counts,
+            shift: follows(Convention::VersionsFromZero).into(),
+            restarts: counts && !keeps_tombstones || follows(Convention::VersionsRestart),
+            keeps_tombstones,
+            ..Self::default()
+        }
+    }
+
+    const fn is_ordered(&self) -> bool {
+        self.counts || self.has_numbers && !self.has_tags
+    }
+
+    /// Notes that a state has a version, unless it cannot have it.
+    fn reveal(&self, state: &mut State, version: Option<&Version>) -> bool {
+        let Some(version) = version else {
+            return true;
+        };
+        if let Some(known) = &state.version {
+            return known == version;
+        }
+        let number = version
+            .number()
+            .filter(|_| self.is_ordered())
+            .unwrap_or(state.floor);
+        let fits = *version != ABSENT && number >= state.floor && !state.excluded.contains(version);
+        state.version = Some(version.clone());
+        state.floor = number;
+        state.excluded.clear();
+        fits
+    }
+
+    /// Notes that a state has not a version, unless it must have it.
+    fn rule_out(&self, state: &mut State, version: &Version) -> bool {
+        let is_below = self.is_ordered() && version.number() < Some(state.floor);
+        if state.version.is_none()
+            && *version != ABSENT
+            && !is_below
+            && let Err(place) = state.excluded.binary_search(version)
+        {
+            state.excluded.insert(place, version.clone());
+            while self.is_ordered() && state.excluded.first() == Some(&Version::Number(state.floor))
+            {
+                state.excluded.remove(0);
+                state.floor = state.floor.saturating_add(1);
+            }
+        }
+        state.version.as_ref() != Some(version)
+    }
+
+    fn apply(&self, state: &State, request: &Request) -> Result<State, &'static str> {
+        let mut old = state.clone();
+        if !self.reveal(&mut old, request.version.as_ref())
+            || request.at_most.is_some_and(|most| most < old.floor)
         {
             return Err("the key has another version");
         } else if request
             .value
             .as_ref()
-            .is_some_and(|value| *value != state.value)
+            .is_some_and(|value| *value != old.value)
         {
             return Err("the key has another value");
-        } else if state.outdated.is_none() && request.other_than.as_ref() == Some(&state.version) {
+        } else if request.is_present && old.value == NULL
+            || request
+                .other_than
+                .as_ref()
+                .is_some_and(|other| !self.rule_out(&mut old, other))
+        {
             return Err("its condition gives the opposite result");
         }
-        let mut old = state.clone().seen_as(request.version.as_ref());
-        let Some((value, version)) = request.put.clone() else {
-            let ruled_out = request
-                .other_than
-                .clone()
-                .filter(|version| old.may_have(version));
-            old.excluded.extend(ruled_out);
+        let Some((value, version)) = &request.put else {
             return Ok(old);
         };
-        let new = match old.version {
-            _ if value == NULL => return Ok(self.initial()),
-            Version::Number(number) if self.counts => State {
-                value,
-                version: Version::Number(number + 1),
-                outdated: None,
-                excluded: BTreeSet::new(),
-            },
-            version => State {
-                value,
-                version,
-                outdated: old.outdated.or(Some(old.value)),
-                excluded: BTreeSet::new(),
-            },
+        let cannot_follow = "its new version cannot follow the old one";
+        if *value == NULL && !self.keeps_tombstones {
+            // A delete may return the version that it has deleted, and anything if there was none.
+            let number = version.as_ref().and_then(Version::number).filter(|number| {
+                *number > 0 && old.value != NULL && self.is_ordered() && !self.restarts
+            });
+            let floor = Some(number.unwrap_or(old.floor))
+                .filter(|floor| *floor >= old.floor)
+                .ok_or(cannot_follow)?;
+            return Ok(State {
+                value: NULL,
+                version: Some(ABSENT),
+                floor: if self.restarts { 0 } else { floor },
+                excluded: Vec::new(),
+            });
+        }
+        let floor = old.floor.saturating_add(self.is_ordered().into());
+        let mut new = State {
+            value: value.clone(),
+            version: self.counts.then_some(Version::Number(floor)),
+            floor,
+            excluded: Vec::new(),
         };
-        let fits = version.as_ref().is_none_or(|version| new.may_have(version));
-        fits.then(|| new.seen_as(version.as_ref()))
-            .ok_or("its new version cannot follow the old one")
+        if let Some(tag) = old
+            .version
+            .filter(|_| old.value != *value || *value == UNREAD)
+        {
+            self.rule_out(&mut new, &tag);
+        }
+        self.reveal(&mut new, version.as_ref())
+            .then_some(new)
+            .ok_or(cannot_follow)
     }
 }
 
@@ -138,19 +191,23 @@ impl Model for Versioned {
     fn initial(&mut self) -> State {
         State {
             value: NULL,
-            version: ABSENT,
-            outdated: None,
-            excluded: BTreeSet::new(),
+            version: Some(ABSENT),
+            floor: 0,
+            excluded: Vec::new(),
         }
     }
 
     fn step(&mut self, state: &State, request: &Request, _: Option<&()>) -> Step<State> {
-        match self.apply(state, request) {
-            next if request.is_uncertain => {
-                Step::OneOf(next.into_iter().chain([state.clone()]).collect())
-            }
-            next => next.map_or_else(Step::refuse, Step::Next),
-        }
+        let next = self.apply(state, request);
+        let Some(expected) = request.version.as_ref().filter(|_| request.may_be_rejected) else {
+            return next.map_or_else(Step::refuse, Step::Next);
+        };
+        let mut same = state.clone();
+        Step::OneOf(
+            next.into_iter()
+                .chain(self.rule_out(&mut same, expected).then_some(same))
+                .collect(),
+        )
     }
 
     fn describe(
@@ -158,109 +215,236 @@ impl Model for Versioned {
         State {
             value,
             version,
-            outdated,
+            floor,
             ..
         }: &State,
     ) -> String {
-        let relation = if outdated.is_some() { "after" } else { "at" };
+        let floor = floor.saturating_sub(self.shift);
         match version {
-            Version::Number(number) => format!("{value} {relation} version {number}"),
-            Version::Tag(tag) => format!("{value} {relation} version {tag}"),
+            Some(Version::Number(0)) if floor > 0 => format!("{value} after version {floor}"),
+            Some(Version::Number(number)) => {
+                format!("{value} at version {}", number.saturating_sub(self.shift))
+            }
+            Some(tag) => format!("{value} at version {tag}"),
+            None if self.is_ordered() => format!("{value} at version {floor} or later"),
+            None => format!("{value} at an unknown version"),
         }
     }
 
     fn is_read_only(&self, request: &Request, _: Option<&()>) -> Option<bool> {
-        // A read may reveal a version, or a rejection rule one out, and that changes the state.
-        (self.counts
-            || request.put.is_some()
-            || request.version.is_none() && request.other_than.is_none())
-        .then_some(request.put.is_none())
+        // A read may reveal a version, or a rejection rule one out. But where it changes nothing, placing it loses no order.
+        Some(request.put.is_none())
     }
 
     fn is_observation(&self, request: &Request, (): &()) -> bool {
-        !request.is_uncertain
-            && (request.version.is_some() || !matches!(request.put, Some((_, None))))
+        !request.may_be_rejected
+            && (request.version.is_some()
+                || request.value.is_some()
+                || request.is_present
+                || !matches!(request.put, Some((_, None))))
+    }
+
+    fn is_too_late(&self, state: &State, request: &Request, _: Option<&()>) -> bool {
+        let number = |version: Option<&Version>| version?.number().filter(|number| *number > 0);
+        let written = request
+            .put
+            .as_ref()
+            .filter(|(value, _)| *value != NULL)
+            .and_then(|(_, version)| number(version.as_ref()));
+        let only_grows = !self.restarts || !self.has_deletes;
+        only_grows
+            && !request.may_be_rejected
+            && (number(request.version.as_ref()).is_some_and(|found| found < state.floor)
+                || written.is_some_and(|new| new <= state.floor))
+    }
+
+    fn deadline(&self, request: &Request) -> Option<TimeNs> {
+        let (value, _) = request.put.as_ref().filter(|(value, _)| *value != NULL)?;
+        self.written.of(&(request.key, value.clone())).deadline()
     }
 }
 
-/// The version in one of these fields. A number may be a string, unless it is an entity tag.
-fn version(event: &Event<'_>, names: &[&str]) -> Option<Version> {
-    let raw = event
-        .given(names)
-        .filter(|raw| !matches!(raw.0, "\"\"" | "\"*\""))?;
-    let number = raw
-        .as_name()
-        .parse()
-        .ok()
-        .filter(|_| !raw.is_string() || event.get(&["etag", "ifmatch"]).is_none());
-    Some(number.map_or_else(|| Version::Tag(value(raw)), Version::Number))
-}
-
-impl Decode for Versioned {
-    fn decode(
-        &mut self,
-        request: &Event<'_>,
-        response: Option<&Event<'_>>,
-    ) -> Result<Option<Call<Self>>, String> {
-        let error = response
-            .and_then(|response| {
-                response.given(&["err", "error"]).or(response
-                    .given(&["result"])
-                    .filter(|word| word.0.starts_with("\"Err")))
-            })
-            .map(|error| {
-                if is_not_found(error) {
-                    "errnokey".into()
-                } else {
-                    plain(error.0)
-                }
-            })
-            .unwrap_or_default();
-        let response = response
-            .filter(|_| matches!(&*error, "" | "ok" | "errnokey" | "errversion" | "errmaybe"));
-        let returned = response.and_then(|response| version(response, VERSIONS));
-        let written = match (&*request.function(), response) {
-            ("get" | "read" | "0", None) => return Ok(None),
-            ("get" | "read" | "0", Some(response)) => {
-                let is_absent = error == "errnokey"
-                    || returned == Some(ABSENT) && response.value()?.0 == "\"\"";
-                let found = if is_absent {
-                    NULL
-                } else {
-                    value(response.value()?)
-                };
-                return Ok(Some((
-                    Request {
-                        version: returned.filter(|_| found != NULL),
-                        value: Some(found),
-                        ..Request::default()
-                    },
-                    Some(()),
-                )));
-            }
-            ("put" | "write" | "set" | "cas" | "1", _) => value(request.value()?),
-            ("delete", _) => NULL,
-            _ => return unknown("get, put and delete"),
+impl Versioned {
+    /// The version with a role, unless it stands for any.
+    fn version(&mut self, event: &Event<'_>, side: usize, role: Role) -> Option<Version> {
+        let raw = event
+            .given(side, role)
+            .filter(|raw| !matches!(raw.0, "\"\"" | "\"*\"" | "-1"))?;
+        let is_tag = event.peek(side, role)?.0.is_tag && (side == RESPONSE || raw.is_string());
+        let version = match Version::of(raw) {
+            Version::Number(0) if is_tag && raw.is_string() => Version::Tag("0".into()),
+            Version::Number(number) => Version::Number(number.saturating_add(self.shift)),
+            tag @ Version::Tag(_) => tag,
         };
-        let named = version(request, CONDITIONS).or(request
-            .given(&["ifnonematch"])
-            .filter(|tag| tag.0 == "\"*\"")
-            .map(|_| ABSENT));
-        let bare = version(request, &["version"]).filter(|_| self.counts && named.is_none());
+        self.has_tags |= is_tag || version.number().is_none();
+        self.has_numbers |= version != ABSENT;
+        self.has_first |= version == Version::Number(1);
+        Some(version)
+    }
+
+    fn get(&mut self, event: &Event<'_>, returned: Option<Version>) -> Result<Request, String> {
+        let name = event.peek(RESPONSE, Role::Version).map(|(path, _)| path);
+        // A response with a header leaves out a value that does not exist.
+        let is_absent = event.is_missing()
+            || name.is_some_and(|path| path.text.contains('.'))
+                && event.get(RESPONSE, Role::Value).is_none()
+            || returned == Some(ABSENT) && event.value(RESPONSE)?.0 == "\"\"";
+        let found = if is_absent {
+            NULL
+        } else {
+            value(event.value(RESPONSE)?)
+        };
+        let mut request = Request {
+            version: returned.filter(|_| found != NULL),
+            ..Request::default()
+        };
+        if request.version == Some(ABSENT) {
+            event.follows(Convention::VersionsFromZero);
+        }
+        if request.version.is_some()
+            && name.is_some_and(|path| path.name == "revision")
+            && event.follows(Convention::StoreRevision)
+        {
+            request.at_most = request.version.take().and_then(|version| version.number());
+        }
+        self.written
+            .read((event.key, found.clone()), event.completed);
+        request.value = Some(found);
+        Ok(request)
+    }
+
+    fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
+        let named = self.version(event, REQUEST, Role::Condition);
+        let is_bare = self.counts
+            && named.is_none()
+            && event
+                .peek(REQUEST, Role::Version)
+                .is_some_and(|(path, _)| path.name == "version");
+        let bare = is_bare
+            .then(|| self.version(event, REQUEST, Role::Version))
+            .flatten();
         // With a bare condition, a response may repeat it or leave the field at 0.
         let returned =
             returned.filter(|new| bare.as_ref().is_none_or(|old| new != old && *new != ABSENT));
-        let (expected, mut call) = (named.or(bare), Request::default());
-        if error == "errnokey"
-            || error == "errversion"
-            || response.is_some_and(|response| response.rejects(request))
-        {
-            (call.other_than, call.value) = (expected, (error == "errnokey").then_some(NULL));
-        } else {
-            call.other_than = (request.get(&["ifmatch"]) == Some(Raw("\"*\""))).then_some(ABSENT);
-            (call.version, call.put, call.is_uncertain) =
-                (expected, Some((written, returned)), error == "errmaybe");
+        let expected = named.or(bare);
+        let if_absent = event
+            .given(REQUEST, Role::IfAbsent)
+            .is_some_and(|flag| matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\""))
+            || event.function() == "setnx";
+        let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
+        event.reject_if(
+            event.flag() == Some(false)
+                || if_absent
+                    && event
+                        .result()
+                        .is_some_and(|result| result.is_null() || is_false(result)),
+        );
+        if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
+            let is_yes = |(path, flag): (&Path, Raw<'_>)| {
+                matches!(
+                    path.role,
+                    Some(Role::Status | Role::Accepted | Role::Output | Role::Value)
+                ) && matches!(flag.0, "true" | "\"OK\"")
+                    && flag.0 != written
+            };
+            let has_flag = event.fields(RESPONSE).any(is_yes);
+            self.has_flags |= has_flag;
+            event.reject_if(!has_flag && event.follows(Convention::OmitsFalse));
         }
-        Ok(Some((call, response.map(drop))))
+        let mut request = Request::default();
+        if event.is_missing() || event.is_rejected() && if_present {
+            request.value = Some(NULL);
+            request.other_than = expected.filter(|_| written != NULL);
+        } else if event.is_rejected() {
+            request.is_present = if_absent && expected.is_none();
+            request.other_than = expected.filter(|_| !if_absent);
+        } else {
+            if written == NULL {
+                self.has_deletes = true;
+                event.follows(if returned.is_some() {
+                    Convention::DeletesHaveVersions
+                } else {
+                    Convention::VersionsRestart
+                });
+            } else if returned == Some(ABSENT) {
+                event.follows(Convention::VersionsFromZero);
+            }
+            self.written.write((event.key, written.clone()));
+            request = Request {
+                key: event.key,
+                value: if_absent.then_some(NULL),
+                version: expected,
+                is_present: if_present,
+                put: Some((written, returned)),
+                may_be_rejected: event.ending.get() == Ending::Executed,
+                ..request
+            };
+        }
+        request
+    }
+}
+
+impl Decode for Versioned {
+    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+        self.has_keys |= event.key > 0;
+        let returned = self.version(event, RESPONSE, Role::Version);
+        let request = match &*event.function() {
+            "get" | "read" | "range" | "0" if !event.has_read() => return Ok(None),
+            "get" | "read" | "range" | "0" => self.get(event, returned)?,
+            "txn"
+                if event
+                    .fields(REQUEST)
+                    .any(|(path, _)| path.text.to_lowercase().contains("delete")) =>
+            {
+                self.put(event, NULL, returned)
+            }
+            "put" | "write" | "set" | "setnx" | "cas" | "txn" | "1" => {
+                self.put(event, value(event.value(REQUEST)?), returned)
+            }
+            "delete" => self.put(event, NULL, returned),
+            // Redis and etcd return how many keys they have deleted.
+            "del" | "deleterange" => {
+                let mut request = self.put(event, NULL, returned);
+                match event
+                    .result()
+                    .map(Version::of)
+                    .filter(|_| request.put.is_some())
+                {
+                    Some(Version::Number(0)) => request.value = Some(NULL),
+                    Some(Version::Number(1)) => request.is_present = true,
+                    _ => {}
+                }
+                request
+            }
+            _ => return unknown("get, put and delete"),
+        };
+        let response = event.response().or(request.may_be_rejected.then_some(()));
+        Ok((request != Request::default()).then_some((request, response)))
+    }
+
+    fn refine(&mut self, call: &mut Option<Call<Self>>) {
+        if let Some((
+            Request {
+                key,
+                put: Some((value, _)),
+                ..
+            },
+            None,
+        )) = call
+        {
+            let uses = self.written.of(&(*key, value.clone()));
+            if *value != NULL && uses.writes == 1 && uses.read_by.is_none() {
+                *value = UNREAD;
+            }
+        }
+    }
+
+    fn allows(&self, convention: Convention) -> bool {
+        match convention {
+            Convention::VersionsRestart => self.has_first && !self.counts,
+            Convention::StoreRevision => self.has_keys,
+            Convention::OmitsFalse => self.has_flags,
+            _ => true,
+        }
     }
 }

@@ -1,6 +1,8 @@
 //! `sibcheck verify`: judges recorded histories.
 
+mod arguments;
 mod assumptions;
+mod explain;
 mod input;
 mod models;
 mod user_model;
@@ -11,21 +13,13 @@ use std::{
     path::{Path, PathBuf},
     sync::Arc,
     thread,
-    time::Duration,
 };
 
-use clap::{Args, ValueEnum};
-use serde_json::Value as Json;
 use sibcheck_checkers::{
     Claim, History, Judged, Outcome, Promise, calls,
     format::{AnyHistory, FormatError, read_recorded},
-    history::Tombstones,
-    import::{self, Remark, import_with_choices},
-    judge,
-    models::BuiltIn,
-    outside,
-    registers::{self, Budget},
-    strongest, transactions,
+    import::{self, Remark, import_with_roles},
+    judge, outside, registers, strongest, transactions,
 };
 use sibcheck_reports::{Found, Judgement, ReportContent, Source, Verified};
 
@@ -33,175 +27,15 @@ use crate::corpus::claim_of;
 
 use crate::settings::Claimed;
 
+pub(super) use arguments::Arguments;
+use arguments::{Deleted, YesOrNo};
 use input::Input;
+use models::{Choice, ModelReading};
 
 use super::{
-    Exit, Failure,
-    format::GivenFormat,
-    lists, output,
+    Exit, Failure, output,
     run_folder::{RunFolder, text_beside},
 };
-
-/// Check recorded histories
-#[derive(Clone, Debug, Args)]
-#[command(after_help = "\
-Examples:
-  sibcheck verify corpora/histories/lost-update-after-stale-handoff.jsonl
-  sibcheck verify --claim linearizable --format json history.jsonl
-  sibcheck verify --claim session --replica-monotonic history.jsonl
-  sibcheck verify --strongest history.jsonl               which claims hold, and which fail
-  sibcheck verify --claim snapshot-isolation history.edn  transactions, as Elle checks them
-  sibcheck verify --model queue.py history.edn            linearizability for your own model
-  sibcheck verify - < history.jsonl
-  sibcheck verify store/latest/                           a result folder of Jepsen or Maelstrom
-  sibcheck verify jepsen/store/*/history.edn
-  sibcheck verify measurements.csv                        a row for each operation, with its start and end
-  sibcheck verify --object g-set history.edn              if the data type cannot be detected
-  sibcheck verify --keyed yes history.txt                 values are pairs of a key and a value")]
-pub(super) struct Arguments {
-    /// History files or Jepsen result folders; - is standard input. The format is detected: see
-    /// docs/reference/foreign-formats.md
-    #[arg(required = true, value_name = "FILE")]
-    files: Vec<PathBuf>,
-
-    #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "the one that the history names; else linearizable for registers, eventual for siblings"))]
-    claim: Option<Claimed>,
-
-    #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "null", "expects_absent", "revisions"], help = format!(
-        "The sequential model for linearizability: your own in a .py or .mjs file, or {} [default: detected]", BuiltIn::NAMES.join(", ")
-    ))]
-    model: Option<models::Choice>,
-
-    /// The time after which one call of a model is a hang [default: 2s]
-    #[arg(long, value_name = "TIME", requires = "model", value_parser = crate::profile::values::duration, hide_short_help = true)]
-    call_timeout: Option<Duration>,
-
-    /// Also require that no node's reads go backwards
-    #[arg(long)]
-    pub(super) replica_monotonic: bool,
-
-    /// Check every claim, and report the strongest that hold, and the weakest that fail
-    #[arg(long, conflicts_with_all = ["claim", "replica_monotonic"])]
-    pub(super) strongest: bool,
-
-    /// Whether values are pairs of a key and a value, as jepsen.independent has them [default: detected]
-    #[arg(long, value_enum)]
-    keyed: Option<YesOrNo>,
-
-    /// The data type of a foreign file that does not show it: register, unique-ids, broadcast, g-set,
-    /// g-counter, pn-counter, kafka or queue [default: detected]
-    #[arg(long, value_name = "NAME")]
-    object: Option<import::Described>,
-
-    /// Whether reads show tombstones, of plain JSON lines of siblings [default: what the header
-    /// says, or hidden]
-    #[arg(long, value_enum)]
-    tombstones: Option<Deleted>,
-
-    /// The initial value of registers in foreign files, as JSON or as a word [default: nothing, or 0 or an empty value if that
-    /// is read before any write]
-    #[arg(long, value_name = "VALUE")]
-    initial: Option<String>,
-
-    /// Let each register start with the value that is read from it before any write
-    #[arg(long, conflicts_with = "initial")]
-    preloaded: bool,
-
-    /// What a read of null or nil means in foreign files
-    #[arg(long, value_enum, default_value = "absent")]
-    null: Null,
-
-    /// Whether a put with an empty `expected` requires that its key is absent [default: yes, unless the file has a cas]
-    #[arg(long, value_enum, hide_short_help = true)]
-    expects_absent: Option<YesOrNo>,
-
-    /// Whether a context that a write returned names only that write, as a CouchDB revision does [default: no]
-    #[arg(long, value_enum, hide_short_help = true)]
-    #[expect(clippy::doc_markdown, reason = "it is a help text")]
-    revisions: Option<YesOrNo>,
-
-    /// The isolation level that failed according to a result folder.
-    #[arg(skip)]
-    failed_level: Option<transactions::Level>,
-
-    /// The step limit of a search on one register or over transactions; a step takes a few nanoseconds
-    #[arg(long, value_name = "STEPS", default_value_t = Budget::default().steps)]
-    budget_steps: u64,
-
-    /// The memory limit of a search on one register, in bytes
-    #[arg(long, value_name = "BYTES", default_value_t = Budget::default().bytes)]
-    budget_bytes: u64,
-
-    #[command(flatten)]
-    pub(super) format: GivenFormat,
-}
-
-/// What null stands for as the answer to a read.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum Null {
-    /// There was no value
-    Absent,
-    /// Nothing is known, as in Knossos
-    Unknown,
-}
-
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum YesOrNo {
-    Yes,
-    No,
-}
-
-/// What reads show of what was deleted.
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum Deleted {
-    /// Reads return tombstones
-    Shown,
-    /// Reads leave them out
-    Hidden,
-    /// Reads return them until the store removes them
-    Reaped,
-}
-
-impl Arguments {
-    /// The claim for a history that is not of transactions.
-    fn claim(&self) -> Result<Option<Claim>, String> {
-        self.claim.map(Claimed::claim).transpose()
-    }
-
-    /// The import options from the command line.
-    pub(super) fn options(&self) -> import::Options {
-        import::Options {
-            keyed: self.keyed.map(|keyed| matches!(keyed, YesOrNo::Yes)),
-            tombstones: self.tombstones.map(|tombstones| match tombstones {
-                Deleted::Shown => Tombstones::Shown,
-                Deleted::Hidden => Tombstones::Hidden,
-                Deleted::Reaped => Tombstones::Reaped,
-            }),
-        }
-    }
-
-    /// Everything that the command line says about a file of another tool.
-    fn known(&self) -> import::Known {
-        let initial = self.initial.as_deref().map(|value| match value {
-            "nil" => Json::Null,
-            value => serde_json::from_str(value).unwrap_or_else(|_| value.into()),
-        });
-        import::Known {
-            options: self.options(),
-            initial,
-            null_is_unknown: matches!(self.null, Null::Unknown),
-            object: self.object,
-        }
-    }
-
-    /// The limits of a search.
-    pub(super) const fn budget(&self) -> Budget {
-        Budget {
-            steps: self.budget_steps,
-            bytes: self.budget_bytes,
-        }
-    }
-}
 
 /// Judges one file after another. If one cannot be read, the others are still judged.
 pub(super) fn verify(arguments: &Arguments) -> Result<Exit, Failure> {
@@ -290,8 +124,12 @@ fn verify_file(
     file: &Path,
     remarks: &mut Vec<Remark>,
 ) -> Result<Judgement, Failure> {
-    let reading = assumptions::settle(arguments, &Input::new(file)?)?;
-    remarks.extend(reading.remarks);
+    let input = Input::new(file)?;
+    let reading = assumptions::settle(arguments, &input)?;
+    remarks.extend_from_slice(&reading.remarks);
+    if arguments.explain && reading.model.is_none() {
+        remarks.extend(explain::explain(arguments, &input, &reading));
+    }
     Ok(reading.judgement)
 }
 
@@ -299,8 +137,8 @@ fn verify_file(
 struct Reading {
     judgement: Judgement,
     remarks: Vec<Remark>,
-    /// The model that was chosen without `--model`.
-    detected: Option<BuiltIn>,
+    /// What a built-in model has left open.
+    model: Option<ModelReading>,
     /// The assumed initial value and then other possible ones, as JSON.
     initials: Vec<String>,
 }
@@ -311,11 +149,11 @@ impl Reading {
             return models::check(arguments, input, model);
         }
         let (text, is_foreign) = input.open()?;
-        if !is_foreign {
+        if !is_foreign && arguments.fields.is_empty() {
             return Ok(Self {
                 judgement: verify_own(arguments, text, &input.name)?,
                 remarks: Vec::new(),
-                detected: None,
+                model: None,
                 initials: Vec::new(),
             });
         }
@@ -323,25 +161,29 @@ impl Reading {
         [choices.expects_absent, choices.revisions] =
             [arguments.expects_absent, arguments.revisions]
                 .map(|given| given.map(|given| matches!(given, YesOrNo::Yes)));
-        let imported = import_with_choices(text, &input.name, &arguments.known(), choices);
-        let names_condition = |remark: &Remark| {
-            remark.kind == Remark::UNUSED_FIELDS
-                && ["version", "revision", "match", "expected"]
-                    .iter()
-                    .any(|word| remark.text.to_lowercase().contains(word))
-        };
+        let imported = import_with_roles(
+            text,
+            &input.name,
+            &arguments.known(),
+            choices,
+            &arguments.fields,
+        );
         let is_understood = imported.as_ref().is_ok_and(|(import, remarks)| {
-            import.fault.is_none() && !remarks.iter().any(names_condition)
+            import.fault.is_none() && !unused_fields(remarks).into_iter().any(may_be_version)
         });
-        let is_open = arguments.object.is_none()
-            && arguments.initial.is_none()
-            && !arguments.strongest
-            && !arguments.preloaded;
-        if !is_understood
-            && is_open
-            && let Some(reading) = models::check_detected(arguments, input)
-        {
-            return Ok(reading);
+        if (!is_understood || arguments.needs_model()) && arguments.allows_detection() {
+            match models::check_detected(arguments, input) {
+                Some(Ok(reading)) => return Ok(reading),
+                Some(Err(failure)) if imported.is_err() || arguments.needs_model() => {
+                    return Err(failure);
+                }
+                _ => {}
+            }
+        }
+        if arguments.needs_model() && imported.is_ok() {
+            return Err(
+                input.refuse("these fields and conventions are for a built-in model; add --model")
+            );
         }
         let (
             import::Imported {
@@ -379,9 +221,28 @@ impl Reading {
             judgement,
             remarks,
             initials,
-            detected: None,
+            model: None,
         })
     }
+}
+
+/// The names of the fields that a reading has not used.
+fn unused_fields(remarks: &[Remark]) -> Vec<&str> {
+    let lists = remarks
+        .iter()
+        .filter(|remark| remark.kind == Remark::UNUSED_FIELDS)
+        .filter_map(|remark| remark.text.split_once(": "));
+    lists.flat_map(|(_, names)| names.split(", ")).collect()
+}
+
+/// Whether the name of a field suggests a version or a condition.
+fn may_be_version(name: &str) -> bool {
+    let name = name.to_lowercase();
+    ["version", "revision", "match", "expected", "etag"]
+        .iter()
+        .any(|word| name.contains(word))
+        || name.starts_with("if")
+        || name == "nx"
 }
 
 /// Judges a file in sibcheck's own format.

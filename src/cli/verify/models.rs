@@ -5,8 +5,8 @@ use std::{path::PathBuf, str::FromStr};
 use sibcheck_checkers::{
     Claim,
     format::{AnyHistory, read_recorded},
-    import::{self, Remark, Verbatim, import_verbatim},
-    models::BuiltIn,
+    import::{self, Remark, Verbatim, import_verbatim, import_verbatim_with_roles},
+    models::{BuiltIn, Convention, OtherRoles},
     outside::{self, Outside},
 };
 use sibcheck_reports::{Found, Judgement, Source};
@@ -43,6 +43,19 @@ impl FromStr for Choice {
     }
 }
 
+/// A built-in model, and what its reading of a file leaves open.
+pub(super) struct ModelReading {
+    pub(super) model: BuiltIn,
+    pub(super) conventions: Vec<Convention>,
+    pub(super) other_roles: Vec<OtherRoles>,
+    /// The role of a bare `version`, if the store may choose its versions itself.
+    pub(super) bare_condition: Option<import::FieldRole>,
+    /// Whether values may be pairs of a key and a value.
+    pub(super) has_pairs: bool,
+    /// Whether another initial state could explain its violations.
+    pub(super) fails_at_once: bool,
+}
+
 fn import(arguments: &Arguments, input: &Input) -> Result<Verbatim, Failure> {
     if arguments
         .claim()
@@ -54,8 +67,8 @@ fn import(arguments: &Arguments, input: &Input) -> Result<Verbatim, Failure> {
         ));
     }
     let (reader, is_foreign) = input.open()?;
-    if is_foreign {
-        return import_verbatim(reader, &arguments.known())
+    if is_foreign || !arguments.fields.is_empty() {
+        return import_verbatim_with_roles(reader, &arguments.known(), &arguments.fields)
             .map_err(|error| input.not_imported(&error));
     }
     let AnyHistory::Registers(history) =
@@ -79,15 +92,14 @@ pub(super) fn check(
     judge(arguments, input, model, import(arguments, input)?)
 }
 
-/// Checks a file against the built-in model that it shows, if there is one and all events fit it.
-pub(super) fn check_detected(arguments: &Arguments, input: &Input) -> Option<Reading> {
+/// Checks a file against the built-in model that it shows, if there is one.
+pub(super) fn check_detected(
+    arguments: &Arguments,
+    input: &Input,
+) -> Option<Result<Reading, Failure>> {
     let file = import(arguments, input).ok()?;
-    let model = BuiltIn::detect(&file.history)?;
-    let reading = judge(arguments, input, &Choice::BuiltIn(model), file).ok()?;
-    Some(Reading {
-        detected: Some(model),
-        ..reading
-    })
+    let model = BuiltIn::detect_with(&file.history, &arguments.model_options())?;
+    Some(judge(arguments, input, &Choice::BuiltIn(model), file))
 }
 
 fn judge(
@@ -102,14 +114,34 @@ fn judge(
         ..
     }: Verbatim,
 ) -> Result<Reading, Failure> {
+    if arguments.known().null_is_unknown {
+        return Err(Failure::usage(
+            "a model takes null as it is; leave --null out, and record such reads as info",
+        ));
+    }
     let mut remarks = Vec::new();
+    let mut built_in = None;
     let (name, judged) = match model {
         Choice::BuiltIn(model) => {
             let checked = model
-                .check(history, arguments.budget())
+                .check_with(history, arguments.budget(), &arguments.model_options())
                 .map_err(|error| input.refuse(format!("model {model}: {error}")))?;
             remarks.extend(Remark::unused_fields(checked.unused.iter().map(Outside)));
+            built_in = Some(ModelReading {
+                model: *model,
+                fails_at_once: checked.fails_at_once(),
+                conventions: checked.conventions,
+                other_roles: checked.other_roles,
+                has_pairs: checked.has_pairs,
+                bare_condition: checked.bare_condition,
+            });
+            remarks.extend(checked.explanation);
             (model.to_string(), checked.judged)
+        }
+        Choice::File(_) if arguments.needs_model() => {
+            return Err(Failure::usage(
+                "your own model reads its fields itself; leave out --convention and the roles of built-in models",
+            ));
         }
         Choice::File(path) => {
             let judged = user_model::check(
@@ -133,7 +165,7 @@ fn judge(
     Ok(Reading {
         judgement,
         remarks,
-        detected: None,
+        model: built_in,
         initials: Vec::new(),
     })
 }

@@ -13,12 +13,16 @@ use crate::{
     interned::NameTable,
     linearize::{
         Budget, End, Item, Linearization, NEVER, PATIENCE, Successors, Transitions, linearize,
+        linearize_within,
     },
     verdict::{Exercised, Reason, Unknown, Verdict, Violation},
 };
 
 /// The most operations of the valid order, and the most refused ones, in a proof.
 const MAX_SHOWN: usize = 8;
+
+/// An operation that timed out has mostly taken effect soon or never. The first searches allow so many operations for that.
+const WINDOWS: [usize; 2] = [100, 1_000];
 
 /// Hashes a state, and counts its bytes.
 #[derive(Default)]
@@ -54,7 +58,9 @@ impl<M: Model> Transitions for Partition<'_, M> {
         if let Some(known) = self.memo.get(&(state, class)) {
             return known.clone();
         }
+        let shared = self.model.shared_bytes();
         let step = self.call(state, self.classes[class as usize]);
+        spent.bytes += self.model.shared_bytes() - shared;
         let next: Successors = step
             .into_states()
             .map(|state| self.intern(state, spent))
@@ -68,6 +74,12 @@ impl<M: Model> Transitions for Partition<'_, M> {
             spent.bytes = u64::MAX / 2;
         }
         next
+    }
+
+    fn is_too_late(&self, state: u32, class: u32) -> bool {
+        let (_, (request, response)) = self.ops[self.classes[class as usize]];
+        self.model
+            .is_too_late(&self.states[state as usize], request, response.as_ref())
     }
 }
 
@@ -119,7 +131,17 @@ impl<M: Model> Partition<'_, M> {
                 self.classes.push(at);
                 number(self.classes.len() - 1)
             });
-            let deadline = call.1.as_ref().and(operation.completed).unwrap_or(NEVER);
+            let shown = || {
+                self.model
+                    .deadline(&call.0)
+                    .filter(|time| *time >= operation.invoked)
+            };
+            let deadline = call
+                .1
+                .as_ref()
+                .and(operation.completed)
+                .or_else(shown)
+                .unwrap_or(NEVER);
             items.push(Item {
                 invoked: operation.invoked,
                 deadline,
@@ -128,13 +150,16 @@ impl<M: Model> Partition<'_, M> {
             });
             undeclared.extend(is_read_only.is_none().then_some(at));
         }
-        // A first search takes whatever changes nothing for read-only. That may lose orders, but rarely all.
+        let (found, early_steps) = self.search_in_windows(&items, budget);
+        budget.steps = budget.steps.saturating_sub(early_steps);
+        // The next search takes whatever changes nothing for read-only. That may lose orders, but rarely all.
         let steps = if undeclared.is_empty() {
             budget.steps
         } else {
             budget.steps / 2
         };
-        let mut found = linearize(self, 0, &items, Budget { steps, ..budget }, PATIENCE);
+        let mut found = found
+            .unwrap_or_else(|| linearize(self, 0, &items, Budget { steps, ..budget }, PATIENCE));
         if found.end != End::Found && !undeclared.is_empty() {
             for at in undeclared {
                 items[at].is_eager = false;
@@ -144,6 +169,7 @@ impl<M: Model> Partition<'_, M> {
             found = linearize(self, 0, &items, budget, PATIENCE);
             found.steps += spent;
         }
+        found.steps += early_steps;
         let mut before = 0;
         for (at, after) in &found.order {
             if !self
@@ -166,17 +192,68 @@ impl<M: Model> Partition<'_, M> {
         found
     }
 
+    /// An order in which operations that timed out come early, if one is found, and the steps of the searches that failed.
+    fn search_in_windows(
+        &mut self,
+        items: &[Item],
+        budget: Budget,
+    ) -> (Option<Linearization>, u64) {
+        let timed_out: Vec<_> = (0..items.len())
+            .filter(|at| self.ops[*at].1.1.is_none())
+            .collect();
+        let mut spent = 0;
+        for window in WINDOWS
+            .into_iter()
+            .filter(|window| !timed_out.is_empty() && 2 * window < items.len())
+        {
+            let mut items = items.to_vec();
+            for &at in &timed_out {
+                if let Some(later) = items
+                    .get(at + window)
+                    .filter(|_| items[at].deadline != NEVER)
+                {
+                    items[at].deadline =
+                        items[at].deadline.min(later.invoked.max(items[at].invoked));
+                }
+            }
+            let found = linearize_within(
+                self,
+                0,
+                &items,
+                Budget {
+                    steps: (budget.steps / 2).saturating_sub(spent),
+                    ..budget
+                },
+                PATIENCE,
+                Some(window),
+            );
+            if found.end == End::Found {
+                return (Some(found), spent);
+            }
+            spent += found.steps;
+        }
+        (None, spent)
+    }
+
     fn violation(&mut self, key: u32, found: &Linearization) -> Violation<Exchange> {
         let state = found.order.last().map_or(0, |(_, state)| *state);
         let refused = found
             .pending
             .iter()
-            .take(MAX_SHOWN)
-            .map(|at| match self.call(state, *at) {
-                Step::Refuse(reason) => (self.ops[*at].0, reason.into_owned()),
-                _ => (self.ops[*at].0, "it has no next state".to_owned()),
+            .filter_map(|at| match self.call(state, *at) {
+                Step::Refuse(reason) => {
+                    let (op, (request, _)) = self.ops[*at];
+                    let fuller = self.model.refusal(&self.states[state as usize], request);
+                    Some((op, fuller.unwrap_or(reason.into_owned())))
+                }
+                // One that is possible cannot help another for which it is too late.
+                step => step
+                    .into_states()
+                    .next()
+                    .is_none()
+                    .then(|| (self.ops[*at].0, "it has no next state".to_owned())),
             });
-        let refused: Vec<_> = refused.collect();
+        let refused: Vec<_> = refused.take(MAX_SHOWN).collect();
         let mut describe = |state: u32| self.model.describe(&self.states[state as usize]);
         let last = found.order.iter().rev().take(MAX_SHOWN).rev();
         let order: Vec<_> = last

@@ -46,6 +46,7 @@ pub use object::{DeadEnd, Figures};
 
 use crate::{
     Judged,
+    ending::Ending,
     history::{self, Actions, Clock, Operation, Status, TimeNs},
     interned::NameTable,
 };
@@ -98,6 +99,35 @@ pub trait Model {
     fn is_observation(&self, request: &Self::Request, response: &Self::Response) -> bool {
         true
     }
+
+    /// Whether an operation is impossible in this state and in all that can follow it.
+    #[doc(hidden)]
+    fn is_too_late(
+        &self,
+        state: &Self::State,
+        request: &Self::Request,
+        response: Option<&Self::Response>,
+    ) -> bool {
+        false
+    }
+
+    /// The time by which a request without a response must have taken effect, if a later response shows that it has.
+    #[doc(hidden)]
+    fn deadline(&self, request: &Self::Request) -> Option<TimeNs> {
+        None
+    }
+
+    /// A fuller reason for a refusal, which would be too slow to give in every step.
+    #[doc(hidden)]
+    fn refusal(&self, state: &Self::State, request: &Self::Request) -> Option<String> {
+        None
+    }
+
+    /// The memory of what states share, in bytes.
+    #[doc(hidden)]
+    fn shared_bytes(&self) -> u64 {
+        0
+    }
 }
 
 /// The result of [`Model::step`].
@@ -140,6 +170,12 @@ pub struct Exchange {
     pub response: Option<Box<str>>,
     /// The line of the request in its file.
     pub line: Option<u64>,
+    /// What the whole completion says. The status follows only from its envelope, since a user's model reads the rest itself.
+    #[doc(hidden)]
+    pub ending: Option<Ending>,
+    /// The time and the text of a rejection whose status is not `ok`.
+    #[doc(hidden)]
+    pub rejection: Option<Box<(TimeNs, Box<str>)>>,
 }
 
 impl Actions for Exchange {
@@ -249,7 +285,7 @@ impl<M: Model<Request: Debug, Response: Debug>> Recording<M> {
                 .1
                 .as_ref()
                 .map(|response| format!("{response:?}").into()),
-            line: None,
+            ..Exchange::default()
         };
         let (client, status) = (
             self.clients.number(client),

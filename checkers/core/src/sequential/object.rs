@@ -65,6 +65,7 @@ pub(super) fn in_words(operation: &Operation<Exchange>) -> [String; 2] {
         request,
         response,
         line,
+        ..
     } = &operation.action;
     let words = |text: &str, known: &str| {
         if line.is_none() {

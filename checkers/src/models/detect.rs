@@ -1,0 +1,82 @@
+//! Guesses the model of a history from its functions and fields.
+
+use std::{cell::LazyCell, ops::ControlFlow};
+
+use sibcheck_checkers_core::raw_json::Raw;
+
+use super::{
+    BuiltIn, Options, Reader,
+    event::{Event, REQUEST, RESPONSE},
+};
+use crate::{
+    import::{outcome::plain, roles::Role},
+    sequential::History,
+};
+
+impl BuiltIn {
+    /// Does the same as [`BuiltIn::detect`] with what the user says about the file.
+    #[doc(hidden)]
+    pub fn detect_with(history: &History, options: &Options) -> Option<Self> {
+        let options = &Options {
+            explains: true,
+            ..options.clone()
+        };
+        let find = |shown: &dyn Fn(&Event<'_>) -> Option<Self>| {
+            Reader::new(options, false).each(history, |_, event| {
+                shown(event).map_or(ControlFlow::Continue(()), ControlFlow::Break)
+            })
+        };
+        // Then the version of a put is the new one, and no condition.
+        let has_value_at_zero = LazyCell::new(|| {
+            find(&|event| {
+                let has_value = event
+                    .given(RESPONSE, Role::Value)
+                    .is_some_and(|value| value.0 != "\"\"");
+                (has_value
+                    && event.function() == "get"
+                    && event.get(RESPONSE, Role::Version) == Some(Raw("0")))
+                .then_some(Self::Versioned)
+            })
+            .is_some()
+        });
+        find(&|event| {
+            shown_by(event).filter(|model| *model != Self::Versioned || !*has_value_at_zero)
+        })
+    }
+}
+
+fn shown_by(event: &Event<'_>) -> Option<BuiltIn> {
+    let name = |role| event.peek(REQUEST, role).map(|(path, _)| &*path.name);
+    let value = event.given(REQUEST, Role::Value);
+    let verb = value
+        .and_then(|steps| steps.items().next()?.items().next())
+        .map(|verb| plain(verb.0));
+    // A bare `expected` is the condition of a register.
+    let has_versions = name(Role::Condition)
+        .or(name(Role::IfAbsent))
+        .is_some_and(|name| name != "expected")
+        || event.schema.declares(Role::Version)
+        || event.schema.declares(Role::Condition);
+    Some(match event.function().as_str() {
+        "acquire" | "release" | "lock" | "unlock" | "trylock" => BuiltIn::Mutex,
+        "addandget" | "getandadd" | "incrementandget" | "getandincrement" | "fetchadd"
+        | "incrby" | "decrby" => BuiltIn::Counter,
+        "contains" | "remove" if value.is_some() => BuiltIn::Set,
+        "append"
+            if name(Role::ExpectedLength).is_some() || event.schema.declares(Role::Condition) =>
+        {
+            BuiltIn::Stream
+        }
+        "txn" if matches!(verb.as_deref(), Some("read" | "write")) => BuiltIn::MultiRegister,
+        "put" | "write" | "set" | "cas" | "txn" | "delete" if has_versions => BuiltIn::Revisioned,
+        "setnx" | "range" => BuiltIn::Revisioned,
+        // The first put of MIT 6.5840.
+        "put" | "1"
+            if name(Role::Version) == Some("version")
+                && event.get(REQUEST, Role::Version) == Some(Raw("0")) =>
+        {
+            BuiltIn::Versioned
+        }
+        _ => return None,
+    })
+}

@@ -1,0 +1,221 @@
+//! The readings of a file that its fields leave open. `verify` tries them, and withholds a verdict that depends on one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+
+use super::{
+    BuiltIn,
+    event::{Event, REQUEST, RESPONSE, Version},
+    schema::Schema,
+};
+use crate::import::{FieldRole, roles::Role};
+
+/// A way in which correct stores differ.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumString, strum::VariantNames,
+)]
+#[strum(serialize_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Convention {
+    /// None of the others.
+    Usual,
+    /// The first version of a key is 0.
+    VersionsFromZero,
+    /// The versions of a key start again after a delete.
+    VersionsRestart,
+    /// A deleted key has the version of its delete.
+    DeletesHaveVersions,
+    /// The `revision` of a read is that of the whole store.
+    StoreRevision,
+    /// The response to a conditional write leaves out a flag that is false.
+    OmitsFalse,
+    /// An addition returns the value before it.
+    ReturnsOldValue,
+    /// The result of an addition is not the counter's value.
+    ReturnsNoValue,
+    /// An attempt on a lock that returns 0 has failed.
+    ZeroIsFalse,
+    /// The holder of a lock may acquire it again.
+    Reentrant,
+    /// Registers start at 0, although some are read as empty.
+    StartsAtZero,
+}
+
+impl Convention {
+    /// The names of all conventions.
+    pub const NAMES: &[&str] = <Self as strum::VariantNames>::VARIANTS;
+}
+
+/// What the user says about a file.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The roles of fields.
+    pub fields: Vec<FieldRole>,
+    /// All conventions that the store follows; empty if they are not known.
+    pub conventions: Vec<Convention>,
+
+    /// Whether the reading is described.
+    pub explains: bool,
+}
+
+/// Other roles for some fields.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct OtherRoles {
+    /// The roles that confirm the present reading.
+    pub assumed: Vec<FieldRole>,
+    /// Those that replace it.
+    pub other: Vec<FieldRole>,
+    /// Whether they check something that is not checked now.
+    pub is_stricter: bool,
+}
+
+/// The number of operations in a [`Sample`], and how many of a key's latest versions a condition is compared with.
+const SAMPLE_SIZE: usize = 500;
+const RECENT: usize = 16;
+
+/// The number of paths that are sampled.
+const MAX_PATHS: usize = 100;
+
+/// How a field was used.
+#[derive(Default)]
+struct Usage {
+    /// The number of requests with a value in it.
+    requests: usize,
+    /// For each field of responses, how many of these values it had just returned.
+    repeats: BTreeMap<usize, usize>,
+    /// The values that successful writes have returned in it.
+    written: Vec<Version>,
+}
+
+/// The first operations of a file. A field of requests that repeats what responses have just returned may be a condition.
+#[derive(Default)]
+pub(super) struct Sample {
+    size: usize,
+    usage: BTreeMap<usize, Usage>,
+    /// The distinct latest values for each key and field of responses.
+    returned: BTreeMap<u32, BTreeMap<usize, Vec<Version>>>,
+}
+
+impl Sample {
+    pub(super) fn add(&mut self, event: &Event<'_>) {
+        self.size += 1;
+        if self.size > SAMPLE_SIZE {
+            return;
+        }
+        let versions = |side: usize| {
+            let fields = event.sides[side].iter().filter(|field| {
+                field.path < MAX_PATHS
+                    && matches!(
+                        event.schema.paths[field.path].role,
+                        None | Some(Role::Version | Role::Condition | Role::Token)
+                    )
+                    && !matches!(
+                        field.value,
+                        Raw("null" | "true" | "false" | "\"\"" | "\"*\"")
+                    )
+            });
+            fields
+                .map(|field| (field.path, Version::of(field.value)))
+                .filter(|(_, version)| *version != Version::Number(0))
+        };
+        let returned = self.returned.entry(event.key).or_default();
+        for (path, version) in versions(REQUEST) {
+            let usage = self.usage.entry(path).or_default();
+            usage.requests += 1;
+            for (source, _) in returned
+                .iter()
+                .filter(|(_, recent)| recent.contains(&version))
+            {
+                *usage.repeats.entry(*source).or_default() += 1;
+            }
+        }
+        let writes = event.ending.get() == Ending::Succeeded
+            && !matches!(&*event.function(), "get" | "read" | "range");
+        for (path, version) in versions(RESPONSE) {
+            self.usage
+                .entry(path)
+                .or_default()
+                .written
+                .extend((writes && event.key == 0).then(|| version.clone()));
+            let recent = returned.entry(path).or_default();
+            recent.retain(|other| *other != version);
+            recent.insert(0, version);
+            recent.truncate(RECENT);
+        }
+    }
+
+    /// The pairs of a possible condition and the version that it names.
+    fn pairs(&self) -> impl Iterator<Item = (usize, usize)> {
+        let changes = |path: &usize| {
+            let written = &self.usage[path].written;
+            3 * written.iter().collect::<BTreeSet<_>>().len() > written.len() || written.is_empty()
+        };
+        self.usage.iter().flat_map(move |(condition, usage)| {
+            let sources = usage
+                .repeats
+                .iter()
+                .filter(move |(source, count)| 2 * **count > usage.requests && changes(source));
+            sources.map(|(source, _)| (*condition, *source))
+        })
+    }
+
+    /// The other roles that the unused fields may have.
+    pub(super) fn other_roles(&self, model: BuiltIn, schema: &Schema<'_>) -> Vec<OtherRoles> {
+        let field = |role, path: usize| FieldRole {
+            role,
+            path: schema.paths[path].text.clone(),
+        };
+        let uses = |role| {
+            schema
+                .paths
+                .iter()
+                .any(|path| path.role == Some(role) && path.is_used())
+        };
+        let mut all = Vec::new();
+        for (condition, version) in self
+            .pairs()
+            .filter(|_| matches!(model, BuiltIn::Versioned | BuiltIn::Revisioned))
+        {
+            let parts = [
+                (Role::Condition, condition, REQUEST),
+                (Role::Version, version, RESPONSE),
+            ];
+            let new: Vec<_> = parts
+                .into_iter()
+                .filter(|(_, path, side)| !schema.paths[*path].is_read[*side].get())
+                .collect();
+            if let Some((role, path, _)) = new.first().copied()
+                && new.iter().all(|(role, path, side)| {
+                    schema.paths[*path].is_unused(*side) && !schema.declares(*role)
+                })
+            {
+                all.push(OtherRoles {
+                    assumed: vec![field(Role::Ignore, path)],
+                    other: new
+                        .iter()
+                        .map(|(role, path, _)| field(*role, *path))
+                        .collect(),
+                    is_stricter: !uses(role),
+                });
+            }
+        }
+        for (at, path) in schema
+            .paths
+            .iter()
+            .enumerate()
+            .filter(|(_, path)| path.is_unused(REQUEST) && !schema.declares(Role::Key))
+        {
+            if matches!(&*path.name, "name" | "lock" | "resource" | "path") {
+                all.push(OtherRoles {
+                    assumed: vec![field(Role::Ignore, at)],
+                    other: vec![field(Role::Key, at)],
+                    is_stricter: true,
+                });
+            }
+        }
+        all
+    }
+}

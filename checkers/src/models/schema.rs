@@ -1,0 +1,226 @@
+//! The fields of a file with their roles: those that the user gives, and otherwise those that their names suggest.
+
+use std::{cell::Cell, hash::BuildHasher};
+
+use compact_str::CompactString;
+use hashbrown::HashTable;
+use rustc_hash::FxBuildHasher;
+use sibcheck_checkers_core::raw_json::Raw;
+
+use crate::import::{FieldRole, outcome::plain, roles::Role};
+
+/// The names of the roles that models read. Of several in one event, the first counts.
+const NAMES: [(Role, &str); 14] = [
+    (Role::Function, "f op"),
+    (Role::Client, "process"),
+    (Role::Key, "key"),
+    (Role::Value, "value"),
+    (Role::Version, "modrevision version revision etag"),
+    (
+        Role::Condition,
+        "expectedversion expectedrevision ifmatch ifversion prevrevision expected",
+    ),
+    (Role::IfAbsent, "ifnonematch nx"),
+    (Role::Token, "token fence fencingtoken"),
+    (Role::Owner, "owner"),
+    (Role::Amount, "amount delta increment"),
+    (Role::Offset, "offset"),
+    (
+        Role::ExpectedLength,
+        "expectedlength expectedoffset expectedseq matchseqnum",
+    ),
+    (Role::From, "from"),
+    (Role::Output, "deleted"),
+];
+
+/// The depth up to which objects are searched for fields.
+const MAX_DEPTH: usize = 4;
+
+/// A place in events.
+pub(super) struct Path {
+    parent: Option<usize>,
+    /// Its last part, as the file spells it and as a plain name.
+    spelling: CompactString,
+    pub(super) name: CompactString,
+    /// All parts, joined by dots.
+    pub(super) text: String,
+    pub(super) role: Option<Role>,
+    /// Among the fields of one role in an event, that with the lowest rank counts.
+    pub(super) rank: usize,
+    pub(super) depth: usize,
+    /// Whether its values are tags, which have no order.
+    pub(super) is_tag: bool,
+    /// For requests and responses: whether a model has read it, and whether it once said something that was not read.
+    pub(super) is_read: [Cell<bool>; 2],
+    pub(super) is_skipped: [Cell<bool>; 2],
+}
+
+impl Path {
+    /// Whether it has information on one side that no verdict depends on.
+    pub(super) fn is_unused(&self, side: usize) -> bool {
+        self.is_skipped[side].get() && !self.is_read[side].get()
+    }
+
+    pub(super) fn is_used(&self) -> bool {
+        self.is_read.iter().any(Cell::get)
+    }
+}
+
+/// A field of one event.
+pub(super) struct Field<'t> {
+    /// Its position in [`Schema::paths`].
+    pub(super) path: usize,
+    pub(super) value: Raw<'t>,
+}
+
+/// All paths of a file, in the order in which they first occur.
+pub(super) struct Schema<'d> {
+    declared: &'d [FieldRole],
+    /// Whether values hold fields, and not the user's data.
+    opens_values: bool,
+    pub(super) paths: Vec<Path>,
+    numbers: HashTable<usize>,
+}
+
+impl<'d> Schema<'d> {
+    pub(super) fn new(declared: &'d [FieldRole], opens_values: bool) -> Self {
+        Self {
+            declared,
+            opens_values,
+            paths: Vec::new(),
+            numbers: HashTable::new(),
+        }
+    }
+
+    pub(super) fn declares(&self, role: Role) -> bool {
+        self.declared
+            .iter()
+            .any(|field| field.role == role || field.role == Role::Etag && role == Role::Version)
+    }
+
+    /// The role and the rank that a name suggests.
+    fn suggested(
+        &self,
+        name: &str,
+        spelling: &str,
+        parent: Option<&Path>,
+    ) -> Option<(Role, usize)> {
+        let named = NAMES
+            .iter()
+            .find_map(|(role, names)| Some((*role, names.split(' ').position(|own| own == name)?)));
+        let (role, rank) = named.or_else(|| Some((Role::of_column(spelling)?, NAMES.len())))?;
+        let role = match (role, parent.map(|parent| &*parent.name)) {
+            (Role::Version, Some("compare" | "condition" | "precondition")) => Role::Condition,
+            (_, Some(parent))
+                if parent.starts_with("prev") || parent == "compare" && role != Role::Key =>
+            {
+                return None;
+            }
+            (Role::Status | Role::Accepted | Role::Output, _) | (_, None) => role,
+            (_, Some(_)) => named?.0,
+        };
+        // The import has given the fields of its own roles their usual names.
+        (!self.declares(role)
+            || role == Role::Ignore
+            || parent.is_none() && Role::of_column(spelling) == Some(role))
+        .then_some((role, rank))
+    }
+
+    fn number(&mut self, parent: Option<usize>, spelling: &str, separator: &str) -> usize {
+        let hash = FxBuildHasher.hash_one((parent, spelling));
+        if let Some(number) = self.numbers.find(hash, |at| {
+            self.paths[*at].parent == parent && self.paths[*at].spelling == spelling
+        }) {
+            return *number;
+        }
+        let outer = parent.map(|parent| &self.paths[parent]);
+        let text = outer
+            .map(|outer| outer.text.clone() + separator)
+            .unwrap_or_default()
+            + spelling.trim_start_matches(':');
+        let name = plain(spelling.rsplit('.').next().unwrap_or_default());
+        let depth = outer.map_or(0, |outer| outer.depth + 1);
+        let declared = self
+            .declared
+            .iter()
+            .zip(0..)
+            .find(|(field, _)| field.path == text)
+            .map(|(field, rank)| (field.role, rank));
+        let (role, rank) = declared
+            .or_else(|| self.suggested(&name, spelling, outer))
+            .unzip();
+        self.paths.push(Path {
+            parent,
+            spelling: spelling.into(),
+            text,
+            is_tag: role == Some(Role::Etag) || name == "etag" || name == "ifmatch",
+            name,
+            role: role.map(|role| {
+                if role == Role::Etag {
+                    Role::Version
+                } else {
+                    role
+                }
+            }),
+            rank: rank.unwrap_or(0) * (MAX_DEPTH + 1) + depth,
+            depth,
+            is_read: Default::default(),
+            is_skipped: Default::default(),
+        });
+        let paths = &self.paths;
+        *self
+            .numbers
+            .insert_unique(hash, paths.len() - 1, |at| {
+                FxBuildHasher.hash_one((paths[*at].parent, &*paths[*at].spelling))
+            })
+            .get()
+    }
+
+    /// Replaces `fields` by those of an event, and of the objects in it. Of a list of objects, only the first is opened.
+    pub(super) fn read<'t>(
+        &mut self,
+        event: &'t str,
+        is_response: bool,
+        fields: &mut Vec<Field<'t>>,
+    ) {
+        fields.clear();
+        fields.extend(Raw(event).fields().map(|(name, value)| Field {
+            path: self.number(None, &name, ""),
+            value,
+        }));
+        let mut at = 0;
+        while let Some(&Field { path, value }) = fields.get(at) {
+            at += 1;
+            let Some(object) =
+                Some(value.items().next().unwrap_or(value)).filter(|object| object.is_object())
+            else {
+                continue;
+            };
+            let opens = match self.paths[path].role {
+                None | Some(Role::Status | Role::Expected) => true,
+                Some(Role::Value) => self.opens_values && self.paths[path].name == "value",
+                // The import has opened the output of Porcupine's operations.
+                Some(Role::Output) => {
+                    is_response && !self.paths.iter().any(|path| path.name == "input")
+                }
+                Some(_) => false,
+            };
+            if opens && self.paths[path].depth < MAX_DEPTH {
+                at -= 1;
+                fields.swap_remove(at);
+                let separator = if value.is_array() { ".0." } else { "." };
+                fields.extend(object.fields().map(|(name, value)| Field {
+                    path: self.number(Some(path), &name, separator),
+                    value,
+                }));
+                // The import has also taken this output for the value. With a header or a value of its own, it only wraps that.
+                if self.paths[path].role == Some(Role::Output)
+                    && object.field("header").or(object.field("value")).is_some()
+                {
+                    fields.retain(|field| field.value != value);
+                    at = 0;
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! `verify` reads an outcome alike for every object, tries the readings that a file allows, and takes the user's roles.
+
+#![allow(clippy::unwrap_used, reason = "a panic fails the test")]
+
+use std::fmt::Write;
+
+use crate::readings::{edn, verify};
+
+#[test]
+fn an_outcome_means_the_same_for_a_register_and_a_model() {
+    // The exit codes if the second put does not show, and if it does.
+    for (completion, codes) in [
+        (":ok", [1, 0]),
+        (":ok :status 200", [1, 0]),
+        (":ok :success false", [0, 1]),
+        (":ok :status 412", [0, 1]),
+        (":ok :err \"ErrVersion\"", [0, 1]),
+        (":ok :result \"failed\"", [0, 1]),
+        (":ok :status 503", [0, 0]),
+        (":ok :success false :err \"timeout\"", [0, 0]),
+    ] {
+        for (value, code) in [1, 2].into_iter().zip(codes) {
+            let text = edn(&format!(
+                "1 write :value 1 > :ok; 2 write :value 2 > {completion}; 1 read > :ok :value {value}"
+            ));
+            for flags in ["", "--model revisioned"] {
+                verify("outcomes", &text, flags).expect(code, &[]);
+            }
+        }
+    }
+}
+
+#[test]
+fn models_keep_what_they_have_seen() {
+    for (model, history, right, wrong) in [
+        (
+            "revisioned",
+            "1 put :value 1 > :ok :etag \"\\\"a\\\"\"; 1 put :value 2 :if-match X > :ok :status 412",
+            "\"b\"",
+            "\"a\"",
+        ),
+        (
+            "revisioned",
+            "1 put :value 1 > :ok :revision 4; 1 put :value 2 :if-version X > :ok",
+            "4.0",
+            "5.0",
+        ),
+        (
+            "revisioned",
+            "1 put :value 1 > :ok :revision 7; 1 delete > :ok :revision 8; 1 put :value 1 > :ok :revision X",
+            "9",
+            "8",
+        ),
+        (
+            "revisioned",
+            "1 put :value 1 > :ok :revision 7; 1 put :value 2 > :ok; 1 put :value 3 > :ok :revision X",
+            "9",
+            "8",
+        ),
+        (
+            "revisioned",
+            "1 setnx :value 5 > :ok :reply 1; 1 del > :ok :reply X",
+            "1",
+            "0",
+        ),
+        (
+            "versioned",
+            "1 put :value 1 :version 0 > :ok :err \"ErrMaybe\"; 1 get > :ok :value X",
+            "1",
+            "nil",
+        ),
+        (
+            "mutex",
+            "1 lock > :ok; 1 unlock :token 9 > :ok; 2 lock > :ok :token X",
+            "10",
+            "4",
+        ),
+        (
+            "mutex",
+            "1 lock > :ok :token \"a\"; 1 unlock :token X > :ok",
+            "\"a\"",
+            "\"b\"",
+        ),
+        (
+            "mutex --field key=name",
+            "1 lock :name 1 > :ok :key 7; 1 lock :name 2 > :ok :key 8; 1 unlock :key X > :ok; 2 lock :name 1 > :ok",
+            "7",
+            "8",
+        ),
+        (
+            "counter",
+            "1 incr > :ok :value 1; 1 incr > :ok :value X",
+            "2",
+            "3",
+        ),
+        (
+            "multi-register",
+            "1 write :value {:y nil} > :ok; 1 read > :ok :value {:x 0 :y X}",
+            "nil",
+            "0",
+        ),
+    ] {
+        for (part, code) in [(right, 0), (wrong, 1)] {
+            verify(
+                "memory",
+                &edn(&history.replace('X', part)),
+                &format!("--model {model}"),
+            )
+            .expect(code, &[]);
+        }
+    }
+}
+
+#[test]
+fn readings_that_disagree_give_unknown_and_the_options_for_both() {
+    let created = "1 put :key 1 :value 1 :expected-version 0 > :ok :succeeded true :revision 1";
+    for (history, option) in [
+("1 put :value 1 > :ok :version 0; 1 put :value 2 :if-version 0 > :ok :version 1".to_owned(), "versions-from-zero"),
+(format!("{created}; 1 delete :key 1 > :ok; {created}"), "versions-restart"),
+(format!("{created}; 1 delete :key 1 > :ok :revision 2; 1 put :key 1 :value 2 :expected-version 2 > :ok :succeeded true"), "deletes-have-versions"),
+(format!("{created}; 1 put :key 2 :value 2 > :ok :revision 2; 1 get :key 1 > :ok :value 1 :revision 2"), "store-revision"),
+(format!("{created}; 1 txn :compare [{{:key 1 :mod_revision 0}}] :success [{{:put {{:value 2}}}}] > :ok"), "omits-false"),
+("1 incrby :value 2 > :ok :reply 0; 1 incrby :value 2 > :ok :reply 2".to_owned(), "returns-old-value"),
+("1 incrby :value 2 > :ok :reply 1; 1 get > :ok :value 2".to_owned(), "returns-no-value"),
+("1 lock > :ok :result 1; 2 lock > :ok :result 0".to_owned(), "zero-is-false"),
+("1 lock > :ok; 1 lock > :ok".to_owned(), "reentrant"),
+("1 lock :value [1 nil] > :ok; 1 unlock :value [2 nil] > :ok".to_owned(), "--keyed yes"),
+("1 put :value 1 > :ok :etag \"a\" :version 9; 1 put :value 2 :if-match \"a\" > :ok".to_owned(), "--field version=etag"),
+("1 write :value 1 > :ok :gen 5; 1 write :value 2 :base 5 > :ok :gen 6; 1 write :value 3 :base 5 > :ok :gen 7; 1 read > :ok :value 3".to_owned(), "--field condition=base"),
+("1 write :value 1 > :ok :revision 5; 1 write :value 2 > :ok :revision 4; 1 read > :ok :value 2".to_owned(), "--object register"),
+] {
+let text = edn(&history);
+let said = verify("disagree", &text, "--format json").expect(3, &[option]);
+for (before, after, code) in [("violated with ", " (", 1), ("but not with ", ";", 0)] {
+let flags = said.stdout.split(before).nth(1).unwrap().split(after).next().unwrap();
+verify("disagree", &text, flags).expect(code, &[]);
+}}
+}
+
+#[test]
+fn fields_get_the_roles_that_the_user_gives() {
+    let roles = "--explain --field f=what --field start=t0 --field end=t1 --field value=";
+    let json = "{\"what\":\"put\",\"t0\":1,\"t1\":2,\"body\":[{\"n\":5}]}\n{\"what\":\"get\",\"t0\":3,\"t1\":4,\"body\":[{\"n\":X}]}\n";
+    for (text, path) in [
+        (json, "body.0.n"),
+        ("what;t0;t1;n\nput;1;2;5\nget;3;4;X\n", "n"),
+    ] {
+        for (value, model, code) in [("5", "", 0), ("6", "", 1), ("6", "--model revisioned", 1)] {
+            verify(
+                "roles",
+                &text.replace('X', value),
+                &format!("{roles}{path} {model}"),
+            )
+            .expect(code, &["t0: start, as given", "read as: "]);
+        }
+        verify("roles", &text.replace('X', "5"), &format!("{roles}absent"))
+            .expect(2, &["no event has"]);
+    }
+    verify("roles", json, "--field colour=n").expect(2, &["the roles are"]);
+}
+
+#[test]
+fn reads_say_which_timed_out_operations_took_effect() {
+    for (model, function) in [("stream", "append"), ("set", "add")] {
+        let mut history = String::new();
+        for value in 0..60 {
+            write!(history, "{value} {function} :value {value} > :info;").unwrap();
+        }
+        write!(
+            history,
+            "60 read > :ok :value {:?}",
+            (0..60).step_by(2).rev().collect::<Vec<_>>()
+        )
+        .unwrap();
+        verify(
+            "timeouts",
+            &edn(&history),
+            &format!("--model {model} --budget-steps 100000"),
+        )
+        .expect(0, &[]);
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_lack_of_memory_is_a_message() {
+    let script =
+        "ulimit -d 100000; (printf '{\"type\":\"'; head -c 200000000 /dev/zero) | \"$0\" verify -";
+    let mut shell = std::process::Command::new("sh");
+    crate::support::Said::by(shell.args(["-c", script, env!("CARGO_BIN_EXE_sibcheck")]))
+        .expect(5, &["out of memory"]);
+}
