@@ -15,6 +15,7 @@ triple=$(rustc -vV | sed -n 's/^host: //p')
 for inputs in corpora/fuzz/*/; do
     target=$(basename "$inputs")
     cp "${CARGO_TARGET_DIR:-fuzz/target}/$triple/$profile/$target" "$OUT/"
+    [[ ! -f fuzz/$target.dict ]] || cp "fuzz/$target.dict" "$OUT/"
     rm -f "$OUT/${target}_seed_corpus.zip"
     (cd "$inputs" && python3 -m zipfile -c "$OUT/${target}_seed_corpus.zip" ./*)
 done

@@ -14,6 +14,8 @@ pub mod cluster_plan;
 pub mod dynamo_messages;
 pub mod histories;
 pub mod importers;
+pub mod models;
+pub mod parsers;
 pub mod protocol_decode;
 pub mod raft_messages;
 pub mod regions;
@@ -26,12 +28,14 @@ pub use sibcheck_clocks::laws as clock_merge;
 pub type Target = fn(&[u8]);
 
 /// Every target by the name it has under `fuzz/fuzz_targets/` and `corpora/fuzz/`.
-pub const TARGETS: [(&str, Target); 10] = [
+pub const TARGETS: [(&str, Target); 12] = [
     ("clock_merge", clock_merge::run),
     ("cluster_plan", cluster_plan::run),
     ("dynamo_messages", dynamo_messages::run),
     ("histories", histories::run),
     ("importers", importers::run),
+    ("models", models::run),
+    ("parsers", parsers::run),
     ("protocol_decode", protocol_decode::run),
     ("raft_messages", raft_messages::run),
     ("regions", regions::run),

@@ -1,0 +1,30 @@
+//! Compares the built-in sequential models with brute force.
+
+use sibcheck_checkers::{
+    Outcome,
+    import::{Known, import_verbatim},
+    models::BuiltIn,
+    sequential::Budget,
+};
+
+/// The first byte chooses a model, and the others a history.
+///
+/// # Panics
+///
+/// When the two disagree.
+pub fn run(data: &[u8]) {
+    let mut bytes = data.iter();
+    let mut choose = |bound: usize| bytes.next().map_or(0, |byte| usize::from(*byte) % bound);
+    let name = BuiltIn::NAMES[choose(BuiltIn::NAMES.len())];
+    let (text, is_linearizable) = sibcheck_oracles::models::history(name, &mut choose);
+    let model: BuiltIn = name.parse().expect("the name of a model");
+    let file = import_verbatim(text.as_bytes(), &Known::default()).expect("a history");
+    let checked = model
+        .check(file.history, Budget::default())
+        .expect("operations of the model");
+    assert_eq!(
+        checked.judged.verdict.outcome != Outcome::Violated,
+        is_linearizable,
+        "{model}\n{text}"
+    );
+}
