@@ -123,7 +123,9 @@ fn readings_that_disagree_give_unknown_and_the_options_for_both() {
 ("1 incrby :value 2 > :ok :reply 0; 1 incrby :value 2 > :ok :reply 2".to_owned(), "returns-old-value"),
 ("1 incrby :value 2 > :ok :reply 1; 1 get > :ok :value 2".to_owned(), "returns-no-value"),
 ("1 lock > :ok :result 1; 2 lock > :ok :result 0".to_owned(), "zero-is-false"),
-("1 lock > :ok; 1 lock > :ok".to_owned(), "reentrant"),
+("1 write :value 1 > :ok; 1 write :value 2 > :ok :code 409; 1 read > :ok :value 1".to_owned(), "--field status=code"),
+        ("1 write :value 1 :_id 1 > :ok; 1 read :_id 2 > :ok :value nil".to_owned(), "--field key=_id"),
+        ("1 lock > :ok; 1 lock > :ok".to_owned(), "reentrant"),
 ("1 lock :value [1 nil] > :ok; 1 unlock :value [2 nil] > :ok".to_owned(), "--keyed yes"),
 ("1 put :value 1 > :ok :etag \"a\" :version 9; 1 put :value 2 :if-match \"a\" > :ok".to_owned(), "--field version=etag"),
 ("1 write :value 1 > :ok :gen 5; 1 write :value 2 :base 5 > :ok :gen 6; 1 write :value 3 :base 5 > :ok :gen 7; 1 read > :ok :value 3".to_owned(), "--field condition=base"),
@@ -156,6 +158,28 @@ fn fields_get_the_roles_that_the_user_gives() {
         verify("roles", &text.replace('X', "5"), &format!("{roles}absent"))
             .expect(2, &["no event has"]);
     }
+    let porcupine = "{\"Input\":{\"Op\":\"Store\",\"N\":5},\"Output\":{},\"Call\":1,\"Return\":2}\n{\"Input\":{\"Op\":\"get\"},\"Output\":{\"Value\":5},\"Call\":3,\"Return\":4}\n";
+    for model in ["", "--model revisioned"] {
+        verify(
+            "roles",
+            porcupine,
+            &format!("--function put=Store --field value=Input.N {model}"),
+        )
+        .expect(0, &[]);
+    }
+    let both =
+        edn("1 put :value 1 > :ok :meta {:n 3}; 1 put :value 2 :meta {:n 3} > :ok :meta {:n 2}");
+    verify(
+        "roles",
+        &both,
+        "--field condition=meta.n --field version=meta.n",
+    )
+    .expect(1, &[]);
+    let twice = edn(
+        "1 write :value 1 :condition \"new\" > :ok; 1 write :value 2 :condition \"new\" > :ok; 1 read > :ok :value 2",
+    );
+    verify("roles", &twice, "").expect(3, &["may be a condition"]);
+    verify("roles", &twice, "--field if-absent=condition").expect(1, &[]);
     verify("roles", json, "--field colour=n").expect(2, &["the roles are"]);
 }
 

@@ -319,7 +319,7 @@ pub enum ImportError {
     Fault(#[from] Fault),
     /// An operation that no known object has, or not the one that the others are about. A verdict on the rest would be wrong.
     #[error(
-        "line {line}: {function:?} is not an operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was checked. docs/reference/foreign-formats.md lists the functions of each, and --model takes any others"
+        "line {line}: {function:?} is not an operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was checked. docs/reference/foreign-formats.md lists the functions of each, --function gives them other names, and --model takes any others"
     )]
     OtherObject {
         /// The line, from 1.

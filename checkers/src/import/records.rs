@@ -73,6 +73,7 @@ pub(super) fn events(
         .map(|client| Key::of(client, true).name);
     let invocation = Event::common(line, Kind::Invoke, client.unwrap_or_default(), fields);
     if is_nested
+        && !matches!(invocation, Err(ImportError::OtherObject { .. }))
         && !invocation
             .as_ref()
             .is_ok_and(|event| event.function.is_some())

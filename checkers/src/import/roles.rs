@@ -80,11 +80,41 @@ impl Role {
 pub struct FieldRole {
     pub(crate) role: Role,
     pub(crate) path: String,
+    /// If `path` is the name of a function instead, the name that it stands for.
+    meaning: Option<String>,
 }
 
 impl FieldRole {
     /// The names of all roles.
     pub const ROLES: &[&str] = Role::VARIANTS;
+
+    pub(crate) fn new(role: Role, path: &str) -> Self {
+        Self {
+            role,
+            path: path.to_owned(),
+            meaning: None,
+        }
+    }
+
+    /// Reads the other name of a function, such as `put=PutObject`.
+    ///
+    /// # Errors
+    ///
+    /// When it has another form.
+    pub fn of_function(text: &str) -> Result<Self, String> {
+        let (meaning, name) = text
+            .split_once('=')
+            .ok_or("expected FUNCTION=NAME, such as put=PutObject")?;
+        Ok(Self {
+            meaning: Some(meaning.to_owned()),
+            ..Self::new(Role::Function, name)
+        })
+    }
+
+    /// Whether it is about the field at a path.
+    pub(crate) fn is_at(&self, path: &str) -> bool {
+        self.meaning.is_none() && self.path == path
+    }
 
     /// Whether only a built-in model reads it.
     pub fn needs_model(&self) -> bool {
@@ -100,6 +130,7 @@ impl FromStr for FieldRole {
             Some(Self {
                 role: role.parse().ok()?,
                 path: path.trim_start_matches(':').to_owned(),
+                meaning: None,
             })
         });
         parsed
@@ -135,6 +166,11 @@ fn find<'t>(within: Raw<'t>, path: &str) -> Option<Raw<'t>> {
     })
 }
 
+/// All fields as a JSON object, unless there are none.
+fn object_of(fields: &Fields) -> Option<String> {
+    Some(format!("{{{}}}", fields.verbatim.as_deref()?.get(1..)?))
+}
+
 /// How the fields of a file are read.
 #[derive(Debug, Default)]
 pub(super) struct Layout {
@@ -162,7 +198,7 @@ impl Layout {
 
     /// The column of a field at the top of an event.
     pub(super) fn column(&self, name: &str) -> Option<(Column, usize)> {
-        let declared = self.declared.iter().find(|(field, _)| field.path == name);
+        let declared = self.declared.iter().find(|(field, _)| field.is_at(name));
         declared.map_or_else(|| Column::named(name), |(field, _)| field.role.column())
     }
 
@@ -170,14 +206,25 @@ impl Layout {
     /// first that an event has counts.
     pub(super) fn rewritten(&self, given: &Fields) -> Option<Fields> {
         self.declared.first()?;
-        let text = format!("{{{}}}", given.verbatim.as_deref()?.get(1..)?);
+        let text = object_of(given)?;
         let objects = [
             Some(Raw(&text)),
             given.get(Column::Value),
             given.get(Column::Output),
         ];
         let mut fields = Fields::new(true);
-        for (field, is_found) in &self.declared {
+        // In Porcupine's operations, the parts of the request stay within the input.
+        let input = given.get(Column::Value).filter(|input| {
+            input.is_object()
+                && given.get(Column::Function).is_none()
+                && given.spelling(Column::Value) == Some("input")
+        });
+        let mut request = Fields::new(true);
+        for (field, is_found) in self
+            .declared
+            .iter()
+            .filter(|(field, _)| field.meaning.is_none())
+        {
             let Some(value) = objects
                 .into_iter()
                 .flatten()
@@ -186,21 +233,27 @@ impl Layout {
                 continue;
             };
             is_found.store(true, Ordering::Relaxed);
+            let is_of_input =
+                input.is_some() && matches!(field.role, Role::Function | Role::Key | Role::Value);
+            let target = if is_of_input {
+                &mut request
+            } else {
+                &mut fields
+            };
             match field.role.column() {
-                Some((column, _)) if !fields.columns().has(column) => {
-                    _ = fields.add(field.role.into(), value);
+                Some((column, _)) if !target.columns().has(column) => {
+                    self.add(target, field.role.into(), value)
                 }
-                None if field.role != Role::Ignore => _ = fields.add_as(&field.path, None, value),
+                None if field.role != Role::Ignore => _ = target.add_as(&field.path, None, value),
                 _ => {}
             }
         }
-        let taken = fields.columns();
-        for (name, value) in Raw(&text).fields() {
-            let is_declared = self.declared.iter().any(|(field, _)| field.path == name);
-            if !is_declared && Column::named(&name).is_none_or(|(column, _)| !taken.has(column)) {
-                fields.add(&name, value);
-            }
+        if let Some(input) = input {
+            self.add_others(&mut request, input);
+            fields.add("input", Raw(&object_of(&request)?));
         }
+        let taken = fields.columns();
+        self.add_others(&mut fields, Raw(&text));
         // A response leaves out a nested value that does not exist.
         let is_nested_value = |(field, _): &(FieldRole, _)| {
             matches!(field.role, Role::Value | Role::Output) && field.path.contains('.')
@@ -214,12 +267,41 @@ impl Layout {
         Some(fields)
     }
 
+    /// Adds a field. A function gets the name that it stands for.
+    fn add(&self, fields: &mut Fields, name: &str, value: Raw<'_>) {
+        let is_function = matches!(Column::named(name), Some((Column::Function, _)));
+        let mut renamed = self.declared.iter().filter(|(field, _)| {
+            is_function && field.path == value.as_name().trim_start_matches(':')
+        });
+        let meaning = renamed
+            .find_map(|(field, _)| field.meaning.as_ref())
+            .map(|meaning| serde_json::json!(meaning).to_string());
+        fields.add(name, meaning.as_deref().map_or(value, Raw));
+    }
+
+    /// Adds the fields of an object that have no role of the user's, nor one that another field has taken. One that says
+    /// whether its operation was accepted may say more, as a token does.
+    fn add_others(&self, fields: &mut Fields, object: Raw<'_>) {
+        let taken = fields.columns();
+        for (name, value) in object.fields() {
+            let column = Column::named(&name);
+            let says_more = |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
+            let is_declared = self
+                .declared
+                .iter()
+                .any(|(field, _)| field.is_at(&name) && !says_more(field.role));
+            if !is_declared && column.is_none_or(|(column, _)| !taken.has(column)) {
+                self.add(fields, &name, value);
+            }
+        }
+    }
+
     /// Refuses a path that no event had.
     pub(super) fn demand_all(&self) -> Result<(), ImportError> {
         let Some((field, _)) = self
             .declared
             .iter()
-            .find(|(_, is_found)| !is_found.load(Ordering::Relaxed))
+            .find(|(field, is_found)| field.meaning.is_none() && !is_found.load(Ordering::Relaxed))
         else {
             return Ok(());
         };

@@ -109,15 +109,7 @@ impl<'a> Event<'a> {
 
     /// The field with a role, without noting that. One that is null comes last.
     pub(super) fn peek(&self, side: usize, role: Role) -> Option<(&'a Path, Raw<'a>)> {
-        // A field that is named as the condition of requests is still the version of responses.
-        let has_role = |path: &Path| {
-            path.role == Some(role)
-                || role == Role::Version
-                    && side == RESPONSE
-                    && path.role == Some(Role::Condition)
-                    && matches!(&*path.name, "version" | "revision" | "etag")
-                    && path.depth == 0
-        };
+        let has_role = |path: &Path| [path.role, path.second_role].contains(&Some(role));
         // Other names of the value and the key may be those of the other side of a record.
         let is_alias = |path: &Path| {
             role == Role::Value && path.name != "value" || role == Role::Key && path.name != "key"
@@ -257,6 +249,6 @@ impl<'a> Event<'a> {
 /// The error for a function that a model lacks.
 pub(super) fn unknown<T>(functions: &str) -> Result<T, String> {
     Err(format!(
-        "this model has the functions {functions}; choose another --model, or write one"
+        "this model has the functions {functions}; --function says which of them a name means, or choose another --model"
     ))
 }

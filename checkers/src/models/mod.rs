@@ -241,10 +241,9 @@ impl BuiltIn {
             conventions,
             other_roles: sample.other_roles(self, &schema),
             has_pairs,
-            bare_condition: bare.filter(|_| !has_errors).map(|path| FieldRole {
-                role: Role::Condition,
-                path: path.text.clone(),
-            }),
+            bare_condition: bare
+                .filter(|_| !has_errors)
+                .map(|path| FieldRole::new(Role::Condition, &path.text)),
             explanation: if options.explains {
                 examples.remarks(&schema, options)
             } else {

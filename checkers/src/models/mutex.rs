@@ -144,6 +144,9 @@ impl Decode for Mutex {
                 result.0 == "false" || is_false(result) && event.follows(Convention::ZeroIsFalse)
             }));
         }
+        event.reject_if(
+            acquires && token == Some(Raw("0")) && event.follows(Convention::ZeroIsFalse),
+        );
         let request = Request {
             acquires,
             is_reentrant,

@@ -164,10 +164,7 @@ impl Sample {
 
     /// The other roles that the unused fields may have.
     pub(super) fn other_roles(&self, model: BuiltIn, schema: &Schema<'_>) -> Vec<OtherRoles> {
-        let field = |role, path: usize| FieldRole {
-            role,
-            path: schema.paths[path].text.clone(),
-        };
+        let field = |role, path: usize| FieldRole::new(role, &schema.paths[path].text);
         let uses = |role| {
             schema
                 .paths
@@ -202,20 +199,7 @@ impl Sample {
                 });
             }
         }
-        for (at, path) in schema
-            .paths
-            .iter()
-            .enumerate()
-            .filter(|(_, path)| path.is_unused(REQUEST) && !schema.declares(Role::Key))
-        {
-            if matches!(&*path.name, "name" | "lock" | "resource" | "path") {
-                all.push(OtherRoles {
-                    assumed: vec![field(Role::Ignore, at)],
-                    other: vec![field(Role::Key, at)],
-                    is_stricter: true,
-                });
-            }
-        }
+
         all
     }
 }

@@ -45,6 +45,8 @@ pub(super) struct Path {
     /// All parts, joined by dots.
     pub(super) text: String,
     pub(super) role: Option<Role>,
+    /// A further role of a field to which the user has given one, as a version that requests have as their condition.
+    pub(super) second_role: Option<Role>,
     /// Among the fields of one role in an event, that with the lowest rank counts.
     pub(super) rank: usize,
     pub(super) depth: usize,
@@ -144,25 +146,36 @@ impl<'d> Schema<'d> {
             .declared
             .iter()
             .zip(0..)
-            .find(|(field, _)| field.path == text)
+            .filter(|(field, _)| field.is_at(&text))
             .map(|(field, rank)| (field.role, rank));
-        let (role, rank) = declared
-            .or_else(|| self.suggested(&name, spelling, outer))
-            .unzip();
+        let roles: Vec<_> = declared
+            .chain(self.suggested(&name, spelling, outer))
+            .collect();
+        let role = |at: usize| {
+            roles.get(at).map(|(role, _)| {
+                if *role == Role::Etag {
+                    Role::Version
+                } else {
+                    *role
+                }
+            })
+        };
         self.paths.push(Path {
             parent,
             spelling: spelling.into(),
             text,
-            is_tag: role == Some(Role::Etag) || name == "etag" || name == "ifmatch",
+            is_tag: roles.iter().any(|(role, _)| *role == Role::Etag)
+                || name == "etag"
+                || name == "ifmatch",
             name,
-            role: role.map(|role| {
-                if role == Role::Etag {
-                    Role::Version
-                } else {
-                    role
-                }
+            role: role(0),
+            second_role: role(1).filter(|_| {
+                matches!(
+                    role(0),
+                    Some(Role::Condition | Role::Version | Role::Accepted)
+                )
             }),
-            rank: rank.unwrap_or(0) * (MAX_DEPTH + 1) + depth,
+            rank: roles.first().map_or(0, |(_, rank)| *rank) * (MAX_DEPTH + 1) + depth,
             depth,
             is_read: Default::default(),
             is_skipped: Default::default(),

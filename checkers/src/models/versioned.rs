@@ -327,10 +327,10 @@ impl Versioned {
         let returned =
             returned.filter(|new| bare.as_ref().is_none_or(|old| new != old && *new != ABSENT));
         let expected = named.or(bare);
-        let if_absent = event
-            .given(REQUEST, Role::IfAbsent)
-            .is_some_and(|flag| matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\""))
-            || event.function() == "setnx";
+        let if_absent = event.given(REQUEST, Role::IfAbsent).is_some_and(|flag| {
+            matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
+                || event.schema.declares(Role::IfAbsent) && !is_false(flag) && flag.0 != "\"\""
+        }) || event.function() == "setnx";
         let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
         event.reject_if(
             event.flag() == Some(false)

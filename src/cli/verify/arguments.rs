@@ -56,6 +56,10 @@ pub(in crate::cli) struct Arguments {
     #[arg(long = "field", value_name = "ROLE=PATH", help = format!("The field that has a role, as in version=header.revision; may be repeated. The roles: {}", FieldRole::ROLES.join(", ")))]
     pub(super) fields: Vec<FieldRole>,
 
+    /// The name that a function has in the file, as in put=index; may be repeated
+    #[arg(long = "function", value_name = "FUNCTION=NAME", value_parser = FieldRole::of_function, hide_short_help = true)]
+    pub(super) functions: Vec<FieldRole>,
+
     /// The ways in which the store differs from its built-in model: see docs/models/sequential.md [default: all are tried]
     #[arg(long = "convention", value_name = "NAME", value_delimiter = ',', hide_short_help = true, value_parser = PossibleValuesParser::new(Convention::NAMES).try_map(|name| name.parse::<Convention>().map_err(|error| error.to_string())))]
     pub(super) conventions: Vec<Convention>,
@@ -184,6 +188,11 @@ impl Arguments {
             null_is_unknown: matches!(self.null, Null::Unknown),
             object: self.object,
         }
+    }
+
+    /// The roles of fields, and the names of functions.
+    pub(super) fn roles(&self) -> Vec<FieldRole> {
+        [&self.fields[..], &self.functions].concat()
     }
 
     /// What the command line says to a built-in model.

@@ -222,6 +222,47 @@ fn of_object(arguments: &Arguments, reading: &Reading, judged: &dyn AnyJudged) -
     all
 }
 
+/// The roles that the names of unused fields suggest. Another key could hide a violation only of a lock.
+fn of_names(reading: &Reading) -> impl Iterator<Item = Alternative> {
+    let is_violated = reading.outcome() == Outcome::Violated;
+    let is_lock = reading.model.as_ref().is_some_and(|reading| {
+        matches!(
+            reading.model,
+            BuiltIn::Mutex | BuiltIn::OwnedMutex | BuiltIn::FencedMutex
+        )
+    });
+    let has_one_key = reading.judged().is_some_and(|judged| {
+        judged.keys().len() == 1 && (judged.object() == "register" || reading.model.is_some())
+    });
+    unused_fields(&reading.remarks)
+        .into_iter()
+        .filter_map(move |path| {
+            let role = match &*path.rsplit('.').next()?.to_lowercase() {
+                "name" | "lock" | "resource" | "path" | "_id" | "pk"
+                    if is_lock || is_violated && has_one_key =>
+                {
+                    "key"
+                }
+                "code" | "status_code" | "statuscode" | "http_status" if is_violated => "status",
+                _ => return None,
+            };
+            let flags = |role| {
+                let model = reading
+                    .model
+                    .as_ref()
+                    .map(|reading| Flag::Model(reading.model));
+                model
+                    .into_iter()
+                    .chain(format!("{role}={path}").parse().map(Flag::Field))
+                    .collect()
+            };
+            Some(Alternative {
+                assumed: flags("ignore"),
+                other: flags(role),
+            })
+        })
+}
+
 /// The reading under other flags, if the file allows it.
 fn attempt(arguments: &Arguments, input: &Input) -> Result<Option<Reading>, Failure> {
     match Reading::of(arguments, input) {
@@ -238,11 +279,12 @@ fn reversal(
     reading: &mut Reading,
 ) -> Result<Option<(Alternative, String)>, Failure> {
     let violation = reading.headline();
-    let alternatives = match (&reading.model, reading.judged()) {
+    let mut alternatives = match (&reading.model, reading.judged()) {
         (Some(model), _) => of_model(arguments, model, violation.is_some()),
         (None, Some(judged)) => of_object(arguments, reading, judged),
         (None, None) => Vec::new(),
     };
+    alternatives.extend(of_names(reading));
     let mut best: Option<Reading> = None;
     for alternative in alternatives {
         let Some(mut changed) = attempt(&arguments.with(&alternative.other), input)? else {
@@ -323,22 +365,21 @@ fn stricter_model(
     )
 }
 
+/// Whether the name of a field says that it is a condition.
+fn is_condition(name: &str) -> bool {
+    let name = name.to_lowercase();
+    name.starts_with("if") && name.contains("match")
+        || name.starts_with("expected") && name.contains("sion")
+        || name.contains("condition")
+        || name == "overwrite"
+}
+
 /// Why a verdict cannot stand, if it cannot.
 fn doubt(
     arguments: &Arguments,
     input: &Input,
     reading: &mut Reading,
 ) -> Result<Option<String>, Failure> {
-    let is_register = reading
-        .judged()
-        .is_some_and(|judged| judged.object() == "register");
-    if is_register
-        && reading.outcome() == Outcome::Valid
-        && arguments.object.is_none()
-        && reading.ignores_conditions()
-    {
-        return Ok(Some("the conditions of puts were not checked; give --model revisioned for that, or --object register to ignore them".to_owned()));
-    }
     let reversed = match reversal(arguments, input, reading)? {
         None => stricter_model(arguments, input, reading)?,
         found => found,
@@ -352,6 +393,28 @@ fn doubt(
         .map(|flags| typed(&flags));
         return Ok(Some(format!(
             "violated with {violated} ({violation}), but not with {valid}; give one of the two"
+        )));
+    }
+    let is_register = arguments.object.is_none()
+        && reading
+            .judged()
+            .is_some_and(|judged| judged.object() == "register");
+    let has_versions = reading
+        .model
+        .as_ref()
+        .is_some_and(|reading| matches!(reading.model, BuiltIn::Versioned | BuiltIn::Revisioned));
+    if reading.outcome() == Outcome::Valid && is_register && reading.has(Remark::IGNORED_CONDITIONS)
+    {
+        return Ok(Some("the conditions of puts were not checked; give --model revisioned for that, or --object register to ignore them".to_owned()));
+    } else if reading.outcome() == Outcome::Valid
+        && (is_register || has_versions)
+        && let Some(name) = unused_fields(&reading.remarks)
+            .into_iter()
+            .find(|name| is_condition(name))
+    {
+        let name = shell_words::quote(name);
+        return Ok(Some(format!(
+            "{name} may be a condition, and was not checked; give --model revisioned with --field condition={name} and --field version=PATH, or --field if-absent={name}, or --field ignore={name}"
         )));
     }
     if reading.outcome() == Outcome::Unknown
@@ -406,18 +469,6 @@ impl Reading {
             .explanation()
             .to_string();
         Some(sentence.trim_end_matches('.').to_owned())
-    }
-
-    fn ignores_conditions(&self) -> bool {
-        let is_condition = |name: String| {
-            name.starts_with("if") && name.contains("match")
-                || name.starts_with("expected") && name.contains("sion")
-        };
-        self.has(Remark::IGNORED_CONDITIONS)
-            || unused_fields(&self.remarks)
-                .into_iter()
-                .map(str::to_lowercase)
-                .any(is_condition)
     }
 
     fn has(&self, kind: &str) -> bool {

@@ -166,7 +166,7 @@ impl Reading {
             &input.name,
             &arguments.known(),
             choices,
-            &arguments.fields,
+            &arguments.roles(),
         );
         let is_understood = imported.as_ref().is_ok_and(|(import, remarks)| {
             import.fault.is_none() && !unused_fields(remarks).into_iter().any(may_be_version)
@@ -238,9 +238,16 @@ fn unused_fields(remarks: &[Remark]) -> Vec<&str> {
 /// Whether the name of a field suggests a version or a condition.
 fn may_be_version(name: &str) -> bool {
     let name = name.to_lowercase();
-    ["version", "revision", "match", "expected", "etag"]
-        .iter()
-        .any(|word| name.contains(word))
+    [
+        "version",
+        "revision",
+        "match",
+        "expected",
+        "etag",
+        "condition",
+    ]
+    .iter()
+    .any(|word| name.contains(word))
         || name.starts_with("if")
         || name == "nx"
 }

@@ -68,7 +68,7 @@ fn import(arguments: &Arguments, input: &Input) -> Result<Verbatim, Failure> {
     }
     let (reader, is_foreign) = input.open()?;
     if is_foreign || !arguments.fields.is_empty() {
-        return import_verbatim_with_roles(reader, &arguments.known(), &arguments.fields)
+        return import_verbatim_with_roles(reader, &arguments.known(), &arguments.roles())
             .map_err(|error| input.not_imported(&error));
     }
     let AnyHistory::Registers(history) =
