@@ -28,6 +28,9 @@ jobs:
         with:
           archive: ${{ steps.archive.outputs.path }}
       - run: sibcheck replay corpora
+      - name: Keep one copy of what every platform builds
+        if: matrix.runner != 'ubuntu-24.04'
+        run: rm dist/*-npm.tgz* dist/registry/sibcheck-[0-9]*
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runner }}
@@ -38,10 +41,15 @@ jobs:
     permissions:
       contents: write
     steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install 1.95.0 && rustup default 1.95.0
       - uses: actions/download-artifact@v4
         with:
           path: dist
           merge-multiple: true
-      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --generate-notes dist/*
+      - run: python3 packaging/build.py --join
+      - run: gh release create "$GITHUB_REF_NAME" --draft --prerelease="$PRERELEASE" --generate-notes dist/{,registry/}sibcheck-*
         env:
+          GH_REPO: ${{ github.repository }}
           GH_TOKEN: ${{ github.token }}
+          PRERELEASE: ${{ contains(github.ref_name, '-') }}
