@@ -1,9 +1,15 @@
-// The JavaScript files that are linted. Add each new one.
+// Older files, which are not linted. Add no new one.
+const older = [
+  "examples/nodes/javascript/{dvv_store,dvv_store_dup_dots,dvv_store_wall_clock,g_set,gossip_store,kafka,lin_kv}.js",
+  "reports/src/page/script.js",
+  "tests/nodes/runtimes.js",
+  "tests/pages/{geometry,use}.js",
+  "tests/programs/virtual_time/waits.js",
+];
+
 module.exports = [
-  { ignores: ["target", "fuzz", "**/*.js"] },
-  {
-    ...require("@eslint/js").configs.recommended,
-    files: ["libraries/**/*.mjs", "examples/libraries/**/*.mjs", "tests/adapters/*.mjs"],
-    languageOptions: { globals: { console: "readonly", process: "readonly", structuredClone: "readonly" } },
-  },
+  { ignores: ["**/target", "**/sibcheck-results", "dist", ...older] },
+  require("@eslint/js").configs.recommended,
+  { languageOptions: { globals: require("globals").nodeBuiltin } },
+  { files: ["**/*.{js,cjs}"], languageOptions: { sourceType: "commonjs", globals: require("globals").node } },
 ];
