@@ -88,14 +88,11 @@ impl Table {
             line: self.line,
             source: io::Error::from(error),
         };
-        let open = || {
-            ReaderBuilder::new()
-                .delimiter(self.separator)
-                .flexible(true)
-                .trim(Trim::All)
-                .from_reader(&text[self.start..])
-        };
-        let mut reader = open();
+        let mut reader = ReaderBuilder::new()
+            .delimiter(self.separator)
+            .flexible(true)
+            .trim(Trim::All)
+            .from_reader(io::Cursor::new(&text[self.start..]));
         let names = reader.headers().map_err(io)?.clone();
         let columns: Vec<_> = names
             .iter()
@@ -113,7 +110,8 @@ impl Table {
         .into_iter()
         .flatten()
         .collect();
-        let rows = open().into_records().flatten().map(|record| {
+        let first_row = reader.position().clone();
+        let rows = reader.records().flatten().map(|record| {
             times
                 .iter()
                 .filter_map(|at| record.get(*at))
@@ -131,6 +129,7 @@ impl Table {
                     remedy: "export them without thousands separators, or as 2024-03-02 12:00:00",
                 }
             })?;
+        reader.seek(first_row).map_err(io)?;
         let expected = place(Column::Expected).map(|at| columns[at]);
         let (mut batch, mut row, mut of_records) = (Batch::default(), layout.fields(), None);
         for record in reader.records() {
@@ -213,8 +212,7 @@ impl Table {
     }
 }
 
-/// The cells of a row, as far as needed to recognise a table.
-#[cfg(not(feature = "foreign-formats"))]
+/// The cells of a row that may be the header. A reader of CSV would take longer to build than most files to read.
 fn cells(row: &[u8], separator: u8) -> Vec<String> {
     let cells = row.split(|byte| *byte == separator);
     let text = |cell| {
@@ -223,17 +221,4 @@ fn cells(row: &[u8], separator: u8) -> Vec<String> {
             .to_owned()
     };
     cells.map(text).collect()
-}
-
-#[cfg(feature = "foreign-formats")]
-fn cells(row: &[u8], separator: u8) -> Vec<String> {
-    let mut reader = ReaderBuilder::new()
-        .delimiter(separator)
-        .has_headers(false)
-        .from_reader(row);
-    let first = reader.records().next().and_then(Result::ok);
-    first
-        .iter()
-        .flat_map(|row| row.iter().map(str::to_owned))
-        .collect()
 }
