@@ -175,6 +175,12 @@ fn fields_get_the_roles_that_the_user_gives() {
         "--field condition=meta.n --field version=meta.n",
     )
     .expect(1, &[]);
+    verify(
+        "roles",
+        "op,value,attempt,host,start,end\nput,a,1,x,1,2\nput,b,1,x,3,4\nget,b,1,x,5,6\n",
+        "",
+    )
+    .expect(0, &[]);
     let twice = edn(
         "1 write :value 1 :condition \"new\" > :ok; 1 write :value 2 :condition \"new\" > :ok; 1 read > :ok :value 2",
     );

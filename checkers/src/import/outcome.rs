@@ -91,7 +91,7 @@ pub(crate) fn plain(name: &str) -> CompactString {
 
 /// Whether a flag is false, as programs and spreadsheets write that.
 pub(crate) fn is_false(flag: Raw<'_>) -> bool {
-    ["false", "0", "0.0", "no"]
+    ["false", "f", "0", "0.0", "no"]
         .iter()
         .any(|no| no.eq_ignore_ascii_case(flag.0.trim_matches('"')))
 }

@@ -141,7 +141,8 @@ impl Decode for Mutex {
             token = token.or(event.given(RESPONSE, Role::Value));
         } else {
             event.reject_if(event.get(RESPONSE, Role::Output).is_some_and(|result| {
-                result.0 == "false" || is_false(result) && event.follows(Convention::ZeroIsFalse)
+                matches!(result.0, "false" | "\"f\"")
+                    || is_false(result) && event.follows(Convention::ZeroIsFalse)
             }));
         }
         event.reject_if(

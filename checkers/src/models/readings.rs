@@ -151,7 +151,12 @@ impl Sample {
     fn pairs(&self) -> impl Iterator<Item = (usize, usize)> {
         let changes = |path: &usize| {
             let written = &self.usage[path].written;
-            3 * written.iter().collect::<BTreeSet<_>>().len() > written.len() || written.is_empty()
+            let varies = self
+                .returned
+                .values()
+                .any(|fields| fields.get(path).is_some_and(|recent| recent.len() > 1));
+            (varies || written.len() == 1 && self.returned.len() == 1)
+                && 2 * written.iter().collect::<BTreeSet<_>>().len() >= written.len()
         };
         self.usage.iter().flat_map(move |(condition, usage)| {
             let sources = usage

@@ -6,12 +6,13 @@ use sibcheck_checkers_core::{interned::NameTable, raw_json::Raw};
 
 use super::{
     Decode,
-    event::{Event, REQUEST, unknown, value},
+    event::{Event, REQUEST, RESPONSE, unknown, value},
     shared_array::{Array, SharedArrays},
     written::Written,
 };
 use crate::{
     history::TimeNs,
+    import::roles::Role,
     sequential::{Call, Model, Step},
 };
 
@@ -160,7 +161,13 @@ impl Model for Set {
 
 impl Decode for Set {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
-        let flag = event.flag();
+        // Redis answers with 1 or 0.
+        let count = || {
+            event
+                .get(RESPONSE, Role::Output)
+                .filter(|count| matches!(count.0, "0" | "1") && event.function() == "contains")
+        };
+        let flag = event.flag().or_else(|| count().map(|count| count.0 == "1"));
         self.has_keys |= event.key > 0;
         let mut element = || event.value(REQUEST).map(|element| self.number(element));
         let (request, found) = match &*event.function() {

@@ -244,6 +244,11 @@ fn of_names(reading: &Reading) -> impl Iterator<Item = Alternative> {
                     "key"
                 }
                 "code" | "status_code" | "statuscode" | "http_status" if is_violated => "status",
+                "applied" | "[applied]" | "matchedcount" | "rowcount" | "rows_affected"
+                    if is_violated =>
+                {
+                    "accepted"
+                }
                 _ => return None,
             };
             let flags = |role| {
@@ -399,10 +404,12 @@ fn doubt(
         && reading
             .judged()
             .is_some_and(|judged| judged.object() == "register");
-    let has_versions = reading
-        .model
-        .as_ref()
-        .is_some_and(|reading| matches!(reading.model, BuiltIn::Versioned | BuiltIn::Revisioned));
+    let has_versions = reading.model.as_ref().is_some_and(|reading| {
+        matches!(
+            reading.model,
+            BuiltIn::Versioned | BuiltIn::Revisioned | BuiltIn::Stream
+        )
+    });
     if reading.outcome() == Outcome::Valid && is_register && reading.has(Remark::IGNORED_CONDITIONS)
     {
         return Ok(Some("the conditions of puts were not checked; give --model revisioned for that, or --object register to ignore them".to_owned()));
@@ -414,7 +421,7 @@ fn doubt(
     {
         let name = shell_words::quote(name);
         return Ok(Some(format!(
-            "{name} may be a condition, and was not checked; give --model revisioned with --field condition={name} and --field version=PATH, or --field if-absent={name}, or --field ignore={name}"
+            "{name} may be a condition, and was not checked; give --field condition={name} and --field version=PATH, or --field if-absent={name}, or --field ignore={name}"
         )));
     }
     if reading.outcome() == Outcome::Unknown
