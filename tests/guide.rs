@@ -41,7 +41,7 @@ fn every_fault_stands_in_the_guide_and_in_the_help() {
             guide.contains(&format!("| `{name}` |")),
             "the guide lacks {name}"
         );
-        let words = help.split([' ', ',', ';', '\n']);
+        let words = help.split([' ', ',', '.', ';', '\n']);
         assert!(
             words.into_iter().any(|word| word == name),
             "the help lacks {name}"

@@ -20,6 +20,7 @@ mod libraries;
 mod mixed;
 mod namespaces;
 mod neighbours;
+mod newcomers;
 mod node;
 mod outcomes;
 mod page;

@@ -1,5 +1,7 @@
 //! `sibcheck dialects`: shows the messages that a node has to answer.
 
+use std::io::{IsTerminal, stdout};
+
 use clap::Args;
 use sibcheck_simulator::workloads::Dialect;
 
@@ -16,13 +18,21 @@ Examples:
   sibcheck dialects
   sibcheck dialects lin-kv")]
 pub(super) struct Arguments {
-    /// The dialects [default: all]
+    /// The dialects [default: all; on a terminal, only their names]
     #[arg(value_name = "NAME")]
     names: Vec<Dialect>,
 }
 
 pub(super) fn dialects(arguments: &Arguments) -> Result<Exit, Failure> {
     let dialects = match arguments.names.as_slice() {
+        [] if stdout().is_terminal() => {
+            let names: Vec<_> = Dialect::all().iter().map(Dialect::name).collect();
+            output::advise(&format!(
+                "{}\n\nfor the messages of one: sibcheck dialects NAME\n",
+                names.join("\n")
+            ))?;
+            return Ok(Exit::Holds);
+        }
         [] => Dialect::all(),
         named => named,
     };

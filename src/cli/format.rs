@@ -83,6 +83,7 @@ impl GivenFormat {
             writer,
             file: self.output.as_deref(),
             text: String::new(),
+            is_for_people: self.format.name == "human",
         }
     }
 
@@ -108,6 +109,7 @@ pub(super) struct Reporter<'f> {
     file: Option<&'f Path>,
     /// What that file will hold.
     text: String,
+    is_for_people: bool,
 }
 
 impl Reporter<'_> {
@@ -132,7 +134,11 @@ impl Reporter<'_> {
             self.text.push_str(text);
             return Ok(());
         }
-        output::print(text)
+        if self.is_for_people {
+            output::advise(text)
+        } else {
+            output::print(text)
+        }
     }
 }
 

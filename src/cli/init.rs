@@ -108,7 +108,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
     let text = template(&shell_words::join(words), &names, &prepared);
     refuse_existing()?;
     output::write_file(path, &text)?;
-    output::print(&text)?;
+    output::advise(&text)?;
     let selection = if path == Path::new(FILE_NAME) {
         String::new()
     } else {

@@ -260,7 +260,7 @@ fn measure(mut kept: KeptPlan, program: Option<&Selected>) -> Result<Reliability
 
 /// Prints how often a case has failed, and warns if that is seldom.
 fn report(Reliability { plan, others }: Reliability) -> Result<(), Failure> {
-    output::print(&format!(
+    output::advise(&format!(
         "it fails in {} of {} replays of its plan, and in {} of {} similar plans\n",
         plan.failed, plan.runs, others.failed, others.runs
     ))?;
@@ -307,7 +307,7 @@ fn keep_script(
     };
     write(&case, (&text, None), "scripts", &library.flags)?;
     match label {
-        Ok(Some(label)) => output::print(&format!("it fails with {}\n", Outside(label)))?,
+        Ok(Some(label)) => output::advise(&format!("it fails with {}\n", Outside(label)))?,
         Ok(None) => output::tell(DOES_NOT_FAIL),
         Err(failure) => output::tell(&format!(
             "warning: the case was not replayed: {}",
@@ -367,7 +367,7 @@ fn write(
     } else {
         ""
     };
-    output::print(&format!(
+    output::advise(&format!(
         "kept {target}{known}\nrun all kept {all} with: sibcheck replay{}\n",
         Outside(selection)
     ))

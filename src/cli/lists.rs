@@ -52,9 +52,9 @@ pub(super) fn faults() -> String {
         list(kinds.map(FaultName::name))
     };
     format!(
-        "Faults to inject, separated by commas: {}; all (those; for a store also the following that it \
-         tolerates, for a program not client-loss); {}; or none [default: all; for a program reorder, partition \
-         and the inferred ones]. In check, a program starts without faults, and each fault level adds one",
+        "Faults to inject, separated by commas, or none. The usual ones are {}. Further ones are {}. For a store, `all` is \
+         every fault that it tolerates. For a program, it is the usual ones but client-loss, and check adds them one at a \
+         time [default: all for a store; for a program reorder, partition and those that it is seen to survive]",
         names(false),
         names(true)
     )

@@ -11,6 +11,7 @@ mod format;
 mod fuzz;
 mod generate;
 mod init;
+mod invocation;
 mod keep;
 mod kept_plans;
 mod library;
@@ -20,6 +21,7 @@ mod man;
 mod merge;
 mod node;
 mod output;
+mod overview;
 mod plans;
 mod profile_flags;
 mod programs;
@@ -59,6 +61,7 @@ pub use sibcheck_reports::exit::{Exit, Failure};
 #[command(mut_subcommand("fuzz", |command| fuzz::adapt(check::help::arrange(command))))]
 #[command(mut_subcommand("init", |command| check::help::shorten(command, &["profile", "force", "library", "model"])))]
 #[command(mut_subcommands(library::restrict))]
+#[command(help_template = overview::template(&Command::augment_subcommands(clap::Command::new(""))))]
 #[command(after_help = "\
 Examples:
   sibcheck check                               check the reference stores
@@ -235,6 +238,8 @@ pub fn main() -> Exit {
         Color::Never => anstream::ColorChoice::Never.write_global(),
     }
     let format = arguments.command.format();
+    let saves = !matches!(arguments.command, Command::Verify(_)) && format.is_some()
+        || matches!(arguments.command, Command::Merge(_));
     let done = match arguments.command {
         Command::Check(arguments) => check::check(&arguments),
         Command::Fuzz(arguments) => fuzz::fuzz(&arguments),
@@ -254,6 +259,9 @@ pub fn main() -> Exit {
         Command::Completions(arguments) => completions::completions(&arguments),
         Command::Man(arguments) => man::man(&arguments),
     };
+    if saves {
+        results::ignore_in_git();
+    }
     done.unwrap_or_else(|failure| {
         if let Some(format) = format {
             // If stdout is closed, the failure is still written to stderr.

@@ -14,7 +14,7 @@ use sibcheck_base::{files, stopwatch::Stopwatch};
 use sibcheck_checkers::outside::{self, Outside, OutsideLines};
 use sibcheck_reports::Canvas;
 
-use super::Failure;
+use super::{Failure, invocation::as_started};
 
 /// Writes a whole report to stdout. It is no error if the reader has closed the pipe.
 pub(super) fn print(report: &str) -> Result<(), Failure> {
@@ -28,6 +28,11 @@ pub(super) fn print(report: &str) -> Result<(), Failure> {
         ))),
         _ => Ok(()),
     }
+}
+
+/// Prints a text for people, with commands that they can paste.
+pub(super) fn advise(text: &str) -> Result<(), Failure> {
+    print(&as_started(text))
 }
 
 /// Writes a whole report into a file, without colours, and says so on stderr.
@@ -47,7 +52,11 @@ pub(super) fn tell(line: &str) {
 
 /// Writes an error message to stderr.
 pub(super) fn complain(what: &str) {
-    tell(&format!("{}: {}", bold_red("error"), OutsideLines(what)));
+    tell(&format!(
+        "{}: {}",
+        bold_red("error"),
+        OutsideLines(as_started(what))
+    ));
 }
 
 /// Escapes every control character except line feeds and colour sequences. Text from outside should be

@@ -27,7 +27,7 @@ pub(super) struct ProfileFlags {
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=100))]
     nodes: Option<u32>,
 
-    #[arg(long, value_hint = ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "eventual, or linearizable for one node"))]
+    #[arg(long, value_hint = ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "that of the profile, the store or the dialect; fuzz may infer a stronger one"))]
     claim: Option<Claimed>,
 
     #[arg(long, value_name = "KINDS", value_delimiter = ',', help = lists::faults())]

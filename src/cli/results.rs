@@ -159,6 +159,13 @@ pub(super) fn write_folder(
     Err(io::Error::other("there are too many results already"))
 }
 
+/// Lets git ignore the default folder, if it exists. One that the user names may hold other files.
+pub(super) fn ignore_in_git() {
+    // It is a courtesy, and a file that is there already stays.
+    let _ = std::fs::File::create_new("sibcheck-results/.gitignore")
+        .and_then(|mut file| io::Write::write_all(&mut file, b"*\n"));
+}
+
 /// Whether the file is a report for browsers.
 fn is_page(file: &str) -> bool {
     file.ends_with(PAGE_FILE)

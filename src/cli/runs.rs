@@ -40,7 +40,8 @@ pub(super) struct Budget {
     )]
     pub(super) shard: Shard,
 
-    /// Parallel runs; results do not depend on it. Always 1 in real time [default: the number of processors]
+    /// Parallel runs. Where time limits a search, more of them get further. Always 1 in real time
+    /// [default: the number of processors]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=1_024))]
     pub(super) jobs: Option<u16>,
 

@@ -22,6 +22,8 @@ pub use sibcheck_simulator::workloads::siblings::TaggedValue as Value;
 ///
 /// sibcheck makes a cluster of several replicas. Now and then each sends its state to the others, which merge it.
 /// What a replica has acknowledged survives a crash.
+///
+/// Prefer [`SiblingStore`](super::SiblingStore), whose every read is compared exactly.
 pub trait Replica: Clone {
     /// What a client learns from a read beside the values, and passes back with a write that replaces them. `()`
     /// for types without such a context.

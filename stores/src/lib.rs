@@ -102,7 +102,8 @@ pub enum StoreError {
     },
 }
 
-/// One replica's map from keys to siblings: what both reference stores have in common.
+/// One replica's map from keys to siblings: what both reference stores have in common. To check a store of your own,
+/// implement `sibcheck::testing::SiblingStore` instead.
 pub trait SiblingStore {
     /// The values that clients write.
     type Value: Clone + Debug;

@@ -227,6 +227,9 @@ pub(crate) fn run_line(folder: &Path, line: &str) -> Said {
 /// The command that runs `sibcheck` in a folder, with exactly these arguments.
 pub(crate) fn sibcheck_as_given(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_sibcheck"));
+    // Printed commands begin with this word.
+    #[cfg(unix)]
+    std::os::unix::process::CommandExt::arg0(&mut command, "sibcheck");
     command
         .args(arguments)
         .env("PATH", path())

@@ -146,7 +146,7 @@ impl Iterator for Corpus {
 
 fn failure(folder: &Path, error: &io::Error) -> Failure {
     Failure::machine(format!(
-        "failed to use the corpus {}: {error}; name another folder with --corpus",
+        "failed to use the plan pool {}: {error}; name another folder with --corpus",
         outside::path(folder)
     ))
 }

@@ -36,7 +36,7 @@ pub(super) struct Arguments {
     #[arg(long)]
     first: bool,
 
-    /// The folder of plans that reached new behaviour [default: corpus in --results]
+    /// The plan pool: the folder of plans that reached new behaviour [default: corpus in --results]
     #[arg(long, value_name = "DIR")]
     corpus: Option<PathBuf>,
 
@@ -44,7 +44,7 @@ pub(super) struct Arguments {
     #[arg(long, conflicts_with = "no_feedback", hide_short_help = true)]
     mutate: bool,
 
-    /// Neither read nor write the corpus
+    /// Neither read nor write the plan pool
     #[arg(long, conflicts_with = "corpus", hide_short_help = true)]
     no_feedback: bool,
 }
