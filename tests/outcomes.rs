@@ -64,6 +64,12 @@ fn models_keep_what_they_have_seen() {
             "0",
         ),
         (
+            "revisioned",
+            "1 put :value 1 > :ok :etag 5; 1 put :value 2 > :ok; 1 put :value X > :ok :etag 5",
+            "1",
+            "3",
+        ),
+        (
             "versioned",
             "1 put :value 1 :version 0 > :ok :err \"ErrMaybe\"; 1 get > :ok :value X",
             "1",

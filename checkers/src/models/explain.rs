@@ -30,6 +30,12 @@ fn declared(fields: &[FieldRole]) -> impl Iterator<Item = Remark> {
         .map(|given| field(&given.path, format_args!("{}, as given", given.role)))
 }
 
+/// Whether the import has added a name for models, since the file has another one among `all`.
+fn is_added<'a>(name: &str, mut all: impl Iterator<Item = &'a str>) -> bool {
+    matches!(name, "f" | "process" | "key")
+        && all.any(|other| other != name && Role::of_column(other) == Role::of_column(name))
+}
+
 /// The roles of the fields of a file that no built-in model has read, given the list of those that were not used.
 pub fn explain_fields(history: &History, fields: &[FieldRole], unused: &[&str]) -> Vec<Remark> {
     let events = history.operations.iter().flat_map(|operation| {
@@ -45,6 +51,7 @@ pub fn explain_fields(history: &History, fields: &[FieldRole], unused: &[&str]) 
     let roles = names
         .iter()
         .take(MAX_SHOWN)
+        .filter(|name| !is_added(name, names.iter().map(|name| &**name)))
         .map(|name| match Role::of_column(name) {
             _ if unused.contains(&&**name) => field(name, "not used"),
             Some(role) => field(name, role),
@@ -93,6 +100,13 @@ impl Examples {
             _ if options.fields.iter().any(|given| given.path == path.text) => None,
             _ if !path.is_used() && (path.is_unused(REQUEST) || path.is_unused(RESPONSE)) => {
                 Some(field(&path.text, "not used"))
+            }
+            _ if is_added(
+                &path.text,
+                schema.paths.iter().map(|path| path.text.as_str()),
+            ) =>
+            {
+                None
             }
             role => Some(field(&path.text, role?)),
         };

@@ -155,7 +155,7 @@ impl Sample {
                 .returned
                 .values()
                 .any(|fields| fields.get(path).is_some_and(|recent| recent.len() > 1));
-            (varies || written.len() == 1 && self.returned.len() == 1)
+            (varies || written.len() <= 1 && self.returned.len() == 1)
                 && 2 * written.iter().collect::<BTreeSet<_>>().len() >= written.len()
         };
         self.usage.iter().flat_map(move |(condition, usage)| {

@@ -53,6 +53,8 @@ pub(super) struct State {
     floor: u64,
     /// While the version is unknown: those that it is not, in order.
     excluded: Vec<Version>,
+    /// While the version is unknown: the latest tag that was seen, and its value.
+    last_tag: Option<Box<(Version, Value)>>,
 }
 
 /// What an operation found, and what it wrote.
@@ -104,6 +106,7 @@ impl Versioned {
         state.version = Some(version.clone());
         state.floor = number;
         state.excluded.clear();
+        state.last_tag = None;
         fits
     }
 
@@ -162,6 +165,7 @@ impl Versioned {
                 version: Some(ABSENT),
                 floor: if self.restarts { 0 } else { floor },
                 excluded: Vec::new(),
+                last_tag: None,
             });
         }
         let floor = old.floor.saturating_add(self.is_ordered().into());
@@ -170,12 +174,19 @@ impl Versioned {
             version: self.counts.then_some(Version::Number(floor)),
             floor,
             excluded: Vec::new(),
+            last_tag: None,
         };
-        if let Some(tag) = old
-            .version
-            .filter(|_| old.value != *value || *value == UNREAD)
-        {
-            self.rule_out(&mut new, &tag);
+        if !self.is_ordered() {
+            let seen = old
+                .version
+                .filter(|tag| *tag != ABSENT)
+                .map(|tag| Box::new((tag, old.value)));
+            new.last_tag = seen.or(old.last_tag);
+            let outdated = new
+                .last_tag
+                .as_deref()
+                .filter(|(_, its)| its != value || *value == UNREAD);
+            new.excluded.extend(outdated.map(|(tag, _)| tag.clone()));
         }
         self.reveal(&mut new, version.as_ref())
             .then_some(new)
@@ -194,6 +205,7 @@ impl Model for Versioned {
             version: Some(ABSENT),
             floor: 0,
             excluded: Vec::new(),
+            last_tag: None,
         }
     }
 
