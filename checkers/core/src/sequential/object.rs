@@ -89,7 +89,7 @@ pub(super) fn in_words(operation: &Operation<Exchange>) -> [String; 2] {
         });
         fields.dedup_by(|one, other| one.0.eq_ignore_ascii_case(&other.0));
         let words = fields.iter().take(8).map(|(name, value)| match &**name {
-            "f" => shown::value(&value.as_name()),
+            "f" => Outside(&shown::value(&value.as_name())).to_string(),
             "value" => shown::value(&value.0),
             _ => format!("{}={}", shown::key(name), shown::value(&value.0)),
         });
