@@ -242,7 +242,7 @@ impl Layout {
             };
             match field.role.column() {
                 Some((column, _)) if !target.columns().has(column) => {
-                    self.add(target, field.role.into(), value)
+                    self.add(target, field.role.into(), value);
                 }
                 None if field.role != Role::Ignore => _ = target.add_as(&field.path, None, value),
                 _ => {}

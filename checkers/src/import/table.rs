@@ -214,7 +214,11 @@ impl Table {
 
 /// The cells of a row that may be the header. A reader of CSV would take longer to build than most files to read.
 fn cells(row: &[u8], separator: u8) -> Vec<String> {
-    let cells = row.split(|byte| *byte == separator);
+    let mut quoted = false;
+    let cells = row.split(|byte| {
+        quoted ^= *byte == b'"';
+        *byte == separator && !quoted
+    });
     let text = |cell| {
         String::from_utf8_lossy(cell)
             .trim_matches(['"', '\r', ' '])
