@@ -6,7 +6,7 @@ use std::{
     fs,
     io::{Read, Write},
     path::Path,
-    process::{Command, Output, Stdio},
+    process::{Output, Stdio},
 };
 
 use serde_json::Value as Json;
@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 use crate::support::{code, empty_folder as folder, stderr, stdout};
 
 fn sibcheck(folder: &Path, arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_sibcheck"))
+    crate::support::installed()
         .args(arguments)
         .current_dir(folder)
         .env_remove("NO_COLOR")
@@ -65,7 +65,7 @@ fn a_clean_check_reports_what_was_exercised_and_exits_with_0() {
 fn short_help_fits_a_screen_and_long_help_has_headings() {
     let folder = folder("help-screen");
     let help = |flag| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_sibcheck"));
+        let mut command = crate::support::installed();
         stdout(
             &command
                 .args(["check", flag])
@@ -149,7 +149,7 @@ fn a_violation_is_explained_saved_and_replayed() {
     // The same finding is not saved twice, and a different one does not overwrite it.
     assert_eq!(code(&sibcheck(&folder, &check)), 1);
     assert_eq!(
-        fs::read_dir(folder.join("sibcheck-results"))
+        crate::support::results_in(folder.join("sibcheck-results"))
             .unwrap()
             .count(),
         1
@@ -157,7 +157,7 @@ fn a_violation_is_explained_saved_and_replayed() {
     fs::write(folder.join(saved).join("plan.json"), "mine").unwrap();
     assert_eq!(code(&sibcheck(&folder, &check)), 1);
     assert_eq!(
-        fs::read_dir(folder.join("sibcheck-results"))
+        crate::support::results_in(folder.join("sibcheck-results"))
             .unwrap()
             .count(),
         2
@@ -182,7 +182,7 @@ fn a_fixed_store_passes_the_plan_on_which_it_had_failed() {
         ],
     );
     assert_eq!(code(&found), 1);
-    let mut saved = fs::read_dir(folder.join("sibcheck-results")).unwrap();
+    let mut saved = crate::support::results_in(folder.join("sibcheck-results")).unwrap();
     let path = saved.next().unwrap().unwrap().path().join("plan.json");
     let replay = || sibcheck(&folder, &["replay", path.to_str().unwrap()]);
     assert_eq!(code(&replay()), 1);
@@ -526,7 +526,7 @@ fn results_that_cannot_be_saved_are_still_reported() {
 #[test]
 fn a_reader_that_goes_away_is_no_fault() {
     let folder = folder("pipe");
-    let mut child = Command::new(env!("CARGO_BIN_EXE_sibcheck"))
+    let mut child = crate::support::installed()
         .args(["check", "--seed", "1", "--runs", "20"])
         .current_dir(&folder)
         .stdout(Stdio::piped())
@@ -546,7 +546,7 @@ fn a_reader_that_goes_away_is_no_fault() {
 #[test]
 fn verify_reads_standard_input() {
     let folder = folder("stdin");
-    let mut child = Command::new(env!("CARGO_BIN_EXE_sibcheck"))
+    let mut child = crate::support::installed()
         .args(["verify", "-"])
         .current_dir(&folder)
         .stdin(Stdio::piped())

@@ -225,7 +225,7 @@ fn a_stale_read_is_caught_and_its_plan_replays_in_namespaces() {
         .output()
         .unwrap();
     assert_eq!(code(&output), 1, "{}{}", stdout(&output), stderr(&output));
-    let saved = fs::read_dir(folder.join("sibcheck-results"))
+    let saved = crate::support::results_in(folder.join("sibcheck-results"))
         .unwrap()
         .next();
     let plan = saved.unwrap().unwrap().path().join("plan.json");
@@ -275,7 +275,8 @@ fn nothing_is_left_after_a_signal() {
         }
         run.wait().unwrap();
         eventually(|| processes_in(&folder).is_empty());
-        let files = fs::read_dir(folder.join("sibcheck-results")).map_or(0, Iterator::count);
+        let files =
+            crate::support::results_in(folder.join("sibcheck-results")).map_or(0, Iterator::count);
         assert!(hits_helpers || files == 0, "{signal:?}");
     }
 }

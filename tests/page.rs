@@ -482,7 +482,7 @@ fn a_folder_of_results_is_completed_by_its_page() {
             .output()
             .unwrap();
         assert_eq!(output.status.code(), Some(1));
-        let saved: Vec<PathBuf> = fs::read_dir(&results)
+        let saved: Vec<PathBuf> = crate::support::results_in(&results)
             .unwrap()
             .map(|entry| entry.unwrap().path())
             .collect();

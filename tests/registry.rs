@@ -38,7 +38,7 @@ fn a_later_bug_is_caught_saved_replayed_and_merged_under_its_name() {
         };
         run(&check).expect(1, &[&format!("{name}: VIOLATED"), breaks]);
 
-        let mut saved = fs::read_dir(folder.join("sibcheck-results")).unwrap();
+        let mut saved = crate::support::results_in(folder.join("sibcheck-results")).unwrap();
         let plan = saved.next().unwrap().unwrap().path().join("plan.json");
         let replay = ["replay", plan.to_str().unwrap()];
         run(&replay).expect(1, &[breaks]);

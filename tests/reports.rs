@@ -11,7 +11,6 @@ use std::{
     fmt::Write,
     fs,
     path::{Path, PathBuf},
-    process::Command,
 };
 
 use sibcheck::stores::faulty::Flaw;
@@ -34,7 +33,7 @@ fn printed_with(name: &str, command: &str, input: &str, variables: &[(&str, &str
     let corpora = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpora");
     std::os::unix::fs::symlink(corpora, folder.join("corpora")).unwrap();
     fs::write(folder.join("input"), input).unwrap();
-    let output = Command::new(env!("CARGO_BIN_EXE_sibcheck"))
+    let output = crate::support::installed()
         .args(arguments)
         .current_dir(&folder)
         .env("COLUMNS", COLUMNS.to_string())

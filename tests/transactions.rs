@@ -65,7 +65,7 @@ fn a_write_skew_is_shrunk_saved_drawn_and_replayed() {
             "--max-txn-length 6",
         ],
     );
-    let saved = fs::read_dir(folder.join("sibcheck-results"))
+    let saved = crate::support::results_in(folder.join("sibcheck-results"))
         .unwrap()
         .next()
         .unwrap()

@@ -48,7 +48,7 @@ fn one_store_gets_the_same_results_on_every_host() {
             let said = run_line(&folder, line).expect(code, &[words]);
             let report: Json = serde_json::from_str(&said.stdout).unwrap();
             assert!(report["statistics"].is_object(), "{said:?}");
-            let script = fs::read_dir(folder.join("sibcheck-results"))
+            let script = crate::support::results_in(folder.join("sibcheck-results"))
                 .into_iter()
                 .flatten()
                 .find_map(|result| {

@@ -99,7 +99,7 @@ fn keep_takes_any_part_of_the_results_and_stores_the_original() {
         "check --store dotted --runs 1 --seed 1 --save-first",
     )
     .expect(0, &[]);
-    let finding = fs::read_dir(folder.join("sibcheck-results"))
+    let finding = crate::support::results_in(folder.join("sibcheck-results"))
         .unwrap()
         .map(|entry| entry.unwrap().path());
     let finding = finding

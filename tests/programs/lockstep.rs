@@ -93,7 +93,7 @@ fn a_correct_node_holds_and_its_dialect_is_found_out() {
         assert!(report.contains(word), "{word:?} is missing:\n{report}");
     }
     let left = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("programs-small/sibcheck-results");
-    let left = fs::read_dir(left).map_or(0, Iterator::count);
+    let left = crate::support::results_in(left).map_or(0, Iterator::count);
     assert_eq!(left, 0, "a run that holds leaves nothing behind");
 }
 

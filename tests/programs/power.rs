@@ -101,7 +101,7 @@ fn a_loss_is_saved_and_replayed_and_the_mended_program_passes() {
     let said = check(name, &python("log-unsynced"), "power-loss", &flags);
     assert_eq!(said.code, Some(1), "{said:?}");
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("power-{name}"));
-    let saved = fs::read_dir(folder.join("sibcheck-results"))
+    let saved = crate::support::results_in(folder.join("sibcheck-results"))
         .unwrap()
         .next();
     let plan = saved.unwrap().unwrap().path().join("plan.json");

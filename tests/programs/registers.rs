@@ -86,7 +86,7 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
         let (code, told) = said(&folder, &check);
         assert_eq!(code, Some(1), "{told}");
         assert!(told.contains("violations  linearizability"), "{told}");
-        let results = fs::read_dir(folder.join("sibcheck-results")).unwrap();
+        let results = crate::support::results_in(folder.join("sibcheck-results")).unwrap();
         let found = results.last().unwrap().unwrap().file_name();
         let saved = format!("sibcheck-results/{}", found.display());
         let plan = json(&folder, &format!("{saved}/plan.json"));

@@ -89,7 +89,7 @@ fn broken_stores_fail_and_so_do_their_saved_histories() {
     ] {
         let (said, folder) = check(class, dialect, &format!("{CLUSTER} --runs 200"));
         said.expect(1, &[invariant]);
-        let saved = fs::read_dir(folder.join("sibcheck-results"))
+        let saved = crate::support::results_in(folder.join("sibcheck-results"))
             .unwrap()
             .next()
             .unwrap()

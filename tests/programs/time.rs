@@ -142,7 +142,7 @@ fn gossip_is_tested_under_faults_and_what_is_sent_once_is_found_lost() {
 
 /// The shrunk plan of the only finding.
 fn find(results: &Path) -> std::path::PathBuf {
-    let mut findings = fs::read_dir(results).unwrap();
+    let mut findings = crate::support::results_in(results).unwrap();
     findings.next().unwrap().unwrap().path().join("plan.json")
 }
 

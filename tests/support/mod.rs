@@ -7,7 +7,7 @@ pub(crate) mod search;
 use std::{
     env,
     ffi::{OsStr, OsString},
-    fs,
+    fs, io,
     path::{Path, PathBuf},
     process::{Command, Output},
     sync::{
@@ -33,6 +33,22 @@ pub(crate) fn empty_folder(name: &str) -> PathBuf {
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
     folder
+}
+
+/// The results in a folder of results, without its `.gitignore`.
+pub(crate) fn results_in(
+    folder: impl AsRef<Path>,
+) -> io::Result<impl Iterator<Item = io::Result<fs::DirEntry>>> {
+    let entries = fs::read_dir(folder)?;
+    Ok(entries.filter(|entry| entry.as_ref().unwrap().file_name() != ".gitignore"))
+}
+
+/// The program, started by its bare name, with which printed commands then begin.
+pub(crate) fn installed() -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_sibcheck"));
+    #[cfg(unix)]
+    std::os::unix::process::CommandExt::arg0(&mut command, "sibcheck");
+    command
 }
 
 /// The exit code.
@@ -70,7 +86,7 @@ pub(crate) fn skip_optional(needs: &str) {
         thread::current().name().unwrap_or("a part of a test")
     );
     // The test harness would capture `eprintln!`, and drop it for a test that passes.
-    std::io::Write::write_all(&mut std::io::stderr(), line.as_bytes()).unwrap();
+    io::Write::write_all(&mut io::stderr(), line.as_bytes()).unwrap();
 }
 
 /// Compiles a program. Without the compiler, prints a message and returns false.
@@ -226,10 +242,7 @@ pub(crate) fn run_line(folder: &Path, line: &str) -> Said {
 
 /// The command that runs `sibcheck` in a folder, with exactly these arguments.
 pub(crate) fn sibcheck_as_given(folder: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_sibcheck"));
-    // Printed commands begin with this word.
-    #[cfg(unix)]
-    std::os::unix::process::CommandExt::arg0(&mut command, "sibcheck");
+    let mut command = installed();
     command
         .args(arguments)
         .env("PATH", path())
