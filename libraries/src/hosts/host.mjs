@@ -49,6 +49,12 @@ const sequential = (model) => ({
 const manifestOf = (name, from) =>
   createRequire(from).resolve.paths(name)?.map((folder) => resolve(folder, name, "package.json")).find(existsSync);
 
+/** @type {(name: string, from: string) => string[]} The name and the version of such a package, if it is installed. */
+const versionOf = (name, from) => {
+  const manifest = manifestOf(name, from);
+  return manifest ? [`${name} ${JSON.parse(readFileSync(manifest, "utf8")).version}`] : [];
+};
+
 /** @type {(file: string, seen?: Set<string>) => string[]} The packages that a file and its local imports name, with versions. */
 const packagesOf = (file, seen = new Set()) => {
   if (seen.has(file) || !/\.[cm]?[jt]s$/.test(file) || !existsSync(file)) return [];
@@ -56,9 +62,7 @@ const packagesOf = (file, seen = new Set()) => {
   const imports = readFileSync(file, "utf8").matchAll(/\b(?:from|import|require)\s*\(?["']([^"'\n]+)["']/g);
   return [...imports].flatMap(([, specifier]) => {
     if (specifier.startsWith(".")) return packagesOf(resolve(file, "..", specifier), seen);
-    const name = specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/");
-    const manifest = manifestOf(name, file);
-    return manifest ? [`${name} ${JSON.parse(readFileSync(manifest, "utf8")).version}`] : [];
+    return versionOf(specifier.split("/", specifier.startsWith("@") ? 2 : 1).join("/"), file);
   });
 };
 
@@ -79,7 +83,7 @@ adapter.__show__ = (value) =>
     ? String(value)
     : inspect(value, { breakLength: Infinity, compact: true, depth: 4 });
 const entries = Object.entries(adapter);
-const options = entries.filter(([, value]) => ["string", "number", "boolean"].includes(typeof value));
+const options = entries.filter(([, value]) => ["string", "boolean"].includes(typeof value) || Number.isFinite(value));
 const functions = entries.filter(([, value]) => typeof value === "function").map(([name]) => name);
 writeFileSync(3, toJson({ ...Object.fromEntries(options), operations: adapter.operations, functions }) + "\n");
 
@@ -107,7 +111,7 @@ const isThenable = (name, result) => typeof result?.then === "function" && Boole
 
 /** @param {unknown[]} copied What a standalone test of the calls so far has to know. */
 adapter.__about__ = (copied) => ({
-  versions: [`Node.js ${process.versions.node}`, ...(loader ? ["tsx"] : []), ...new Set(packagesOf(path))],
+  versions: [`Node.js ${process.versions.node}`, ...(loader ? versionOf("tsx", path) : []), ...new Set(packagesOf(path))],
   awaited,
   in_place: changedInPlace,
   needs_copies: copied.some((value) => value instanceof Object && !(value instanceof Uint8Array)),

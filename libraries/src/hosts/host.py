@@ -57,6 +57,8 @@ def plain(value: Any) -> Any:
         return sorted(value, key=encode)
     if isinstance(value, Iterable):
         return list(value)
+    if hasattr(value, "__dataclass_fields__"):
+        return {name: getattr(value, name) for name, field in value.__dataclass_fields__.items() if field.compare}
     raise TypeError(f"{value!r:.80} is no plain data")
 
 
@@ -154,7 +156,7 @@ def describe(error: BaseException, function: Any) -> dict[str, Any]:
     return {
         "origin": {"type": type(error).__name__, "place": place, "line": line} if frames else None,
         "recoverable": isinstance(error, Exception) and not isinstance(error, (MemoryError, SystemError)),
-        "message": str(error) if isinstance(error, Misuse) else f"{type(error).__name__}: {error}"[:300],
+        "message": str(error) if isinstance(error, Misuse) else f"{type(error).__name__}: {error}"[:300].rstrip(": "),
         "traceback": "".join(traceback.format_exception(type(error), error, frames, limit=-12)),
         "misuse": isinstance(error, Misuse) or is_unfit or function is copy.deepcopy,
     }

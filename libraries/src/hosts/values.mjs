@@ -25,9 +25,17 @@ export const deepCopy = (value, copies = new Map()) => {
 export const toJson = (value) =>
   JSON.stringify(value, (_, item) => {
     if (typeof item === "bigint") return Number.isSafeInteger(Number(item)) ? Number(item) : `${item}n`;
+    if (typeof item === "number" && !Number.isFinite(item)) return String(item);
     if (typeof item !== "object" || item === null || Array.isArray(item)) return item;
     if (item instanceof Set) return Array.from(item, toJson).sort().map((text) => JSON.parse(text));
+    if (item instanceof ArrayBuffer) return [...new Uint8Array(item)];
+    if (item instanceof DataView) return [...new Uint8Array(item.buffer, item.byteOffset, item.byteLength)];
+    if (typeof item.next === "function" && Symbol.iterator in item) return [...item];
     const entries = item instanceof Map ? [...item] : Object.entries(item);
+    if (item instanceof Promise) throw new Misuse("its result holds a promise; await it");
+    if (entries.length === 0 && /\.#\w/.test(String(item.constructor))) {
+      throw new Misuse(`its result holds a ${item.constructor.name}, whose fields are private; return plain data`);
+    }
     const named = entries.map(([key, own]) => [typeof key === "object" ? toJson(key) : String(key), own]);
     return entries.length === 0 || item instanceof String ? item : Object.fromEntries(named.sort(([a], [b]) => (a < b ? -1 : 1)));
   }) ?? "null";
