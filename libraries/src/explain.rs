@@ -226,16 +226,49 @@ pub(crate) fn require_change_in_place(machine: &mut dyn Machine) -> Result<(), L
     Ok(())
 }
 
+/// The function that orders two clocks, if the model is `clock`.
+fn order_function(contract: &Contract) -> Option<&'static str> {
+    ["compare", "descends"]
+        .into_iter()
+        .find(|name| contract.model == Model::Clock && contract.has(name))
+}
+
+/// Refuses a clock that shares its state with the host's copy of it, as one in a closure does.
+pub(crate) fn require_independent_copies(machine: &mut dyn Machine) -> Result<(), LibraryError> {
+    let contract = machine.contract();
+    let Some(order) =
+        order_function(contract).filter(|_| contract.has(SHOW) && !contract.has("copy"))
+    else {
+        return Ok(());
+    };
+    let call = Call::new;
+    let [empty, clock, copy] = [0, 1, 2].map(Argument::Variable);
+    let compare = call(order, Target::Report, &[empty, clock.clone()]);
+    let calls = [
+        call("new", Target::Store(0), &[]),
+        call("new", Target::Store(1), &[]),
+        call("copy", Target::Store(2), &[clock]),
+        compare.clone(),
+        call(
+            "increment",
+            Target::Store(2),
+            &[copy, Argument::Text(name('n', 0))],
+        ),
+        compare,
+    ];
+    match &machine.execute(&calls, false)?.results[..] {
+        [before, after] if before != after => Err(LibraryError::Adapter(format!(
+            "a clock changes with its copy: {}",
+            Model::Clock.describe("copy")
+        ))),
+        _ => Ok(()),
+    }
+}
+
 /// Whether merging the empty clock into another one gives a later clock.
 fn merge_ticks(machine: &mut dyn Machine) -> bool {
-    let contract = machine.contract();
-    if contract.model != Model::Clock {
+    let Some(order) = order_function(machine.contract()) else {
         return false;
-    }
-    let order = if contract.has("compare") {
-        "compare"
-    } else {
-        "descends"
     };
     let call = Call::new;
     let [empty, clock, merged] = [0, 1, 2].map(Argument::Variable);

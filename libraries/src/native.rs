@@ -247,7 +247,10 @@ impl Library {
         let decodes = C::from_counters(&[0; ACTORS]).map(|_| "from_counters");
         let contract = Contract {
             max_replicas: actors,
-            ..Contract::new(Model::Clock, &[decodes.as_slice(), &[SHOW]].concat())
+            ..Contract::new(
+                Model::Clock,
+                &[decodes.as_slice(), &[SHOW, "copy"]].concat(),
+            )
         };
         Self {
             contract,

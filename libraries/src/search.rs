@@ -14,7 +14,7 @@ use sibcheck_search::{
 
 use crate::{
     contract::Contract,
-    explain::require_change_in_place,
+    explain::{require_change_in_place, require_independent_copies},
     finding::{Finding, Run},
     generate::{COVERING_RUNS, Choose, DEFAULT_RUNS, Enumerated, Size, generate, seeded},
     program::{LibraryError, Machine},
@@ -152,6 +152,7 @@ fn run_confirmed(
             }
             if confirmed.insert(finding.cause()) && finding.is_violation() {
                 require_change_in_place(machine)?;
+                require_independent_copies(machine)?;
             }
         }
         return trial;

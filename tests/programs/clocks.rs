@@ -46,6 +46,13 @@ fn clocks_keep_their_laws_and_their_objects() {
             ("", 0, "VALID"),
             ("names = 'any'", 0, "VALID"),
             (
+                "def unwrapped(call): return lambda *all: call(*[own() if callable(own) else own for own in all])\n\
+                 increment, merge, descends, equal, hash_of = map(unwrapped, [increment, merge, descends, equal, hash_of])\n\
+                 def new(): return (lambda counters: lambda: counters)({})",
+                2,
+                "a clock changes with its copy",
+            ),
+            (
                 "def equal(a, b): return a.keys() == b.keys()",
                 1,
                 "Clock equality",
