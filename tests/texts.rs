@@ -92,7 +92,10 @@ impl<const BUG: char, const BITS: u8> Crdt for Text<BUG, BITS> {
             .iter()
             .map(|(place, _)| place.last().unwrap().0.0)
             .max();
-        for (letter, time) in splice.value.chars().rev().zip(latest.unwrap_or(0) + 1..) {
+        let mut letters: Vec<_> = splice.value.chars().collect();
+        letters.dedup_by(|one, other| BUG == 'e' && one == other);
+        letters.retain(|letter| BUG != 'w' || !letter.is_whitespace());
+        for (letter, time) in letters.into_iter().rev().zip(latest.unwrap_or(0) + 1..) {
             let id = Reverse((time, if BUG == 'i' { 0 } else { self.node }));
             update
                 .inserted
@@ -170,6 +173,8 @@ fn units_transactions_and_versions_are_checked() {
         (Library::crdt::<Text<'i'>>(), "splice(", 5),
         (Library::crdt::<Text<'t'>>(), "transaction([splice(", 4),
         (Library::crdt::<Text<'v'>>(), "Earlier version", 4),
+        (Library::crdt::<Text<'e'>>(), "Local effect", 7),
+        (Library::crdt::<Text<'w'>>(), "Local effect", 9),
     ] {
         assert_found(buggy, Library::crdt::<Text<' '>>(), words, steps);
     }

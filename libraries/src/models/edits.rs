@@ -10,8 +10,8 @@ use crate::{
     splice::{Offset, Splice},
 };
 
-/// The ASCII characters of texts. A `v` would look like the start of a value.
-const LETTERS: &[u8] = b"abcdefghijklmnopqrstuwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
+/// The ASCII characters of texts, with equal neighbours, white space and markup. A `v` would look like the start of a value.
+const LETTERS: &[u8] = b"abcdefgg h\nij,<&\"\\klmnopqrstuwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 
 /// The first of [`BLOCK_SIZE`] characters with 2, 3 and 4 bytes. Each is visible, and none combines with another.
 const BLOCKS: [char; 3] = ['é', '中', '🐀'];
@@ -43,7 +43,7 @@ pub(super) fn key_name(key: usize, contract: &Contract) -> Rc<str> {
     }
 }
 
-/// Gives operations their arguments. Values are new, and characters repeat as late as possible.
+/// Gives operations their arguments. Values are new, and few characters repeat.
 #[derive(Default)]
 pub(super) struct Editor {
     /// The number of characters so far with each length.

@@ -32,7 +32,7 @@ fn unusual_value(number: u64, values: Values) -> Option<Json> {
         (_, Values::Distinct) => return None,
         (0, _) => json!("same"),
         (1, _) => json!(""),
-        (2, _) => json!("é😀"),
+        (2, _) => json!(" É,e\u{301}😀\n"),
         (3, Values::Json) => json!(0),
         (4, Values::Json) => json!(false),
         (5, Values::Json) => json!([]),
