@@ -353,17 +353,16 @@ impl Contract {
     /// What a valid result says nothing about, since the adapter leaves it out.
     pub fn not_checked(&self) -> Vec<&'static str> {
         let values = match self.model {
-            model if model.is_replicated() && self.writes_on_receive => Some(
-                "exact values, and any loss that an exchange of states repairs (writes_on_receive)",
-            ),
+            Model::List | Model::Text => (!self.operations.is_empty())
+                .then_some("elements after the adapter's own operations"),
+            model if model.is_replicated() && self.writes_on_receive => {
+                Some("exact values and lost updates (writes_on_receive)")
+            }
             Model::Set | Model::Map if self.policy.is_none() => Some(if self.has_local_effect() {
                 "the winner of a conflict (no policy)"
             } else {
                 "exact values (no policy)"
             }),
-            Model::List | Model::Text if !self.operations.is_empty() => {
-                Some("elements after the adapter's own operations")
-            }
             Model::Opaque => Some("exact values"),
             _ => None,
         };

@@ -85,7 +85,7 @@ impl Run {
         let mut failure = execution
             .crash
             .map(|crash| (crash.call, Failure::Crash(crash)));
-        let checked = sequence::check(&program.sequence, &results);
+        let checked = sequence::check(model, &program.sequence, &results);
         let is_untracked = matches!(checked, Err(Stop::Untracked));
         if let Err(Stop::Wrong(at, mismatch)) = checked {
             results.truncate(at + 1);

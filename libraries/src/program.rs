@@ -141,6 +141,8 @@ pub(crate) struct Program<'c> {
     pub(crate) concurrent: u64,
     /// The reads of a list or a text, up to the first of the adapter's own operations.
     pub(crate) sequence: Vec<Read>,
+    /// Under `writes_on_receive`, the positions of a replica's results before and after each `apply`.
+    pub(crate) around_apply: Vec<(usize, usize)>,
 }
 
 impl Program<'_> {

@@ -48,6 +48,12 @@ pub struct Statistics {
     pub untracked: u64,
     #[serde(default)]
     enumerated: Enumerated,
+    /// Under `writes_on_receive`, the number of calls of `apply` between two reads. No law predicts their effect.
+    #[serde(default)]
+    applied: u64,
+    /// The number of those that changed what was read.
+    #[serde(default)]
+    applied_with_effect: u64,
 }
 
 impl Statistics {
@@ -63,6 +69,8 @@ impl Statistics {
         self.failed += other.failed;
         self.untracked += other.untracked;
         self.enumerated.add(other.enumerated);
+        self.applied += other.applied;
+        self.applied_with_effect += other.applied_with_effect;
     }
 
     /// The number of updates up to which every history has passed, on two replicas and two keys or positions.
@@ -89,6 +97,8 @@ impl Statistics {
             Some("no result after concurrent updates was compared")
         } else if self.varied == 0 {
             Some("no operation changed what was read")
+        } else if self.applied > 0 && self.applied_with_effect == 0 {
+            Some("no call of apply changed what was read")
         } else {
             None
         }
@@ -123,6 +133,12 @@ fn run_script(
             Size::Enumerated(number) if has_passed => Enumerated::of(number, contract),
             _ => Enumerated::default(),
         },
+        applied: program.around_apply.len() as u64,
+        applied_with_effect: program
+            .around_apply
+            .iter()
+            .filter(|(before, after)| has_passed && run.results[*before] != run.results[*after])
+            .count() as u64,
     };
     Ok((statistics, Finding::new(&script, contract, run)))
 }

@@ -14,9 +14,13 @@ use serde_json::{Value as Json, json};
 
 use crate::{
     assertion::{LOCAL_EFFECT, Mismatch, NO_LOST_UPDATE, Test},
+    contract::Model,
     splice::{Splice, Split, characters, spliced},
     step_set::StepSet,
 };
+
+/// The law that a replica holds only what was inserted.
+const GARBAGE_READ: &str = "garbage read";
 
 /// What is known of a read before it is made.
 #[derive(Clone, Debug)]
@@ -59,12 +63,28 @@ struct Checker<'a> {
 }
 
 /// Checks the reads that have a result. Those with the same updates are known to be equal.
-pub(crate) fn check(reads: &[Read], results: &[Json]) -> Result<(), Stop> {
+pub(crate) fn check(model: Model, reads: &[Read], results: &[Json]) -> Result<(), Stop> {
     let mut checker = Checker::default();
     let mut seen = BTreeSet::new();
     for read in reads.iter().take_while(|read| read.result < results.len()) {
         let actual = &results[read.result];
         let wrong = |mismatch| Stop::Wrong(read.result, Box::new(mismatch));
+        let other_item = actual
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|item| !item.is_string());
+        if model == Model::List && has_separators(actual)
+            || other_item.is_some() && checker.elements.is_empty()
+        {
+            return Err(Stop::Untracked);
+        } else if let Some(item) = other_item {
+            let why = format!("{item} is there, although only strings were inserted");
+            return Err(wrong(Mismatch {
+                test: Test::Count(item.clone(), 0, 0),
+                ..Mismatch::new(GARBAGE_READ, why, json!({"element": item, "times": 0}))
+            }));
+        }
         if !read.splices.is_empty() {
             let before = read.before.map_or(&Json::Null, |at| &results[at]);
             let expected = other_plain_effect(before, &read.splices, actual);
@@ -100,13 +120,18 @@ pub(crate) fn check(reads: &[Read], results: &[Json]) -> Result<(), Stop> {
     Ok(())
 }
 
-/// The elements of a result. An item that is no string counts as the empty one, which is never written.
+/// Whether a list is read as a string with punctuation or white space, which none of its values has.
+fn has_separators(result: &Json) -> bool {
+    let is_separator = |c: char| c.is_ascii() && !c.is_ascii_alphanumeric();
+    result
+        .as_str()
+        .is_some_and(|text| text.contains(is_separator))
+}
+
+/// The elements of a result.
 fn elements(result: &Json) -> Vec<&str> {
     match result {
-        Json::Array(items) => items
-            .iter()
-            .map(|item| item.as_str().unwrap_or_default())
-            .collect(),
+        Json::Array(items) => items.iter().filter_map(Json::as_str).collect(),
         other => characters(other.as_str().unwrap_or_default()),
     }
 }
@@ -214,7 +239,7 @@ impl<'a> Checker<'a> {
                     ),
                     _ if count <= most => return None,
                     _ if insertions == 0 => (
-                        "garbage read",
+                        GARBAGE_READ,
                         "is there, although no insertion of it was received",
                     ),
                     _ if count > insertions => (

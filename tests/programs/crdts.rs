@@ -79,7 +79,27 @@ fn a_list_keeps_its_elements_and_their_order() {
                 0,
                 "lost elements",
             ),
+            (
+                "def read(r): return ','.join(values(r))",
+                0,
+                "lost elements",
+            ),
+            (
+                "edition = 2\ndef read(r): return [{'value': value} for value in values(r)]",
+                0,
+                "lost elements",
+            ),
+            (
+                "def read(r): return values(r) + [None] * ties(r)",
+                1,
+                "null is there",
+            ),
             ("def read(r): return values(r)[ties(r):]", 1, "is missing"),
+            (
+                "writes_on_receive = True\ndef read(r): return values(r)[ties(r):]",
+                1,
+                "is missing",
+            ),
             (
                 "def read(r): return values(r) + values(r)[:ties(r)]",
                 1,
@@ -150,6 +170,7 @@ fn a_map_without_a_policy_loses_no_update() {
                 4,
                 "repro.py",
             ),
+            ("def read(r): assert not r", 4, "repro.py"),
         ],
     );
 }
@@ -170,6 +191,17 @@ fn a_receiver_writes_only_if_that_is_declared() {
                 "writes_on_receive = True\ndef merge(r, other): r['items'] |= other['items']",
                 1,
                 "until they settle",
+            ),
+            (
+                "writes_on_receive = True\nadd, apply = insert, merge\ndef insert(r, n, value): add(r, n, value); return r\n\
+                 def drop(r, n, _): remove(r, n); return r",
+                0,
+                "VALID",
+            ),
+            (
+                "writes_on_receive = True\ndef apply(r, update): pass",
+                3,
+                "no call of apply changed what was read",
             ),
         ],
     );
@@ -195,6 +227,31 @@ fn javascript_values_and_modules_keep_their_meaning() {
                 "export default { ...bag, read: (r) => 2n ** 70n + BigInt(parseInt([...r][0]?.slice(1) ?? 0)) };",
                 1,
                 "Convergence",
+            ),
+            (
+                "export default { ...bag, read: (r) => ({ items: r.values() }) };",
+                1,
+                "Convergence",
+            ),
+            (
+                "export default { ...bag, read: (r) => new TextEncoder().encode([...r]).buffer };",
+                1,
+                "Convergence",
+            ),
+            (
+                "export default { ...bag, read: (r) => [[...r][0] === [...r].sort()[0] ? Infinity : NaN] };",
+                1,
+                "Convergence",
+            ),
+            (
+                "export default { ...bag, read: (r) => [r.size, Promise.resolve([...r])] };",
+                2,
+                "holds a promise",
+            ),
+            (
+                "class Own { #all; constructor(r) { this.#all = r; } }\nexport default { ...bag, read: (r) => [r.size, new Own(r)] };",
+                2,
+                "fields are private",
             ),
             (
                 "import { Worker } from 'node:worker_threads';\nif (!process.env.INNER) await new Promise((done) => \

@@ -4,7 +4,8 @@
 //! may drop or pass on more than it was given, within its contract, so each replica has a lower and an upper bound of its
 //! set. It is compared when the two agree.
 //!
-//! Under `writes_on_receive`, each receipt counts as a further update, which only states and diffs carry.
+//! Under `writes_on_receive`, each receipt counts as a further update, which only states and diffs carry. In a list or a
+//! text that begins with the first of the adapter's own operations, so that the other scripts still show a lost element.
 
 use std::collections::BTreeMap;
 
@@ -160,6 +161,11 @@ impl Replicated {
         self.replicas.get(&replica).copied().unwrap_or_default()
     }
 
+    /// Whether a receiver may now make updates of its own.
+    const fn receivers_write(&self, contract: &Contract) -> bool {
+        contract.writes_on_receive && (self.has_unknown_effect || !contract.model.is_sequence())
+    }
+
     /// What a state, a diff or a save holds of a replica.
     fn exported(&self, bounds: Bounds, includes_pending: bool) -> Bounds {
         let is_included = |update: &usize| {
@@ -201,12 +207,18 @@ impl Replicated {
             return None;
         }
         let arguments = vec![out.replica(replica), out.import(source)];
+        let is_update = update.is_some();
         out.call(
-            if update.is_some() { "apply" } else { "merge" },
+            if is_update { "apply" } else { "merge" },
             Target::Discard,
             arguments,
         );
+        let before = self.latest.get(&replica).copied();
         self.receive(replica, message, out);
+        if is_update && self.receivers_write(out.contract) {
+            let after = self.latest.get(&replica).copied();
+            out.program.around_apply.extend(before.zip(after));
+        }
         Some(())
     }
 
@@ -219,7 +231,7 @@ impl Replicated {
             "convergence"
         };
         ours.add(message);
-        if out.contract.writes_on_receive {
+        if self.receivers_write(out.contract) {
             self.add_update(replica, 0, out.step);
         }
         self.read(replica, law, Vec::new(), out);
@@ -375,7 +387,7 @@ impl Replicated {
                 step: out.step,
                 splices,
                 has_local_effect: contract.has_local_effect() && closed.is_some(),
-                updates: closed.filter(|_| !contract.writes_on_receive),
+                updates: closed,
             });
         }
     }
