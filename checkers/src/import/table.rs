@@ -137,7 +137,9 @@ impl Table {
             if record.iter().all(str::is_empty) {
                 continue;
             }
-            let line = record.position().map_or(0, csv::Position::line) + self.line - 1;
+            let line = record
+                .position()
+                .map_or(self.line, |position| self.line_at(text, position));
             row.clear();
             let cells = columns.iter().zip(&record);
             for (at, ((name, column), cell)) in
@@ -183,6 +185,18 @@ impl Table {
             remedy: "turn on its feature `foreign-formats`",
         }
         .into())
+    }
+
+    /// The line of a row. Its position is before any empty lines, and before the second byte of a CRLF.
+    #[cfg(feature = "foreign-formats")]
+    fn line_at(self, text: &[u8], position: &csv::Position) -> u64 {
+        let rest = text[self.start..]
+            .iter()
+            .skip(usize::try_from(position.byte()).unwrap_or(usize::MAX));
+        let breaks = rest
+            .take_while(|byte| b"\r\n".contains(byte))
+            .filter(|byte| **byte == b'\n');
+        self.line - 1 + position.line() + breaks.count() as u64
     }
 
     #[cfg(feature = "foreign-formats")]
