@@ -257,7 +257,7 @@ impl Registers {
             (Function::Append, _) => {
                 return Err(recorded.bad_request(
                     "expected an append of a string",
-                    "appends to lists are not supported",
+                    "for a list or a stream of records, give --model stream",
                 ));
             }
             (Function::CompareAndSet, None) => {

@@ -62,11 +62,7 @@ fn shown_by(event: &Event<'_>) -> Option<BuiltIn> {
         "addandget" | "getandadd" | "incrementandget" | "getandincrement" | "fetchadd"
         | "incrby" | "decrby" => BuiltIn::Counter,
         "contains" | "remove" if value.is_some() => BuiltIn::Set,
-        "append"
-            if name(Role::ExpectedLength).is_some() || event.schema.declares(Role::Condition) =>
-        {
-            BuiltIn::Stream
-        }
+        "append" if name(Role::ExpectedLength).is_some() || has_versions => BuiltIn::Stream,
         "txn" if matches!(verb.as_deref(), Some("read" | "write")) => BuiltIn::MultiRegister,
         "put" | "write" | "set" | "cas" | "txn" | "delete" if has_versions => BuiltIn::Revisioned,
         "setnx" | "range" => BuiltIn::Revisioned,

@@ -5,14 +5,16 @@
 
 use std::collections::BTreeMap;
 
+use sibcheck_checkers_core::raw_json::Raw;
+
 use super::{
-    Decode,
+    Convention, Decode,
     event::{Event, REQUEST, RESPONSE, Value, integer, unknown, value},
     written::Written,
 };
 use crate::{
     history::TimeNs,
-    import::roles::Role,
+    import::{outcome::plain, roles::Role},
     sequential::{Call, Model, Step},
 };
 
@@ -139,20 +141,37 @@ impl Stream {
     }
 }
 
+/// The length of a stream at a version, unless that stands for any. The words are those of EventStoreDB.
+fn length_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<i128>, String> {
+    Ok(match &*plain(version.0) {
+        "nostream" => Some(0),
+        "any" | "streamexists" => None,
+        _ => {
+            let shift = event.follows(Convention::VersionsFromZero).into();
+            Some(integer(version)?.saturating_add(shift)).filter(|length| *length >= 0)
+        }
+    })
+}
+
+/// The length that an append expects.
+fn expected_length(event: &Event<'_>) -> Result<Option<i128>, String> {
+    match event
+        .given(REQUEST, Role::ExpectedLength)
+        .filter(|_| !event.schema.declares(Role::Condition))
+    {
+        Some(length) => integer(length).map(Some),
+        None => event
+            .given(REQUEST, Role::Condition)
+            .map_or(Ok(None), |version| length_at(version, event)),
+    }
+}
+
 impl Decode for Stream {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         let number = |side, role| event.given(side, role).map(integer).transpose();
         let request = match &*event.function() {
             "append" => {
-                let expected = number(
-                    REQUEST,
-                    if event.schema.declares(Role::Condition) {
-                        Role::Condition
-                    } else {
-                        Role::ExpectedLength
-                    },
-                )?;
-                let offset = number(RESPONSE, Role::Offset)?;
+                let expected = expected_length(event)?;
                 let given = event.value(REQUEST)?;
                 event.reject_if(event.flag() == Some(false));
                 if event.is_rejected() {
@@ -168,9 +187,20 @@ impl Decode for Stream {
                 for record in &records {
                     self.written.write((event.key, record.clone()));
                 }
+                let new_length = event
+                    .schema
+                    .declares(Role::Version)
+                    .then(|| length_at(event.given(RESPONSE, Role::Version)?, event).transpose())
+                    .flatten()
+                    .transpose()?;
+                let offset = number(RESPONSE, Role::Offset)?
+                    .or(new_length.map(|length| length.saturating_sub(records.len() as i128)));
                 Request::Append(event.key, records, [expected, offset, None])
             }
             "read" | "length" | "tail" | "checktail" if !event.has_read() => return Ok(None),
+            "read" if event.given(REQUEST, Role::From) == Some(Raw("\"start\"")) => {
+                self.read(0, event)?
+            }
             "read" => self.read(number(REQUEST, Role::From)?.unwrap_or(0), event)?,
             "length" | "tail" | "checktail" => {
                 let length = if event.is_missing() {
