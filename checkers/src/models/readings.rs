@@ -20,7 +20,7 @@ use crate::import::{FieldRole, roles::Role};
 pub enum Convention {
     /// None of the others.
     Usual,
-    /// The first version of a key is 0.
+    /// The first version of a key is 0, as is that of a stream with one record.
     VersionsFromZero,
     /// The versions of a key start again after a delete.
     VersionsRestart,
@@ -55,7 +55,6 @@ pub struct Options {
     pub fields: Vec<FieldRole>,
     /// All conventions that the store follows; empty if they are not known.
     pub conventions: Vec<Convention>,
-
     /// Whether the reading is described.
     pub explains: bool,
 }
@@ -149,21 +148,28 @@ impl Sample {
 
     /// The pairs of a possible condition and the version that it names.
     fn pairs(&self) -> impl Iterator<Item = (usize, usize)> {
-        let changes = |path: &usize| {
+        let varies = |path: &usize| {
+            let mut keys = self.returned.values();
+            keys.any(|fields| fields.get(path).is_some_and(|recent| recent.len() > 1))
+        };
+        let changes = move |path: &usize| {
             let written = &self.usage[path].written;
-            let varies = self
-                .returned
-                .values()
-                .any(|fields| fields.get(path).is_some_and(|recent| recent.len() > 1));
-            (varies || written.len() <= 1 && self.returned.len() == 1)
+            (varies(path) || written.len() <= 1 && self.returned.len() == 1)
                 && 2 * written.iter().collect::<BTreeSet<_>>().len() >= written.len()
         };
         self.usage.iter().flat_map(move |(condition, usage)| {
-            let sources = usage
+            let repeated = usage
                 .repeats
                 .iter()
-                .filter(move |(source, count)| 2 * **count > usage.requests && changes(source));
-            sources.map(|(source, _)| (*condition, *source))
+                .filter(|(_, count)| 2 * **count > usage.requests);
+            let mut sources: Vec<_> = repeated
+                .map(|(source, _)| *source)
+                .filter(changes)
+                .collect();
+            // A constant is a version only for lack of another, and not if it is an echo.
+            let has_varying = sources.iter().any(varies);
+            sources.retain(|source| varies(source) || !has_varying && source != condition);
+            sources.into_iter().map(|source| (*condition, source))
         })
     }
 
@@ -177,8 +183,14 @@ impl Sample {
                 .any(|path| path.role == Some(role) && path.is_used())
         };
         let mut all = Vec::new();
-        for (condition, version) in self
-            .pairs()
+        // What a request calls a version may be a condition, whatever its values.
+        let versions =
+            || (0..schema.paths.len()).filter(|at| schema.paths[*at].role == Some(Role::Version));
+        let returned = versions().find(|at| schema.paths[*at].is_read[RESPONSE].get());
+        let mut pairs: BTreeSet<_> = self.pairs().collect();
+        pairs.extend(versions().filter_map(|named| Some((named, returned?))));
+        for (condition, version) in pairs
+            .into_iter()
             .filter(|_| matches!(model, BuiltIn::Versioned | BuiltIn::Revisioned))
         {
             let parts = [
@@ -204,7 +216,6 @@ impl Sample {
                 });
             }
         }
-
         all
     }
 }

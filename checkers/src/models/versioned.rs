@@ -139,7 +139,12 @@ impl Versioned {
             .as_ref()
             .is_some_and(|value| *value != old.value)
         {
-            return Err("the key has another value");
+            let expects_absent = request.put.is_some() && request.value == Some(NULL);
+            return Err(if expects_absent {
+                "the key exists"
+            } else {
+                "the key has another value"
+            });
         } else if request.is_present && old.value == NULL
             || request
                 .other_than
@@ -338,6 +343,14 @@ impl Versioned {
         // With a bare condition, a response may repeat it or leave the field at 0.
         let returned =
             returned.filter(|new| bare.as_ref().is_none_or(|old| new != old && *new != ABSENT));
+        // The same field with the same value only repeats the request, as in a record.
+        let place = |side, role| {
+            event
+                .peek(side, role)
+                .map(|(path, value)| (&path.text, value))
+        };
+        let returned =
+            returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
         let expected = named.or(bare);
         let if_absent = event.given(REQUEST, Role::IfAbsent).is_some_and(|flag| {
             matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
