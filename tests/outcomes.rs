@@ -117,32 +117,168 @@ fn models_keep_what_they_have_seen() {
     }
 }
 
+/// Checks that a history is unknown, that its report names an option, and that both suggestions settle it.
+fn assert_disagree(history: &str, option: &str) {
+    let text = edn(history);
+    let said = verify("disagree", &text, "--format json").expect(3, &[option]);
+    for (before, after, code) in [("violated with ", " (", 1), ("but not with ", ";", 0)] {
+        let flags = said.stdout.split(before).nth(1).unwrap();
+        verify("disagree", &text, flags.split(after).next().unwrap()).expect(code, &[]);
+    }
+}
+
 #[test]
 fn readings_that_disagree_give_unknown_and_the_options_for_both() {
     let created = "1 put :key 1 :value 1 :expected-version 0 > :ok :succeeded true :revision 1";
+    let rejected = |sign| {
+        format!(
+            "1 write :value 1 > :ok :reply \"STORED\"; 1 write :value 2 > :ok {sign}; 1 read > :ok :value 1"
+        )
+    };
     for (history, option) in [
-("1 put :value 1 > :ok :version 0; 1 put :value 2 :if-version 0 > :ok :version 1".to_owned(), "versions-from-zero"),
-(format!("{created}; 1 delete :key 1 > :ok; {created}"), "versions-restart"),
-(format!("{created}; 1 delete :key 1 > :ok :revision 2; 1 put :key 1 :value 2 :expected-version 2 > :ok :succeeded true"), "deletes-have-versions"),
-(format!("{created}; 1 put :key 2 :value 2 > :ok :revision 2; 1 get :key 1 > :ok :value 1 :revision 2"), "store-revision"),
-(format!("{created}; 1 txn :compare [{{:key 1 :mod_revision 0}}] :success [{{:put {{:value 2}}}}] > :ok"), "omits-false"),
-("1 incrby :value 2 > :ok :reply 0; 1 incrby :value 2 > :ok :reply 2".to_owned(), "returns-old-value"),
-("1 incrby :value 2 > :ok :reply 1; 1 get > :ok :value 2".to_owned(), "returns-no-value"),
-("1 lock > :ok :result 1; 2 lock > :ok :result 0".to_owned(), "zero-is-false"),
-("1 write :value 1 > :ok; 1 write :value 2 > :ok :code 409; 1 read > :ok :value 1".to_owned(), "--field status=code"),
-        ("1 write :value 1 :_id 1 > :ok; 1 read :_id 2 > :ok :value nil".to_owned(), "--field key=_id"),
-        ("1 lock > :ok; 1 lock > :ok".to_owned(), "reentrant"),
-("1 lock :value [1 nil] > :ok; 1 unlock :value [2 nil] > :ok".to_owned(), "--keyed yes"),
-("1 put :value 1 > :ok :etag \"a\" :version 9; 1 put :value 2 :if-match \"a\" > :ok".to_owned(), "--field version=etag"),
-("1 write :value 1 > :ok :gen 5; 1 write :value 2 :base 5 > :ok :gen 6; 1 write :value 3 :base 5 > :ok :gen 7; 1 read > :ok :value 3".to_owned(), "--field condition=base"),
-("1 write :value 1 > :ok :revision 5; 1 write :value 2 > :ok :revision 4; 1 read > :ok :value 2".to_owned(), "--object register"),
-] {
-let text = edn(&history);
-let said = verify("disagree", &text, "--format json").expect(3, &[option]);
-for (before, after, code) in [("violated with ", " (", 1), ("but not with ", ";", 0)] {
-let flags = said.stdout.split(before).nth(1).unwrap().split(after).next().unwrap();
-verify("disagree", &text, flags).expect(code, &[]);
-}}
+        (
+            "1 put :value 1 > :ok :version 0; 1 put :value 2 :if-version 0 > :ok :version 1",
+            "versions-from-zero",
+        ),
+        (
+            &format!("{created}; 1 delete :key 1 > :ok; {created}"),
+            "versions-restart",
+        ),
+        (
+            &format!(
+                "{created}; 1 delete :key 1 > :ok :revision 2; \
+                 1 put :key 1 :value 2 :expected-version 2 > :ok :succeeded true"
+            ),
+            "deletes-have-versions",
+        ),
+        (
+            &format!(
+                "{created}; 1 put :key 2 :value 2 > :ok :revision 2; \
+                 1 get :key 1 > :ok :value 1 :revision 2"
+            ),
+            "store-revision",
+        ),
+        (
+            &format!(
+                "{created}; \
+                 1 txn :compare [{{:key 1 :mod_revision 0}}] :success [{{:put {{:value 2}}}}] > :ok"
+            ),
+            "omits-false",
+        ),
+        (
+            "1 incrby :value 2 > :ok :reply 0; 1 incrby :value 2 > :ok :reply 2",
+            "returns-old-value",
+        ),
+        (
+            "1 incrby :value 2 > :ok :reply 1; 1 get > :ok :value 2",
+            "returns-no-value",
+        ),
+        (
+            "1 lock > :ok :result 1; 2 lock > :ok :result 0",
+            "zero-is-false",
+        ),
+        (&rejected(":code 409"), "--field status=code"),
+        (&rejected(":conflict true"), "rejected=conflict=true"),
+        (
+            &rejected(":reply \"NOT_STORED\""),
+            "rejected=reply=NOT_STORED",
+        ),
+        (
+            "1 lock > :ok :busy false; 2 lock > :ok :busy true",
+            "rejected=busy=true",
+        ),
+        (
+            "1 write :value 1 :_id 1 > :ok; 1 read :_id 2 > :ok :value nil",
+            "--field key=_id",
+        ),
+        ("1 lock > :ok; 1 lock > :ok", "reentrant"),
+        (
+            "1 lock :value [1 nil] > :ok; 1 unlock :value [2 nil] > :ok",
+            "--keyed yes",
+        ),
+        (
+            "1 put :value 1 > :ok :etag \"a\" :version 9; 1 put :value 2 :if-match \"a\" > :ok",
+            "--field version=etag",
+        ),
+        (
+            "1 write :value 1 > :ok :gen 5; 1 write :value 2 :base 5 > :ok :gen 6; \
+             1 write :value 3 :base 5 > :ok :gen 7; 1 read > :ok :value 3",
+            "--field condition=base",
+        ),
+        (
+            "1 write :value 1 > :ok :revision 5; 1 write :value 2 > :ok :revision 4; \
+             1 read > :ok :value 2",
+            "--object register",
+        ),
+        (
+            "1 write :value 1 > :ok; 1 read > :ok :value 1 :stat {:version 0}; \
+             1 write :value 2 :version 0 > :ok; 2 write :value 3 :version 0 > :ok",
+            "--convention versions-from-zero --field condition=version",
+        ),
+        (
+            "1 append :value [1 2] :expected-revision \"no_stream\" > :ok; \
+             1 append :value 3 :expected-revision 1 > :ok",
+            "--model stream --convention versions-from-zero",
+        ),
+    ] {
+        assert_disagree(history, option);
+    }
+}
+
+#[test]
+fn a_field_that_never_varies_excuses_no_violation() {
+    let lost = "1 write :value 1 > :ok :reply \"STORED\" :synced true; 1 read > :ok :value nil";
+    verify("constant", &edn(lost), "").expect(1, &[]);
+    let stable = "1 write :value 1 > :ok; 1 read > :ok :value 1 :created 5 :modified 5; \
+                  1 write :value 2 :cas 5 > :ok; 1 read > :ok :value 2 :created 5 :modified 6";
+    verify("constant", &edn(stable), "").expect(0, &[]);
+}
+
+#[test]
+fn the_user_says_which_texts_are_outcomes() {
+    let history = |version| {
+        edn(&format!(
+            "1 put :value 1 > :ok :revision 4; \
+             1 put :value 2 :if-version {version} > :fail :error {{:text \"wrong sequence: 4\"}}"
+        ))
+    };
+    let rejected = "--outcome 'rejected=error=wrong sequence'";
+    verify("words", &history(4), "").expect(0, &["--outcome rejected="]);
+    verify("words", &history(4), rejected).expect(1, &[]);
+    verify("words", &history(3), rejected).expect(0, &[]);
+    verify("words", &history(4), "--outcome rejected=error=seq").expect(0, &[]);
+    verify("words", &history(4), "--outcome refused=error=x").expect(2, &["the outcomes are"]);
+    let table = "op,value,status,start,end\nput,a,STORED,1,2\nput,b,LATE,3,4\nget,b,ok,5,6\n";
+    for (outcome, code) in [("ok", 0), ("unknown", 0), ("failed", 1), ("rejected", 1)] {
+        for model in ["", "--model revisioned"] {
+            let flags =
+                format!("--outcome ok=status=STORED --outcome {outcome}=status=LATE {model}");
+            verify("words", table, &flags).expect(code, &[]);
+        }
+    }
+}
+
+#[test]
+fn one_column_may_hold_the_versions_that_are_read_and_expected() {
+    let table = "op,value,cas,start,end\nput,a,,1,2\nget,a,7,3,4\nput,b,X,5,6\n";
+    let flags = "--field condition=cas --field version=cas";
+    verify("column", &table.replace('X', "7"), flags).expect(0, &[]);
+    verify("column", &table.replace('X', "6"), flags).expect(1, &[]);
+}
+
+#[test]
+fn an_error_in_a_table_has_its_line() {
+    for end in ["\n", "\r\n"] {
+        let rows = [
+            "title",
+            "op,value,start,end",
+            "put,a,1,2",
+            "",
+            "put,b,4,3",
+            "",
+        ];
+        verify("lines", &rows.join(end), "").expect(2, &["line 5:"]);
+    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::{fmt::Display, path::Path};
 
 use sibcheck_checkers::{
     history::Tombstones,
-    import::{self, Choices, FieldRole, Known},
+    import::{self, Choices, FieldRole, Known, OutcomeWord, possible_rejections},
     models::{BuiltIn, Options},
     sequential::Budget,
 };
@@ -41,7 +41,12 @@ pub fn run(data: &[u8]) {
     known.options.keyed = has(2).then(|| has(3));
     known.options.tombstones = has(4).then_some(Tombstones::Shown);
     let fields = ["value=a.0.b", "version=c"].into_iter().filter(|_| has(7));
-    let fields: Vec<FieldRole> = fields.flat_map(str::parse).collect();
+    let mut fields: Vec<FieldRole> = fields.flat_map(str::parse).collect();
+    let word = "rejected=error=é"
+        .parse::<OutcomeWord>()
+        .ok()
+        .filter(|_| has(5) && has(7));
+    fields.extend(word.map(FieldRole::from));
     match parser % 32 {
         1 => drop(harmless(PlanFile::read(&text()))),
         2 => {
@@ -59,6 +64,7 @@ pub fn run(data: &[u8]) {
             else {
                 return;
             };
+            possible_rejections(&file.history, &["a"], &[]);
             let mut options = Options::default();
             options.fields = fields;
             options.explains = has(6);

@@ -12,6 +12,7 @@ use super::{
     micro_ops::first_verb,
     moment::Moment,
     outcome::{self, Source},
+    outcome_words::is_unknown_word,
     spelling::Key,
 };
 use crate::history::Name;
@@ -199,9 +200,13 @@ impl Event {
             .get(Column::Client)
             .or_else(|| has_steps(fields).then_some(Raw("\"\"")));
         let client = client.ok_or_else(|| wrong("expected a \"client\""))?;
-        for name in [Some(client), fields.given(Column::Key)] {
+        for (role, name) in [("client", Some(client)), ("key", fields.given(Column::Key))] {
             let checked = name.filter(|_| !is_edn).map_or(Ok(()), Key::check);
-            checked.map_err(|problem| wrong(&problem))?;
+            checked.map_err(|problem| {
+                wrong(&format!(
+                    "{problem} as the {role} (--field {role}=PATH names another field)"
+                ))
+            })?;
         }
         let mut event = Self::common(line, kind, Key::of(client, is_edn).name, fields)?;
         event.time = fields.get(Column::Time).and_then(Moment::of);
@@ -235,7 +240,9 @@ impl Event {
         // Jepsen's clients decide themselves what an error has shown.
         event.marks.is_missing =
             (!is_edn || kind == Kind::Ok) && outcome::found_nothing(ending, fields);
-        if is_shadowed && fields.spelling(Column::Output) != Some("found") {
+        let has_unknown_word = event.function.is_some_and(Function::returns_nothing)
+            && output.is_some_and(is_unknown_word);
+        if has_unknown_word || is_shadowed && fields.spelling(Column::Output) != Some("found") {
             fields.ignore(Column::Output);
         }
         Ok(event)

@@ -46,6 +46,7 @@ mod moment;
 mod notes;
 mod object;
 pub(crate) mod outcome;
+mod outcome_words;
 mod pairing;
 mod pipeline;
 mod plain;
@@ -74,6 +75,8 @@ use sibcheck_checkers_core::raw_json::Raw;
 pub use described::Described;
 pub use encoding::open;
 pub use notes::{Note, Remark};
+#[doc(hidden)]
+pub use outcome_words::{OutcomeWord, possible_rejections};
 pub use plain::write_registers;
 #[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
@@ -319,7 +322,7 @@ pub enum ImportError {
     Fault(#[from] Fault),
     /// An operation that no known object has, or not the one that the others are about. A verdict on the rest would be wrong.
     #[error(
-        "line {line}: {function:?} is not an operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was checked. docs/reference/foreign-formats.md lists the functions of each, --function gives them other names, and --model takes any others"
+        "line {line}: {function:?} is not an operation of a register, siblings, a set, a counter, a queue, a log, ids, echoes, transactions or a bank, or does not fit the other operations; so this is the history of another object and nothing was checked. Say what it means, as in --function put=NAME or --function get=NAME, or choose a --model; docs/reference/foreign-formats.md lists the functions"
     )]
     OtherObject {
         /// The line, from 1.

@@ -215,7 +215,7 @@ impl fmt::Display for Note {
             ),
             Self::Nulls { reads } => write!(
                 f,
-                "{reads} reads returned null after a write, and are taken to have found no value; if null means that nothing is known, use --null unknown"
+                "reads that returned null after a write are taken to have found no value: {reads}; if null means that nothing is known, use --null unknown"
             ),
             Self::Initial { value } => write!(f, "registers are taken to hold {value} at first; --initial sets another value"),
             Self::Keyed => f.write_str("values are pairs of a key and a value"),

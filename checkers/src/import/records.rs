@@ -21,6 +21,7 @@ use super::{
     event::{Event, Function, Kind, Text, asked, has_steps},
     moment::Moment,
     outcome::{self, Source, is_false, is_not_found},
+    outcome_words::is_unknown_word,
     pairing::{Operation, Operations},
     spelling::Key,
 };
@@ -117,10 +118,14 @@ pub(super) fn events(
     }
     completion.marks.ending = ending;
     completion.marks.is_missing = is_missing;
+    let has_unknown_word = writes && result.is_some_and(is_unknown_word);
     let (value, output) = (
         asked(fields, Some(function)),
         output.map(|output| output.0.into()),
     );
+    if has_unknown_word {
+        fields.ignore(Column::Output);
+    }
     (invocation.value, completion.value) = match function {
         _ if is_missing => (None, Some(Raw::NULL.0.into())),
         // `settle_results` chooses between the two.

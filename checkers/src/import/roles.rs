@@ -12,6 +12,8 @@ use strum::VariantNames;
 use super::{
     ImportError,
     columns::{Column, Fields},
+    outcome::Kind,
+    outcome_words::OutcomeWord,
 };
 use crate::outside::Outside;
 
@@ -80,8 +82,31 @@ impl Role {
 pub struct FieldRole {
     pub(crate) role: Role,
     pub(crate) path: String,
-    /// If `path` is the name of a function instead, the name that it stands for.
-    meaning: Option<String>,
+    /// What some value of the field means, if that is all that is said.
+    meaning: Option<Meaning>,
+}
+
+/// What a value means.
+#[derive(Clone, Debug, PartialEq, Eq)]
+enum Meaning {
+    /// The function that is named by the path stands for this one.
+    Function(String),
+    Outcome(OutcomeWord),
+}
+
+impl From<OutcomeWord> for FieldRole {
+    fn from(word: OutcomeWord) -> Self {
+        Self {
+            role: Role::Status,
+            path: word.path.clone(),
+            meaning: Some(Meaning::Outcome(word)),
+        }
+    }
+}
+
+/// A path as fields are looked up: their names lose a leading colon.
+pub(super) fn without_colons(path: &str) -> String {
+    path.trim_start_matches(':').replace(".:", ".")
 }
 
 impl FieldRole {
@@ -106,7 +131,7 @@ impl FieldRole {
             .split_once('=')
             .ok_or("expected FUNCTION=NAME, such as put=PutObject")?;
         Ok(Self {
-            meaning: Some(meaning.to_owned()),
+            meaning: Some(Meaning::Function(meaning.to_owned())),
             ..Self::new(Role::Function, name)
         })
     }
@@ -129,7 +154,7 @@ impl FromStr for FieldRole {
         let parsed = text.split_once('=').and_then(|(role, path)| {
             Some(Self {
                 role: role.parse().ok()?,
-                path: path.trim_start_matches(':').to_owned(),
+                path: without_colons(path),
                 meaning: None,
             })
         });
@@ -169,6 +194,27 @@ fn find<'t>(within: Raw<'t>, path: &str) -> Option<Raw<'t>> {
 /// All fields as a JSON object, unless there are none.
 fn object_of(fields: &Fields) -> Option<String> {
     Some(format!("{{{}}}", fields.verbatim.as_deref()?.get(1..)?))
+}
+
+/// Gives a completion the status of the first declared outcome that one of its fields has.
+fn add_outcome(fields: &mut Fields, given: &Fields, found: &[(&FieldRole, Raw<'_>)]) {
+    let status = found
+        .iter()
+        .find_map(|(field, value)| match &field.meaning {
+            Some(Meaning::Outcome(word)) => word.status(*value),
+            _ => None,
+        });
+    let declared_type = found
+        .iter()
+        .find(|(field, _)| field.role == Role::Type)
+        .map(|(_, value)| *value);
+    let kind = declared_type.or(given.get(Column::Type)).and_then(Kind::of);
+    if let Some(status) = status.filter(|_| kind != Some(Kind::Invoke)) {
+        fields.add("status", status);
+        if kind.is_some() {
+            fields.add("type", Raw("\"ok\""));
+        }
+    }
 }
 
 /// How the fields of a file are read.
@@ -220,19 +266,17 @@ impl Layout {
                 && given.spelling(Column::Value) == Some("input")
         });
         let mut request = Fields::new(true);
-        for (field, is_found) in self
-            .declared
-            .iter()
-            .filter(|(field, _)| field.meaning.is_none())
-        {
-            let Some(value) = objects
+        let found = self.declared.iter().filter_map(|(field, is_found)| {
+            let value = objects
                 .into_iter()
                 .flatten()
-                .find_map(|object| find(object, &field.path))
-            else {
-                continue;
-            };
+                .find_map(|object| find(object, &field.path))?;
             is_found.store(true, Ordering::Relaxed);
+            Some((field, value))
+        });
+        let found: Vec<_> = found.collect();
+        add_outcome(&mut fields, given, &found);
+        for &(field, value) in found.iter().filter(|(field, _)| field.meaning.is_none()) {
             let is_of_input =
                 input.is_some() && matches!(field.role, Role::Function | Role::Key | Role::Value);
             let target = if is_of_input {
@@ -273,9 +317,10 @@ impl Layout {
         let mut renamed = self.declared.iter().filter(|(field, _)| {
             is_function && field.path == value.as_name().trim_start_matches(':')
         });
-        let meaning = renamed
-            .find_map(|(field, _)| field.meaning.as_ref())
-            .map(|meaning| serde_json::json!(meaning).to_string());
+        let meaning = renamed.find_map(|(field, _)| match &field.meaning {
+            Some(Meaning::Function(name)) => Some(serde_json::json!(name).to_string()),
+            _ => None,
+        });
         fields.add(name, meaning.as_deref().map_or(value, Raw));
     }
 
@@ -286,10 +331,10 @@ impl Layout {
         for (name, value) in object.fields() {
             let column = Column::named(&name);
             let says_more = |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
-            let is_declared = self
-                .declared
-                .iter()
-                .any(|(field, _)| field.is_at(&name) && !says_more(field.role));
+            let is_declared = self.declared.iter().any(|(field, _)| match &field.meaning {
+                Some(Meaning::Outcome(word)) => word.path == name && column.is_none(),
+                _ => field.is_at(&name) && !says_more(field.role),
+            });
             if !is_declared && column.is_none_or(|(column, _)| !taken.has(column)) {
                 self.add(fields, &name, value);
             }

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers::{
     Claim,
     history::Tombstones,
-    import::{self, FieldRole},
+    import::{self, FieldRole, OutcomeWord},
     models::{self, BuiltIn, Convention},
     registers::Budget,
     transactions,
@@ -59,6 +59,15 @@ pub(in crate::cli) struct Arguments {
     /// The name that a function has in the file, as in put=index; may be repeated
     #[arg(long = "function", value_name = "FUNCTION=NAME", value_parser = FieldRole::of_function, hide_short_help = true)]
     pub(super) functions: Vec<FieldRole>,
+
+    /// The outcome of completions with some text in a field, as in rejected=reply=EXISTS; may be repeated. The outcomes: ok,
+    /// rejected (its condition was false), missing (no such key), failed (no effect), unknown
+    #[arg(
+        long = "outcome",
+        value_name = "OUTCOME=PATH=TEXT",
+        hide_short_help = true
+    )]
+    pub(super) outcomes: Vec<OutcomeWord>,
 
     /// The ways in which the store differs from its built-in model: see docs/models/sequential.md [default: all are tried]
     #[arg(long = "convention", value_name = "NAME", value_delimiter = ',', hide_short_help = true, value_parser = PossibleValuesParser::new(Convention::NAMES).try_map(|name| name.parse::<Convention>().map_err(|error| error.to_string())))]
@@ -190,9 +199,10 @@ impl Arguments {
         }
     }
 
-    /// The roles of fields, and the names of functions.
+    /// The roles of fields, the names of functions, and the words for outcomes.
     pub(super) fn roles(&self) -> Vec<FieldRole> {
-        [&self.fields[..], &self.functions].concat()
+        let outcomes: Vec<_> = self.outcomes.iter().cloned().map(FieldRole::from).collect();
+        [&self.fields[..], &self.functions, &outcomes].concat()
     }
 
     /// What the command line says to a built-in model.
@@ -200,7 +210,6 @@ impl Arguments {
         let mut options = models::Options::default();
         options.fields.clone_from(&self.fields);
         options.conventions.clone_from(&self.conventions);
-
         options.explains = self.explain;
         options
     }

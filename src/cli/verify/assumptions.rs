@@ -4,17 +4,17 @@ use std::{cmp::Reverse, fmt};
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{FieldRole, Note, Remark},
+    import::{FieldRole, Note, OutcomeWord, Remark, possible_rejections},
     judged::Conditional,
     models::{BuiltIn, Convention},
     outside::Outside,
-    sequential::Exchange,
+    sequential::{Exchange, History},
 };
 use sibcheck_reports::Found;
 
 use super::{
     Arguments, Choice, Deleted, ModelReading, Reading, YesOrNo, input::Input, may_be_version,
-    unused_fields,
+    models, unused_fields,
 };
 use crate::cli::{Exit, Failure};
 
@@ -34,6 +34,7 @@ enum Flag {
     Model(BuiltIn),
     Convention(Convention),
     Field(FieldRole),
+    Outcome(OutcomeWord),
 }
 
 impl fmt::Display for Flag {
@@ -51,6 +52,11 @@ impl fmt::Display for Flag {
             Self::Object(name) => write!(f, "--object {name}"),
             Self::Model(model) => write!(f, "--model {model}"),
             Self::Convention(convention) => write!(f, "--convention {convention}"),
+            Self::Outcome(word) => write!(
+                f,
+                "--outcome {}",
+                Outside(shell_words::quote(&word.to_string()))
+            ),
             Self::Field(field) => {
                 let text = field.to_string();
                 let (role, path) = text.split_once('=').unwrap_or_default();
@@ -78,6 +84,7 @@ impl Arguments {
                 Flag::Model(model) => all.model = Some(Choice::BuiltIn(model)),
                 Flag::Convention(convention) => all.conventions.push(convention),
                 Flag::Field(field) => all.fields.push(field),
+                Flag::Outcome(word) => all.outcomes.push(word),
             }
         }
         all
@@ -244,6 +251,11 @@ fn of_names(reading: &Reading) -> impl Iterator<Item = Alternative> {
                     "key"
                 }
                 "code" | "status_code" | "statuscode" | "http_status" if is_violated => "status",
+                "fromrevision" | "from_revision" | "fromversion" | "from_version"
+                    if is_violated && reading.model.is_some() =>
+                {
+                    "from"
+                }
                 "applied" | "[applied]" | "matchedcount" | "rowcount" | "rows_affected"
                     if is_violated =>
                 {
@@ -268,6 +280,36 @@ fn of_names(reading: &Reading) -> impl Iterator<Item = Alternative> {
         })
 }
 
+/// The words and flags that may mean a rejection, if a register or a built-in model is violated.
+fn of_words(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<Alternative> {
+    let Some(judged) = reading
+        .judged()
+        .filter(|judged| judged.outcome() == Outcome::Violated)
+    else {
+        return Vec::new();
+    };
+    let unused = unused_fields(&reading.remarks);
+    let find = |history: &History| possible_rejections(history, &unused, &arguments.outcomes);
+    let ways = match judged.of::<Exchange>() {
+        Some(judged) if reading.model.is_some() => find(&judged.history),
+        None if judged.object() == "register" && !unused.is_empty() => {
+            models::import(arguments, input)
+                .map(|file| find(&file.history))
+                .unwrap_or_default()
+        }
+        _ => Vec::new(),
+    };
+    let alternative = |words: Vec<OutcomeWord>| Alternative {
+        assumed: words
+            .iter()
+            .map(OutcomeWord::as_success)
+            .map(Flag::Outcome)
+            .collect(),
+        other: words.into_iter().map(Flag::Outcome).collect(),
+    };
+    ways.into_iter().map(alternative).collect()
+}
+
 /// The reading under other flags, if the file allows it.
 fn attempt(arguments: &Arguments, input: &Input) -> Result<Option<Reading>, Failure> {
     match Reading::of(arguments, input) {
@@ -290,6 +332,7 @@ fn reversal(
         (None, None) => Vec::new(),
     };
     alternatives.extend(of_names(reading));
+    alternatives.extend(of_words(arguments, input, reading));
     let mut best: Option<Reading> = None;
     for alternative in alternatives {
         let Some(mut changed) = attempt(&arguments.with(&alternative.other), input)? else {
@@ -338,7 +381,6 @@ fn stricter_model(
         (arguments.keyed.is_none() && source.notes.contains(&Note::Keyed))
             .then_some(Flag::Keyed(true)),
     );
-    let arguments = arguments.with(&alternative.other);
     if model == BuiltIn::Revisioned {
         // Without these fields the model has to agree, or it has misread something else.
         let ignored: Vec<_> = unused
@@ -346,28 +388,28 @@ fn stricter_model(
             .filter_map(|name| format!("ignore={name}").parse().ok())
             .map(Flag::Field)
             .collect();
-        if attempt(&arguments.with(&ignored), input)?
+        if attempt(&arguments.with(&alternative.other).with(&ignored), input)?
             .is_none_or(|plain| plain.outcome() != Outcome::Valid)
         {
             return Ok(None);
         }
     }
-    let Some(mut stricter) = attempt(&arguments, input)? else {
-        return Ok(None);
-    };
-    Ok(
-        match (
-            stricter.headline(),
-            reversal(&arguments, input, &mut stricter)?,
-        ) {
-            (Some(violation), None) => Some((alternative, violation)),
-            (None, Some((further, violation))) => {
-                alternative.other.extend(further.other);
-                Some((alternative, violation))
-            }
-            _ => None,
-        },
-    )
+    // A convention may remove a violation, and a further field then show another.
+    for _ in 0..2 {
+        let arguments = arguments.with(&alternative.other);
+        let Some(mut stricter) = attempt(&arguments, input)? else {
+            break;
+        };
+        let violation = stricter.headline();
+        let Some((further, found)) = reversal(&arguments, input, &mut stricter)? else {
+            return Ok(violation.map(|violation| (alternative, violation)));
+        };
+        alternative.other.extend(further.other);
+        if violation.is_none() {
+            return Ok(Some((alternative, found)));
+        }
+    }
+    Ok(None)
 }
 
 /// Whether the name of a field says that it is a condition.
@@ -421,7 +463,7 @@ fn doubt(
     {
         let name = shell_words::quote(name);
         return Ok(Some(format!(
-            "{name} may be a condition, and was not checked; give --field condition={name} and --field version=PATH, or --field if-absent={name}, or --field ignore={name}"
+            "{name} may be a condition, and was not checked; name the expected version with --field condition=PATH and the returned one with --field version=PATH, or give --field if-absent={name}, or --field ignore={name}"
         )));
     }
     if reading.outcome() == Outcome::Unknown

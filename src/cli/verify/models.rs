@@ -5,6 +5,7 @@ use std::{path::PathBuf, str::FromStr};
 use sibcheck_checkers::{
     Claim,
     format::{AnyHistory, read_recorded},
+    history::Status,
     import::{self, Remark, Verbatim, import_verbatim, import_verbatim_with_roles},
     models::{BuiltIn, Convention, OtherRoles},
     outside::{self, Outside},
@@ -56,7 +57,8 @@ pub(super) struct ModelReading {
     pub(super) fails_at_once: bool,
 }
 
-fn import(arguments: &Arguments, input: &Input) -> Result<Verbatim, Failure> {
+/// Reads a file without interpreting its operations.
+pub(super) fn import(arguments: &Arguments, input: &Input) -> Result<Verbatim, Failure> {
     if arguments
         .claim()
         .map_err(Failure::usage)?
@@ -127,6 +129,21 @@ fn judge(
                 .check_with(history, arguments.budget(), &arguments.model_options())
                 .map_err(|error| input.refuse(format!("model {model}: {error}")))?;
             remarks.extend(Remark::unused_fields(checked.unused.iter().map(Outside)));
+            let operations = checked.judged.history.operations.iter();
+            let failed = operations
+                .filter(|operation| operation.status == Status::Fail)
+                .count();
+            if failed > 0
+                && matches!(
+                    model,
+                    BuiltIn::Versioned | BuiltIn::Revisioned | BuiltIn::Stream
+                )
+            {
+                let text = format!(
+                    "failed operations had no effect, and observed nothing: {failed}; if an error means that a condition was false, give --outcome rejected=error=TEXT"
+                );
+                remarks.push(Remark::new("failures_say_nothing", "assumed", text));
+            }
             built_in = Some(ModelReading {
                 model: *model,
                 fails_at_once: checked.fails_at_once(),
