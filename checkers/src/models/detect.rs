@@ -51,17 +51,18 @@ fn shown_by(event: &Event<'_>) -> Option<BuiltIn> {
     let verb = value
         .and_then(|steps| steps.items().next()?.items().next())
         .map(|verb| plain(verb.0));
-    // A bare `expected` is the condition of a register.
+    // A bare `expected` is the condition of a register, and `cas` may be that or a flag.
     let has_versions = name(Role::Condition)
         .or(name(Role::IfAbsent))
-        .is_some_and(|name| name != "expected")
+        .is_some_and(|name| name != "expected" && name != "cas")
         || event.schema.declares(Role::Version)
         || event.schema.declares(Role::Condition);
     Some(match event.function().as_str() {
         "acquire" | "release" | "lock" | "unlock" | "trylock" => BuiltIn::Mutex,
         "addandget" | "getandadd" | "incrementandget" | "getandincrement" | "fetchadd"
         | "incrby" | "decrby" => BuiltIn::Counter,
-        "contains" | "remove" if value.is_some() => BuiltIn::Set,
+        "contains" => BuiltIn::Set,
+        "remove" if value.is_some() => BuiltIn::Set,
         "append" if name(Role::ExpectedLength).is_some() || has_versions => BuiltIn::Stream,
         "txn" if matches!(verb.as_deref(), Some("read" | "write")) => BuiltIn::MultiRegister,
         "put" | "write" | "set" | "cas" | "txn" | "delete" if has_versions => BuiltIn::Revisioned,

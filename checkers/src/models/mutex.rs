@@ -134,9 +134,9 @@ impl Decode for Mutex {
             .or_else(|| clients_own.then(|| event.given(REQUEST, Role::Client))?);
         let mut token = event.given(if acquires { RESPONSE } else { REQUEST }, Role::Token);
         let returned = event.peek(RESPONSE, Role::Value).map(|(_, value)| value);
-        if let Some(Raw(flag @ ("true" | "false"))) = returned {
+        if let Some(flag @ Raw("true" | "false" | "\"t\"" | "\"f\"")) = returned {
             event.get(RESPONSE, Role::Value);
-            event.reject_if(flag == "false");
+            event.reject_if(is_false(flag));
         } else if acquires && self.kind == BuiltIn::FencedMutex {
             token = token.or(event.given(RESPONSE, Role::Value));
         } else {

@@ -83,6 +83,8 @@ const MAX_PATHS: usize = 100;
 struct Usage {
     /// The number of requests with a value in it.
     requests: usize,
+    /// Whether one of them is a read, which has no condition.
+    is_of_reads: bool,
     /// For each field of responses, how many of these values it had just returned.
     repeats: BTreeMap<usize, usize>,
     /// The values that successful writes have returned in it.
@@ -120,10 +122,14 @@ impl Sample {
                 .map(|field| (field.path, Version::of(field.value)))
                 .filter(|(_, version)| *version != Version::Number(0))
         };
+        let is_read = matches!(&*event.function(), "get" | "read" | "range");
+        // A record has each field on both sides.
+        let is_record = event.peek(REQUEST, Role::Start).is_some();
         let returned = self.returned.entry(event.key).or_default();
         for (path, version) in versions(REQUEST) {
             let usage = self.usage.entry(path).or_default();
             usage.requests += 1;
+            usage.is_of_reads |= is_read && !is_record;
             for (source, _) in returned
                 .iter()
                 .filter(|(_, recent)| recent.contains(&version))
@@ -131,9 +137,11 @@ impl Sample {
                 *usage.repeats.entry(*source).or_default() += 1;
             }
         }
-        let writes = event.ending.get() == Ending::Succeeded
-            && !matches!(&*event.function(), "get" | "read" | "range");
-        for (path, version) in versions(RESPONSE) {
+        let writes = event.ending.get() == Ending::Succeeded && !is_read;
+        // A response may repeat its request.
+        for (path, version) in versions(RESPONSE)
+            .filter(|field| is_record || versions(REQUEST).all(|asked| asked != *field))
+        {
             self.usage
                 .entry(path)
                 .or_default()
@@ -157,7 +165,8 @@ impl Sample {
             (varies(path) || written.len() <= 1 && self.returned.len() == 1)
                 && 2 * written.iter().collect::<BTreeSet<_>>().len() >= written.len()
         };
-        self.usage.iter().flat_map(move |(condition, usage)| {
+        let conditions = self.usage.iter().filter(|(_, usage)| !usage.is_of_reads);
+        conditions.flat_map(move |(condition, usage)| {
             let repeated = usage
                 .repeats
                 .iter()

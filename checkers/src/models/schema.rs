@@ -18,7 +18,7 @@ const NAMES: [(Role, &str); 14] = [
     (Role::Version, "modrevision version revision etag"),
     (
         Role::Condition,
-        "expectedversion expectedrevision ifmatch ifversion prevrevision expected",
+        "expectedversion expectedrevision ifmatch ifversion prevrevision expected cas",
     ),
     (Role::IfAbsent, "ifnonematch nx"),
     (Role::Token, "token fence fencingtoken"),
