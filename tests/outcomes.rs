@@ -193,6 +193,11 @@ fn readings_that_disagree_give_unknown_and_the_options_for_both() {
         ),
         ("1 lock > :ok; 1 lock > :ok", "reentrant"),
         (
+            "1 write :value 1 :options {:cas 0} > :ok; 2 write :value 2 :options {:cas 0} > :ok; \
+             1 read > :ok :value 2",
+            "--model revisioned",
+        ),
+        (
             "1 lock :value [1 nil] > :ok; 1 unlock :value [2 nil] > :ok",
             "--keyed yes",
         ),
@@ -264,6 +269,34 @@ fn one_column_may_hold_the_versions_that_are_read_and_expected() {
     let flags = "--field condition=cas --field version=cas";
     verify("column", &table.replace('X', "7"), flags).expect(0, &[]);
     verify("column", &table.replace('X', "6"), flags).expect(1, &[]);
+}
+
+#[test]
+fn a_value_in_another_place_is_no_violation() {
+    for (history, flags) in [
+        (
+            "1 write :value {:n 1} > :ok; 1 read > :ok :value {:data {:n X} :age 7}",
+            "--field value=value.data",
+        ),
+        (
+            "1 append :value [{:body 1}] :expected-length 0 > :ok; 1 read > :ok :value [{:body X :at 0}]",
+            "--model stream --field value=value.*.body",
+        ),
+    ] {
+        let [right, wrong] = ["1", "2"].map(|value| edn(&history.replace('X', value)));
+        verify("wrapped", &right, "").expect(3, &["within other fields"]);
+        verify("wrapped", &right, flags).expect(0, &[]);
+        verify("wrapped", &wrong, flags).expect(1, &[]);
+    }
+    let table = "op,delta,content,start,end\nincrement,2,,1,2\nget,,X,3,4\n";
+    verify("wrapped", &table.replace('X', "2"), "").expect(3, &["--field output=content"]);
+    verify(
+        "wrapped",
+        &table.replace('X', "2"),
+        "--field output=content",
+    )
+    .expect(0, &[]);
+    verify("wrapped", &table.replace('X', "1"), "").expect(1, &[]);
 }
 
 #[test]

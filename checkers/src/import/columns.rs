@@ -71,7 +71,7 @@ const SPELLINGS: [(Column, &str); 26] = [
     (Column::Key, "key k register object item"),
     (
         Column::Value,
-        "value val v input arg args argument data written txn ops mops",
+        "value val v input arg args argument data written amount delta txn ops mops",
     ),
     (
         Column::Output,
@@ -114,7 +114,7 @@ const SPELLINGS: [(Column, &str); 26] = [
 ];
 
 /// The place of the first spelling of a value that is only for a list of micro-operations.
-const FIRST_OF_TRANSACTIONS: usize = 9;
+const FIRST_OF_TRANSACTIONS: usize = 11;
 
 /// Units and other words that may follow the name of a time.
 const UNITS: [&str; 13] = [

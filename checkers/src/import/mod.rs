@@ -43,6 +43,7 @@ mod keys;
 mod log_lines;
 mod micro_ops;
 mod moment;
+mod nested_values;
 mod notes;
 mod object;
 pub(crate) mod outcome;
@@ -74,6 +75,8 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 pub use described::Described;
 pub use encoding::open;
+#[doc(hidden)]
+pub use nested_values::reads_wrap_values;
 pub use notes::{Note, Remark};
 #[doc(hidden)]
 pub use outcome_words::{OutcomeWord, possible_rejections};

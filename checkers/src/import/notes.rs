@@ -30,6 +30,10 @@ impl Remark {
     /// The kind of the remark that the conditions of puts were not checked.
     pub const IGNORED_CONDITIONS: &str = "ignored_conditions";
 
+    /// The kind of the remark that no record of a read has a value.
+    #[doc(hidden)]
+    pub const NO_READ_VALUES: &str = "no_read_values";
+
     /// How the list of ignored fields names the numbers that the additions of a counter return.
     #[doc(hidden)]
     pub const SUMS: &str = "the results of additions";

@@ -10,7 +10,7 @@ use std::{
 
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
-use super::{columns::Column, event::Function, outcome};
+use super::{columns::Column, nested_values::is_read, outcome};
 use crate::sequential::History;
 
 /// The outcomes that can be declared, each with a status that means it.
@@ -102,16 +102,8 @@ pub fn possible_rejections(
     declared: &[OutcomeWord],
 ) -> Vec<Vec<OutcomeWord>> {
     let exchanges = || history.operations.iter().map(|operation| &operation.action);
-    let is_read = |response: &Raw<'_>| {
-        let function = response
-            .field("f")
-            .and_then(|name| Function::named(&name.as_name()));
-        matches!(function, Some((Function::Read, _)))
-    };
     let responses = exchanges()
-        .filter(|exchange| {
-            exchange.ending == Some(Ending::Succeeded) && !is_read(&Raw(&exchange.request))
-        })
+        .filter(|exchange| exchange.ending == Some(Ending::Succeeded) && !is_read(exchange))
         .filter_map(|exchange| exchange.response.as_deref());
     // For each field, its values and the number of responses that have one.
     let mut fields = BTreeMap::<_, (BTreeSet<&str>, usize)>::new();

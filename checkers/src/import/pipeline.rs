@@ -215,7 +215,7 @@ pub(super) fn read(
         .demand(object)
         .map_err(|error| paired.extras.in_own_words(error))?;
     let mut notes = order(operations, format)?;
-    let mut remarks = Vec::new();
+    let mut remarks = Vec::from_iter(records::no_read_values(operations));
     let (history, is_empty) = match object {
         Object::Registers => {
             records::settle_results(operations);

@@ -16,7 +16,7 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    Fault, ImportError,
+    Fault, ImportError, Remark,
     columns::{Column, Fields},
     event::{Event, Function, Kind, Text, asked, has_steps},
     moment::Moment,
@@ -163,6 +163,20 @@ pub(super) fn ending(fields: &Fields, end: Option<Moment>) -> Result<Ending, Str
         }
         _ => Ok(outcome::ending(Kind::Ok, fields, Source::Record)),
     }
+}
+
+/// A remark if there are records of reads, and all have found nothing. Their values may be in a field with another name.
+pub(super) fn no_read_values(operations: &Operations) -> Option<Remark> {
+    let reads = operations
+        .list
+        .iter()
+        .filter(|each| each.function == Function::Read);
+    let mut values = reads.filter_map(Operation::answered).peekable();
+    (operations.are_records && values.peek().is_some() && values.all(Raw::is_null)).then(|| {
+        let text =
+            "no read has found a value; if one is in another field, give --field output=PATH";
+        Remark::new(Remark::NO_READ_VALUES, "assumed", text.to_owned())
+    })
 }
 
 /// Decides whether the results of a register's records are values or say how operations ended. They are the latter if each

@@ -266,7 +266,12 @@ impl Registers {
                     "give both values",
                 ));
             }
-            _ => return Err(recorded.bad_request("expected the value that is written", "give it")),
+            _ => {
+                return Err(recorded.bad_request(
+                    "expected the value that is written",
+                    "record it, or name its field with --field value=PATH",
+                ));
+            }
         };
         self.has_written = true;
         self.wrote_composite |= is_composite(written);

@@ -1,6 +1,7 @@
 //! The roles of fields, and those that the user gives them.
 
 use std::{
+    borrow::Cow,
     fmt,
     str::FromStr,
     sync::atomic::{AtomicBool, Ordering},
@@ -175,8 +176,12 @@ impl fmt::Display for FieldRole {
     }
 }
 
-/// The value at a path of names and positions.
-fn find<'t>(within: Raw<'t>, path: &str) -> Option<Raw<'t>> {
+/// The value at a path of names and positions. A `*` stands for each item of a list, and gives a list.
+fn find<'t>(within: Raw<'t>, path: &str) -> Option<Cow<'t, str>> {
+    if let Some(rest) = path.strip_prefix("*.").filter(|_| within.is_array()) {
+        let items: Option<Vec<_>> = within.items().map(|item| find(item, rest)).collect();
+        return Some(format!("[{}]", items?.join(",")).into());
+    }
     let member = |name: &str| {
         let field = within
             .fields()
@@ -185,7 +190,7 @@ fn find<'t>(within: Raw<'t>, path: &str) -> Option<Raw<'t>> {
             .map(|(_, value)| value)
             .or_else(|| within.items().nth(name.parse().ok()?))
     };
-    member(path).or_else(|| {
+    member(path).map(|value| value.0.into()).or_else(|| {
         let (first, rest) = path.split_once('.')?;
         find(member(first)?, rest)
     })
@@ -274,7 +279,11 @@ impl Layout {
             is_found.store(true, Ordering::Relaxed);
             Some((field, value))
         });
-        let found: Vec<_> = found.collect();
+        let texts: Vec<_> = found.collect();
+        let found: Vec<_> = texts
+            .iter()
+            .map(|(field, text)| (*field, Raw(text)))
+            .collect();
         add_outcome(&mut fields, given, &found);
         for &(field, value) in found.iter().filter(|(field, _)| field.meaning.is_none()) {
             let is_of_input =
@@ -353,7 +362,7 @@ impl Layout {
         Err(ImportError::Fault(super::Fault {
             line: 1,
             problem: format!("no event has the field of --field {}", Outside(field)),
-            remedy: "join names and positions by dots, as in kvs.0.value; --explain lists the fields",
+            remedy: "join names and positions by dots, as in kvs.0.value or records.*.body; --explain lists the fields",
         }))
     }
 }

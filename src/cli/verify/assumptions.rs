@@ -4,7 +4,7 @@ use std::{cmp::Reverse, fmt};
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{FieldRole, Note, OutcomeWord, Remark, possible_rejections},
+    import::{FieldRole, Note, OutcomeWord, Remark, possible_rejections, reads_wrap_values},
     judged::Conditional,
     models::{BuiltIn, Convention},
     outside::Outside,
@@ -13,8 +13,7 @@ use sibcheck_checkers::{
 use sibcheck_reports::Found;
 
 use super::{
-    Arguments, Choice, Deleted, ModelReading, Reading, YesOrNo, input::Input, may_be_version,
-    models, unused_fields,
+    Arguments, Choice, Deleted, ModelReading, Reading, YesOrNo, input::Input, models, unused_fields,
 };
 use crate::cli::{Exit, Failure};
 
@@ -280,25 +279,31 @@ fn of_names(reading: &Reading) -> impl Iterator<Item = Alternative> {
         })
 }
 
-/// The words and flags that may mean a rejection, if a register or a built-in model is violated.
-fn of_words(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<Alternative> {
-    let Some(judged) = reading
-        .judged()
-        .filter(|judged| judged.outcome() == Outcome::Violated)
-    else {
-        return Vec::new();
-    };
-    let unused = unused_fields(&reading.remarks);
-    let find = |history: &History| possible_rejections(history, &unused, &arguments.outcomes);
-    let ways = match judged.of::<Exchange>() {
-        Some(judged) if reading.model.is_some() => find(&judged.history),
-        None if judged.object() == "register" && !unused.is_empty() => {
-            models::import(arguments, input)
-                .map(|file| find(&file.history))
-                .unwrap_or_default()
+/// Examines all fields of a history, if a built-in model has read it or it is of registers.
+fn examine<T>(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+    find: impl Fn(&History) -> T,
+) -> Option<T> {
+    let judged = reading.judged()?;
+    match judged.of::<Exchange>() {
+        Some(judged) => reading.model.is_some().then(|| find(&judged.history)),
+        None if judged.object() == "register" && reading.judgement.source.is_some() => {
+            Some(find(&models::import(arguments, input).ok()?.history))
         }
-        _ => Vec::new(),
-    };
+        None => None,
+    }
+}
+
+/// The words and flags that may mean a rejection, if there is a violation.
+fn of_words(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<Alternative> {
+    let unused = unused_fields(&reading.remarks);
+    if reading.outcome() != Outcome::Violated || unused.is_empty() && reading.model.is_none() {
+        return Vec::new();
+    }
+    let find = |history: &History| possible_rejections(history, &unused, &arguments.outcomes);
+    let ways = examine(arguments, input, reading, find).unwrap_or_default();
     let alternative = |words: Vec<OutcomeWord>| Alternative {
         assumed: words
             .iter()
@@ -370,9 +375,7 @@ fn stricter_model(
     };
     let model = match judged.object() {
         _ if !arguments.allows_detection() || reading.headline().is_some() => return Ok(None),
-        "register" if unused.len() > 1 || unused.iter().any(|name| may_be_version(name)) => {
-            BuiltIn::Revisioned
-        }
+        "register" if !unused.is_empty() => BuiltIn::Revisioned,
         _ if unused.contains(&Remark::SUMS) => BuiltIn::Counter,
         _ => return Ok(None),
     };
@@ -421,12 +424,50 @@ fn is_condition(name: &str) -> bool {
         || name == "overwrite"
 }
 
+/// Why a violation may only show that the values of reads were not found.
+fn unread_values(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+) -> Result<Option<String>, Failure> {
+    let Some(judged) = reading
+        .judged()
+        .filter(|judged| judged.outcome() == Outcome::Violated)
+    else {
+        return Ok(None);
+    };
+    let has_garbage = judged
+        .violations()
+        .iter()
+        .any(|violation| violation.explanation().kind.name == "Garbage read");
+    if (reading.model.is_some() || has_garbage)
+        && examine(arguments, input, reading, reads_wrap_values) == Some(true)
+    {
+        return Ok(Some("reads return what was written within other fields; name it, as in --field value=records.*.body".to_owned()));
+    }
+    let unused = unused_fields(&reading.remarks)
+        .into_iter()
+        .filter(|_| reading.has(Remark::NO_READ_VALUES));
+    for flag in unused.flat_map(|name| format!("output={name}").parse().map(Flag::Field)) {
+        let changed = attempt(&arguments.with(std::slice::from_ref(&flag)), input)?;
+        if changed.is_some_and(|changed| changed.outcome() == Outcome::Valid) {
+            return Ok(Some(format!(
+                "no read has a value, but the history is valid with {flag}; give that option, or the role ignore"
+            )));
+        }
+    }
+    Ok(None)
+}
+
 /// Why a verdict cannot stand, if it cannot.
 fn doubt(
     arguments: &Arguments,
     input: &Input,
     reading: &mut Reading,
 ) -> Result<Option<String>, Failure> {
+    if let Some(why) = unread_values(arguments, input, reading)? {
+        return Ok(Some(why));
+    }
     let reversed = match reversal(arguments, input, reading)? {
         None => stricter_model(arguments, input, reading)?,
         found => found,
