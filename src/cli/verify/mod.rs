@@ -1,5 +1,6 @@
 //! `sibcheck verify`: judges recorded histories.
 
+mod alternatives;
 mod arguments;
 mod assumptions;
 mod explain;

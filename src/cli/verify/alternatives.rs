@@ -1,0 +1,325 @@
+//! The other readings that a file allows, each with the flags that select it.
+
+use std::fmt;
+
+use sibcheck_checkers::{
+    AnyJudged, Outcome,
+    import::{FieldRole, OutcomeWord, Remark, possible_rejections},
+    models::{BuiltIn, Convention},
+    outside::Outside,
+    sequential::{Exchange, History},
+};
+
+use super::{
+    Arguments, Choice, Deleted, ModelReading, Reading, YesOrNo, input::Input, models, unused_fields,
+};
+
+/// The most alternatives of a model whose combinations are tried.
+const MAX_COMBINED: usize = 4;
+
+/// A flag that settles something.
+#[derive(Clone)]
+pub(super) enum Flag {
+    ExpectsAbsent(bool),
+    Revisions(bool),
+    ShowsTombstones(bool),
+    Keyed(bool),
+    Initial(String),
+    Preloaded,
+    Object(&'static str),
+    Model(BuiltIn),
+    Convention(Convention),
+    Field(FieldRole),
+    Outcome(OutcomeWord),
+}
+
+impl fmt::Display for Flag {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let word = |yes: &bool| if *yes { "yes" } else { "no" };
+        match self {
+            Self::ExpectsAbsent(yes) => write!(f, "--expects-absent {}", word(yes)),
+            Self::Revisions(yes) => write!(f, "--revisions {}", word(yes)),
+            Self::ShowsTombstones(yes) => {
+                write!(f, "--tombstones {}", if *yes { "shown" } else { "hidden" })
+            }
+            Self::Keyed(yes) => write!(f, "--keyed {}", word(yes)),
+            Self::Initial(value) => write!(f, "--initial {}", Outside(shell_words::quote(value))),
+            Self::Preloaded => f.write_str("--preloaded"),
+            Self::Object(name) => write!(f, "--object {name}"),
+            Self::Model(model) => write!(f, "--model {model}"),
+            Self::Convention(convention) => write!(f, "--convention {convention}"),
+            Self::Outcome(word) => write!(
+                f,
+                "--outcome {}",
+                Outside(shell_words::quote(&word.to_string()))
+            ),
+            Self::Field(field) => {
+                let text = field.to_string();
+                let (role, path) = text.split_once('=').unwrap_or_default();
+                write!(f, "--field {role}={}", Outside(shell_words::quote(path)))
+            }
+        }
+    }
+}
+
+impl Arguments {
+    pub(super) fn with(&self, flags: &[Flag]) -> Self {
+        let mut all = self.clone();
+        let word = |yes| Some(if yes { YesOrNo::Yes } else { YesOrNo::No });
+        for flag in flags.iter().cloned() {
+            match flag {
+                Flag::ExpectsAbsent(yes) => all.expects_absent = word(yes),
+                Flag::Revisions(yes) => all.revisions = word(yes),
+                Flag::ShowsTombstones(yes) => {
+                    all.tombstones = Some(if yes { Deleted::Shown } else { Deleted::Hidden });
+                }
+                Flag::Keyed(yes) => all.keyed = word(yes),
+                Flag::Initial(value) => all.initial = Some(value),
+                Flag::Preloaded => all.preloaded = true,
+                Flag::Object(name) => all.object = name.parse().ok(),
+                Flag::Model(model) => all.model = Some(Choice::BuiltIn(model)),
+                Flag::Convention(convention) => all.conventions.push(convention),
+                Flag::Field(field) => all.fields.push(field),
+                Flag::Outcome(word) => all.outcomes.push(word),
+            }
+        }
+        all
+    }
+}
+
+/// Another reading that a file allows.
+#[derive(Clone, Default)]
+pub(super) struct Alternative {
+    /// The flags that confirm the assumption.
+    pub(super) assumed: Vec<Flag>,
+    /// Those that replace it.
+    pub(super) other: Vec<Flag>,
+}
+
+impl Alternative {
+    pub(super) fn new(assumed: Flag, other: Flag) -> Self {
+        Self {
+            assumed: vec![assumed],
+            other: vec![other],
+        }
+    }
+
+    /// Both alternatives at once.
+    fn and(&self, next: &Self) -> Self {
+        Self {
+            assumed: [&self.assumed[..], &next.assumed].concat(),
+            other: [&self.other[..], &next.other].concat(),
+        }
+    }
+}
+
+/// Flags as they are typed. Of several models, the last counts.
+pub(super) fn typed(flags: &[Flag]) -> String {
+    let is_model = |flag: &&Flag| matches!(flag, Flag::Model(_));
+    let flags = flags
+        .iter()
+        .rfind(is_model)
+        .into_iter()
+        .chain(flags.iter().filter(|flag| !is_model(flag)));
+    let mut words: Vec<_> = flags.map(Flag::to_string).collect();
+    words.dedup();
+    words.join(" ")
+}
+
+/// The alternatives that could reverse the verdict of a built-in model.
+pub(super) fn of_model(
+    arguments: &Arguments,
+    reading: &ModelReading,
+    is_violated: bool,
+) -> Vec<Alternative> {
+    let model = reading.model;
+    let is_guess = arguments.model.is_none();
+    let fields = |fields: &[FieldRole]| fields.iter().cloned().map(Flag::Field).collect();
+    let mut all = Vec::new();
+    // `--model mutex` says that the lock is not reentrant.
+    let conventions = reading
+        .conventions
+        .iter()
+        .filter(|convention| is_violated && (is_guess || **convention != Convention::Reentrant));
+    all.extend(conventions.map(|convention| {
+        Alternative::new(
+            Flag::Convention(Convention::Usual),
+            Flag::Convention(*convention),
+        )
+    }));
+    let roles = reading
+        .other_roles
+        .iter()
+        .filter(|roles| is_violated || roles.is_stricter);
+    all.extend(roles.map(|roles| Alternative {
+        assumed: fields(&roles.assumed),
+        other: fields(&roles.other),
+    }));
+    if reading.has_pairs && arguments.keyed.is_none() {
+        all.push(Alternative::new(Flag::Keyed(false), Flag::Keyed(true)));
+    }
+    let other_model = |other| Alternative::new(Flag::Model(model), Flag::Model(other));
+    match model {
+        BuiltIn::Mutex if is_guess && !is_violated => {
+            all.extend([BuiltIn::OwnedMutex, BuiltIn::FencedMutex].map(other_model));
+        }
+        BuiltIn::Versioned
+            if is_guess
+                && is_violated
+                && let Some(condition) = &reading.bare_condition =>
+        {
+            let mut revisioned = other_model(BuiltIn::Revisioned);
+            revisioned.other.push(Flag::Field(condition.clone()));
+            all.push(revisioned);
+        }
+        _ => {}
+    }
+    let mut combined = vec![if is_guess {
+        other_model(model)
+    } else {
+        Alternative::default()
+    }];
+    for (at, next) in all.iter().enumerate() {
+        let earlier = if is_violated && at < MAX_COMBINED {
+            &combined[..]
+        } else {
+            &combined[..1]
+        };
+        let longer: Vec<_> = earlier.iter().map(|earlier| earlier.and(next)).collect();
+        combined.extend(longer);
+    }
+    combined.remove(0);
+    combined.sort_by_key(|alternative| alternative.other.len());
+    combined
+}
+
+/// The alternatives that could reverse the verdict on another object.
+pub(super) fn of_object(
+    arguments: &Arguments,
+    reading: &Reading,
+    judged: &dyn AnyJudged,
+) -> Vec<Alternative> {
+    let mut all = Vec::new();
+    let mut add = |assumed, other| all.push(Alternative::new(assumed, other));
+    let is_violated = judged.outcome() == Outcome::Violated;
+    if is_violated && reading.has(Remark::EXPECTS_ABSENT) {
+        add(Flag::ExpectsAbsent(true), Flag::ExpectsAbsent(false));
+    }
+    if is_violated && reading.has(Remark::SHARED_CONTEXTS) {
+        add(Flag::Revisions(false), Flag::Revisions(true));
+    }
+    if judged.outcome() == Outcome::Valid && reading.has(Remark::DROPPED_TOMBSTONES) {
+        add(Flag::ShowsTombstones(false), Flag::ShowsTombstones(true));
+    }
+    if is_violated
+        && !arguments.preloaded
+        && let [assumed, others @ ..] = &reading.initials[..]
+    {
+        let others = others.iter().cloned().map(Flag::Initial);
+        for other in others.chain((judged.keys().len() > 1).then_some(Flag::Preloaded)) {
+            add(Flag::Initial(assumed.clone()), other);
+        }
+    } else if arguments.initial.is_none()
+        && judged
+            .violations()
+            .iter()
+            .any(|violation| violation.anomaly.name == "garbage-read")
+    {
+        add(
+            Flag::Initial("null".to_owned()),
+            Flag::Initial("0".to_owned()),
+        );
+    }
+    all
+}
+
+/// The roles that the names of unused fields suggest. Another key could hide a violation only of a lock.
+pub(super) fn of_names(reading: &Reading) -> impl Iterator<Item = Alternative> {
+    let is_violated = reading.outcome() == Outcome::Violated;
+    let is_lock = reading.model.as_ref().is_some_and(|reading| {
+        matches!(
+            reading.model,
+            BuiltIn::Mutex | BuiltIn::OwnedMutex | BuiltIn::FencedMutex
+        )
+    });
+    let has_one_key = reading.judged().is_some_and(|judged| {
+        judged.keys().len() == 1 && (judged.object() == "register" || reading.model.is_some())
+    });
+    unused_fields(&reading.remarks)
+        .into_iter()
+        .filter_map(move |path| {
+            let role = match &*path.rsplit('.').next()?.to_lowercase() {
+                "name" | "lock" | "resource" | "path" | "_id" | "pk"
+                    if is_lock || is_violated && has_one_key =>
+                {
+                    "key"
+                }
+                "code" | "status_code" | "statuscode" | "http_status" if is_violated => "status",
+                "fromrevision" | "from_revision" | "fromversion" | "from_version"
+                    if is_violated && reading.model.is_some() =>
+                {
+                    "from"
+                }
+                "applied" | "[applied]" | "matchedcount" | "rowcount" | "rows_affected"
+                    if is_violated =>
+                {
+                    "accepted"
+                }
+                _ => return None,
+            };
+            let flags = |role| {
+                let model = reading
+                    .model
+                    .as_ref()
+                    .map(|reading| Flag::Model(reading.model));
+                model
+                    .into_iter()
+                    .chain(format!("{role}={path}").parse().map(Flag::Field))
+                    .collect()
+            };
+            Some(Alternative {
+                assumed: flags("ignore"),
+                other: flags(role),
+            })
+        })
+}
+
+/// Examines all fields of a history, if a built-in model has read it or it is of registers.
+pub(super) fn examine<T>(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+    find: impl Fn(&History) -> T,
+) -> Option<T> {
+    let judged = reading.judged()?;
+    match judged.of::<Exchange>() {
+        Some(judged) => reading.model.is_some().then(|| find(&judged.history)),
+        None if judged.object() == "register" && reading.judgement.source.is_some() => {
+            Some(find(&models::import(arguments, input).ok()?.history))
+        }
+        None => None,
+    }
+}
+
+/// The words and flags that may mean a rejection, if there is a violation.
+pub(super) fn of_words(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+) -> Vec<Alternative> {
+    let unused = unused_fields(&reading.remarks);
+    if reading.outcome() != Outcome::Violated || unused.is_empty() && reading.model.is_none() {
+        return Vec::new();
+    }
+    let find = |history: &History| possible_rejections(history, &unused, &arguments.outcomes);
+    let ways = examine(arguments, input, reading, find).unwrap_or_default();
+    let alternative = |words: Vec<OutcomeWord>| Alternative {
+        assumed: words
+            .iter()
+            .map(OutcomeWord::as_success)
+            .map(Flag::Outcome)
+            .collect(),
+        other: words.into_iter().map(Flag::Outcome).collect(),
+    };
+    ways.into_iter().map(alternative).collect()
+}
