@@ -274,6 +274,12 @@ pub fn main() -> Exit {
 
 /// Prints the help text that was asked for, or reports what is wrong with the command line.
 fn refuse(mut error: clap::Error, words: &[String]) -> Exit {
+    // For a conflict with a group, clap lists a flag that was given and then all others.
+    if let Some(ContextValue::Strings(flags)) = error.get(ContextKind::PriorArg)
+        && let Some(given) = flags.first().cloned()
+    {
+        error.insert(ContextKind::PriorArg, ContextValue::String(given));
+    }
     if !error.use_stderr() {
         let _ = output::print(&error.render().ansi().to_string());
         return Exit::Holds;

@@ -1,4 +1,4 @@
-//! `sibcheck merge` for the shards of `fuzz`: groups their findings, and collects these and the corpora in one folder.
+//! `sibcheck merge` for the shards of `fuzz`: groups their findings, and collects these and the plan pools in one folder.
 
 use std::{
     collections::BTreeSet,

@@ -27,7 +27,7 @@ pub(super) struct Arguments {
     #[arg(required = true)]
     reports: Vec<PathBuf>,
 
-    /// The folder that collects the findings and corpora of fuzz
+    /// The folder that collects the findings and plan pools of fuzz
     #[arg(long, value_name = "DIR", default_value = "sibcheck-results")]
     results: PathBuf,
 
