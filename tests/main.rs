@@ -33,6 +33,7 @@ mod readme;
 mod regions;
 mod registry;
 mod released;
+mod report_reference;
 mod reports;
 mod search;
 mod shrinking;

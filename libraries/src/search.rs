@@ -46,6 +46,7 @@ pub struct Statistics {
     /// The number of scripts in which the elements of a list did not come back as they were written, so that a loss would not show.
     #[serde(default)]
     pub untracked: u64,
+    /// The smallest histories that have passed.
     #[serde(default)]
     enumerated: Enumerated,
     /// Under `writes_on_receive`, the number of calls of `apply` between two reads. No law predicts their effect.

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use serde_json::{Value as Json, json};
 use sibcheck_campaign::Tally;
 use sibcheck_checkers::{
     AnyJudged, Judged, Outcome,
@@ -13,10 +12,10 @@ use crate::words::count;
 
 /// The strongest levels that hold, the weakest that fail, and the weakest that are undecided.
 pub(super) struct Levels {
-    hold: Vec<Level>,
+    pub(super) hold: Vec<Level>,
     /// Each with its anomaly, or with the number of its runs.
-    fail: Vec<(Level, String)>,
-    undecided: Vec<Level>,
+    pub(super) fail: Vec<(Level, String)>,
+    pub(super) undecided: Vec<Level>,
 }
 
 impl Levels {
@@ -92,11 +91,6 @@ impl Levels {
         rows.into_iter()
             .filter(|(_, text)| !text.is_empty())
             .collect()
-    }
-
-    pub(super) fn to_json(&self) -> Json {
-        let fail: Vec<Level> = self.fail.iter().map(|(level, _)| *level).collect();
-        json!({"holds": self.hold, "fails": fail, "undecided": self.undecided})
     }
 }
 

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use sibcheck_checkers::{Outcome, outside::Outside};
 use sibcheck_libraries::{Contract, Finding, Statistics};
 
-use crate::{Report, exit::Exit, words::count};
+use crate::{Report, exit::Exit, json::objects, words::count};
 
 /// The results for one library.
 #[derive(Debug)]
@@ -58,23 +58,26 @@ impl LibraryFinding {
         text
     }
 
-    fn to_json(&self) -> Json {
+    fn to_object(&self) -> objects::LibraryFinding {
         let finding = &self.finding;
-        let (expected, actual) = finding.values.clone().unzip();
-        json!({
-            "kind": finding.kind,
-            "cause": finding.cause(),
-            "summary": finding.summary,
-            "steps": finding.events,
-            "call": finding.call,
-            "expected": expected,
-            "actual": actual,
-            "traceback": finding.traceback,
-            "notes": finding.notes,
-            "permitted_by": finding.permitted_by,
-            "script": finding.script,
-            "saved_in": self.folder.as_ref().map(|folder| folder.to_string_lossy()),
-        })
+        let (expected, actual) = finding.values.clone().unwrap_or_default();
+        objects::LibraryFinding {
+            kind: finding.kind,
+            cause: finding.cause(),
+            summary: finding.summary.clone(),
+            steps: finding.events.clone(),
+            call: finding.call.clone(),
+            expected,
+            actual,
+            traceback: finding.traceback.clone(),
+            notes: finding.notes.clone(),
+            permitted_by: finding.permitted_by.clone(),
+            script: json!(finding.script),
+            saved_in: self
+                .folder
+                .as_ref()
+                .map(|folder| folder.to_string_lossy().into_owned()),
+        }
     }
 }
 
@@ -166,17 +169,21 @@ impl CheckedLibrary {
     }
 
     pub(super) fn to_json(&self) -> Json {
-        json!({
-            "seed": self.seed,
-            "exit_code": self.exit().code(),
-            "library": self.adapter,
-            "model": self.contract.model,
-            "not_checked": self.not_checked(),
-            "complete_scope": self.statistics.complete_scope(),
-            "unused": self.contract.unused(),
-            "not_reached": self.statistics.not_reached(),
-            "statistics": self.statistics,
-            "findings": self.findings.iter().map(LibraryFinding::to_json).collect::<Json>(),
+        json!(objects::Library {
+            library: self.adapter.clone(),
+            model: self.contract.model.to_string(),
+            seed: self.seed,
+            exit_code: self.exit().code(),
+            findings: self
+                .findings
+                .iter()
+                .map(LibraryFinding::to_object)
+                .collect(),
+            not_checked: self.not_checked(),
+            not_reached: self.statistics.not_reached(),
+            unused: self.contract.unused(),
+            complete_scope: self.statistics.complete_scope(),
+            statistics: self.statistics,
         })
     }
 }

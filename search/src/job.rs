@@ -18,7 +18,7 @@ pub enum Mode {
     Fuzz,
 }
 
-/// What was asked for. Its text is the command line.
+/// What was asked for, which is enough to print the command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Job {
     /// The command.

@@ -172,7 +172,7 @@ pub enum KeptState {
 pub struct KeptResult {
     /// Its file.
     pub path: String,
-    /// How it has ended.
+    /// How it has ended: `passed`, `violated`, `failed`, `known`, `fixed`, `stale` or `inconclusive`.
     pub state: KeptState,
     /// That in words; empty if it passed.
     pub detail: String,

@@ -91,7 +91,9 @@ pub(super) fn number_of_run(run: u64, contract: &Contract) -> Option<u64> {
 /// A range of histories that have passed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Enumerated {
+    /// The number of the first.
     start: u64,
+    /// The number after that of the last.
     end: u64,
     /// The number of updates of the largest scope that ends in it.
     updates: u32,

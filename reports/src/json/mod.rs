@@ -1,17 +1,20 @@
 //! Reports for programs: one JSON object with a `schema_version`.
 
+pub(crate) mod objects;
+
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 use sibcheck_base::interrupt::EndSignal;
 use sibcheck_campaign::{Answers, Efficiency, FaultCount, PERCENTILES, Shard, Tally};
 use sibcheck_checkers::{Outcome, import::Remark, outside};
 use sibcheck_simulator::{
     protocol::{Compared, Difference},
-    simulation::{FaultName, Traffic},
+    simulation::Traffic,
 };
 
 use crate::{
+    basis::Basis,
     cases::{self, CaseFile},
     exit::{Exit, Failure},
     unchecked::Unchecked,
@@ -41,7 +44,7 @@ impl Writer for JsonReport {
             ReportContent::Check(report) => check(report),
             ReportContent::Conform(report) => conform(report),
             ReportContent::Replay(replayed) => replay(replayed),
-            ReportContent::Failure(failed) => failure(failed),
+            ReportContent::Failure(failed) => failure(failed, None),
             ReportContent::Verify(verified, remarks) => {
                 self.alone = verified.alone;
                 self.files.push(verify(verified, remarks));
@@ -66,11 +69,12 @@ fn all(files: &[Json]) -> Json {
 }
 
 /// The object that replaces the report when a command fails.
-fn failure(failure: &Failure) -> Json {
-    json!({
-        "schema_version": SCHEMA_VERSION,
-        "exit_code": failure.exit.code(),
-        "error": failure.message,
+fn failure(failure: &Failure, file: Option<String>) -> Json {
+    json!(objects::ErrorReport {
+        schema_version: SCHEMA_VERSION,
+        exit_code: failure.exit.code(),
+        error: failure.message.clone(),
+        file,
     })
 }
 
@@ -92,19 +96,26 @@ fn check(report: &Report) -> Json {
 /// The report on a check with these objects for its stores and libraries. The fields of a single library are those
 /// of the report itself.
 pub(super) fn check_of(report: &Report, exit: Exit, stores: &[Json], libraries: &[Json]) -> Json {
-    let mut object = match (stores, libraries) {
-        ([], [library]) => library.clone(),
-        _ => json!({"seed": report.seed, "threads": report.threads, "stores": stores}),
+    let library = match (stores, libraries) {
+        ([], [library]) => Some(library.clone()),
+        _ => None,
     };
-    if !libraries.is_empty() && stores.len() + libraries.len() > 1 {
-        object["libraries"] = libraries.into();
-    }
-    object["schema_version"] = SCHEMA_VERSION.into();
-    object["kept"] = json!(report.kept);
-    object["job"] = json!(report.job);
-    object["command"] = report.command.as_str().into();
-    object["interrupted"] = report.interrupted.is_some().into();
-    object["signal"] = report.interrupted.map(EndSignal::name).into();
+    let has_lists = library.is_none();
+    let mut object = json!(objects::CheckReport {
+        schema_version: SCHEMA_VERSION,
+        exit_code: exit.code(),
+        command: report.command.clone(),
+        job: report.job.clone(),
+        kept: report.kept.clone(),
+        interrupted: report.interrupted.is_some(),
+        signal: report.interrupted.map(EndSignal::name),
+        seed: report.seed,
+        threads: has_lists.then_some(report.threads),
+        stores: has_lists.then(|| stores.to_vec()),
+        libraries: (has_lists && !libraries.is_empty()).then(|| libraries.to_vec()),
+        library,
+    });
+    // A library's own exit code does not count kept cases and signals.
     object["exit_code"] = exit.code().into();
     object
 }
@@ -119,71 +130,83 @@ pub fn libraries(report: &Json) -> &[Json] {
 }
 
 fn verify(verified: &Verified, remarks: &[Remark]) -> Json {
-    let mut object = match &verified.judgement {
-        Ok(judgement) => self::judgement(judgement, remarks),
-        Err(failed) => failure(failed),
-    };
-    object["file"] = verified.file.to_string_lossy().into();
-    object
+    let file = Some(verified.file.to_string_lossy().into_owned());
+    match &verified.judgement {
+        Ok(judgement) => json!(objects::VerifyReport {
+            file,
+            ..verify_report(judgement, remarks)
+        }),
+        Err(failed) => failure(failed, file),
+    }
 }
 
 /// The verdict on a history.
 pub fn judgement(judgement: &Judgement, remarks: &[Remark]) -> Json {
-    let (operations, what, verdict) = match &judgement.found {
-        Found::Judged(judged) => (judged.operations(), "verdict", judged.to_json()),
-        Found::Strongest { history, strongest } => (
-            history.operations.len(),
-            "strongest",
-            strongest.to_json(history),
-        ),
-        Found::ByClaim { history, verdicts } => (
-            history.operations.len(),
-            "strongest",
-            verdicts.to_json(history),
-        ),
-        Found::CallsByClaim { history, verdicts } => (
-            history.operations.len(),
-            "strongest",
-            verdicts.to_json(history),
-        ),
+    json!(verify_report(judgement, remarks))
+}
+
+fn verify_report(judgement: &Judgement, remarks: &[Remark]) -> objects::VerifyReport {
+    let (operations, verdict) = match &judgement.found {
+        Found::Judged(judged) => (judged.operations(), judged.to_json()),
+        Found::Strongest { history, strongest } => {
+            (history.operations.len(), strongest.to_json(history))
+        }
+        Found::ByClaim { history, verdicts } => {
+            (history.operations.len(), verdicts.to_json(history))
+        }
+        Found::CallsByClaim { history, verdicts } => {
+            (history.operations.len(), verdicts.to_json(history))
+        }
     };
-    let mut object = json!({"schema_version": SCHEMA_VERSION, "operations": operations});
-    let Some(source) = &judgement.source else {
-        object[what] = verdict;
-        return object;
+    let note = |note: Remark| objects::Note {
+        kind: note.kind,
+        limits: note.limits(),
+        text: note.text,
     };
-    let notes = source.remarks(remarks).into_iter();
-    let note =
-        |note: Remark| json!({"kind": note.kind, "limits": note.limits(), "text": note.text});
-    let fault = source.fault.as_ref();
-    object["format"] = source.format.name().into();
-    object["notes"] = notes.map(note).collect();
-    object["fault"] = fault
-        .map(|fault| json!({"line": fault.line, "problem": fault.problem, "remedy": fault.remedy}))
-        .into();
-    object["verdict"] = verdict;
-    object
+    let import = judgement.source.as_ref().map(|source| objects::Import {
+        format: source.format.name(),
+        notes: source.remarks(remarks).into_iter().map(note).collect(),
+        fault: source.fault.as_ref().map(|fault| objects::InputError {
+            line: fault.line,
+            problem: fault.problem.clone(),
+            remedy: fault.remedy,
+        }),
+    });
+    let (verdict, strongest) = if import.is_some() || matches!(judgement.found, Found::Judged(_)) {
+        (Some(verdict), None)
+    } else {
+        (None, Some(verdict))
+    };
+    objects::VerifyReport {
+        schema_version: SCHEMA_VERSION,
+        file: None,
+        operations,
+        verdict,
+        strongest,
+        import,
+    }
 }
 
 fn replay(replayed: &Replayed) -> Json {
-    let cases = replayed.judged.iter();
-    let case = |(case, judged): &(CaseFile, cases::Judged)| {
-        json!({
-            "path": case.path.to_string_lossy(),
-            "kind": case.kind.to_string(),
-            "expected": judged.expected,
-            "found": judged.found,
-            "outcome": judged.outcome.name(),
-            "as_expected": judged.as_expected,
-        })
+    let case = |(case, judged): &(CaseFile, cases::Judged)| objects::Case {
+        path: case.path.to_string_lossy().into_owned(),
+        kind: case.kind.to_string(),
+        expected: judged.expected.clone(),
+        found: judged.found.clone(),
+        outcome: judged.outcome.name(),
+        as_expected: judged.as_expected,
     };
-    let unreadable = replayed.unreadable.iter();
-    let error = |(path, failure): &(PathBuf, Failure)| json!({"path": path.to_string_lossy(), "error": failure.message});
-    let mut object = json!({
-        "schema_version": SCHEMA_VERSION,
-        "cases": cases.map(case).collect::<Vec<_>>(),
-        "caveats": replayed.caveats(),
-        "unreadable": unreadable.map(error).collect::<Vec<_>>(),
+    let error = |(path, failure): &(PathBuf, Failure)| {
+        BTreeMap::from([
+            ("path", path.to_string_lossy().into_owned()),
+            ("error", failure.message.clone()),
+        ])
+    };
+    let mut object = json!(objects::ReplayReport {
+        schema_version: SCHEMA_VERSION,
+        cases: replayed.judged.iter().map(case).collect(),
+        unreadable: replayed.unreadable.iter().map(error).collect(),
+        caveats: replayed.caveats().to_vec(),
     });
     if replayed.shard != Shard::WHOLE {
         object["part"] = part::of_replay(replayed);
@@ -198,248 +221,255 @@ pub fn line(json: &Json) -> String {
 
 pub(super) fn store(checked: &Checked, report: &Report) -> Json {
     let (shape, tally) = (&checked.shape, &checked.tally);
-    let outcomes: Map<String, Json> = Outcome::ALL
-        .into_iter()
-        .map(|outcome| (outcome.name().to_owned(), tally.runs(outcome).into()))
-        .collect();
-    let situations: Map<String, Json> = situations(tally)
-        .map(|(name, times)| (name.to_owned(), times.into()))
-        .collect();
-    let load = tally.load.iter();
-    let load: Map<String, Json> = load
-        .map(|(name, amount)| (name.to_owned(), amount.number().into()))
-        .collect();
-    let exercised: Map<String, Json> = checked
-        .tested()
-        .map(|(invariant, times)| (invariant.name().to_owned(), times.into()))
-        .collect();
-    let of = |failure: bool| {
-        let found = checked.proof.as_ref();
-        found
-            .filter(|found| found.is_of_a_failure() == failure && !checked.basis.is_conditional())
-            .map(proof)
+    let finding = |is_wanted: fn(&Proof) -> bool, is_conditional: bool| {
+        let proof = checked.proof.as_ref().filter(|proof| is_wanted(proof))?;
+        (checked.basis.is_conditional() == is_conditional).then(|| finding(proof, &checked.basis))
     };
-    json!({
-        "store": checked.subject(),
-        "claim": checked.claim_name(),
-        "isolation": Levels::of_runs(tally).map(|levels| levels.to_json()),
-        "claim_because": checked.claim_because(),
-        "outcome": report.outcome_of(checked).name(),
-        "not_checked": Unchecked::of_runs(checked).names(),
-        "untested": checked.untested(),
-        "advice": checked.advice(),
-        "nodes": shape.nodes,
-        "clients": shape.clients,
-        "keys": shape.keys,
-        "left_out": shape.left_out.to_string(),
-        "runs_asked": checked.runs,
-        "interrupted_after": checked.interrupted_after(report),
-        "runs": outcomes,
-        "inconclusive": tally.unknown,
-        "operations": tally.operations,
-        "final_reads": tally.final_reads,
-        "reads": answers(tally.reads),
-        "writes": answers(tally.writes),
-        "elapsed_s": checked.elapsed.as_secs_f64(),
-        "operations_per_s": checked.speed(),
-        "messages": messages(&tally.traffic),
-        "costs": tally.efficiency().map(costs),
-        "maelstrom": checked.program.as_ref().map(|_| maelstrom(tally)),
-        "too_much": checked.exceeded(),
-        "faults": faults(&tally.faults),
-        "situations": situations,
-        "load": load,
-        "caveats": caveats(checked),
-        "exercised": exercised,
-        "program": checked.program.as_ref().map(|figures| program(figures, checked)),
-        "violation": of(false),
-        "failure": of(true),
-        "conditional": conditional(checked),
-    })
-}
-
-/// A finding that needs undeclared promises, with those.
-fn conditional(checked: &Checked) -> Option<Json> {
-    let mut object = proof(
-        checked
-            .proof
+    let store = objects::Store {
+        store: checked.subject(),
+        outcome: report.outcome_of(checked).name(),
+        claim: checked.claim_name(),
+        claim_because: checked.claim_because(),
+        isolation: Levels::of_runs(tally).as_ref().map(isolation),
+        violation: finding(|proof| !proof.is_of_a_failure(), false),
+        failure: finding(Proof::is_of_a_failure, false),
+        conditional: finding(|_| true, true),
+        too_much: checked.exceeded(),
+        untested: checked.untested(),
+        advice: checked.advice(),
+        not_checked: Unchecked::of_runs(checked).names(),
+        caveats: caveats(checked),
+        exercised: checked
+            .tested()
+            .map(|(invariant, times)| (invariant.name(), times))
+            .collect(),
+        situations: situations(tally).collect(),
+        faults: tally
+            .faults
+            .iter()
+            .map(|(name, count)| (name.name(), faults(count)))
+            .collect(),
+        nodes: shape.nodes,
+        clients: shape.clients,
+        keys: shape.keys,
+        left_out: shape.left_out.to_string(),
+        runs_asked: checked.runs,
+        runs: Outcome::ALL
+            .map(|outcome| (outcome.name(), tally.runs(outcome)))
+            .into(),
+        inconclusive: tally.unknown.clone(),
+        interrupted_after: checked.interrupted_after(report),
+        operations: tally.operations,
+        final_reads: tally.final_reads,
+        reads: outcomes(tally.reads),
+        writes: outcomes(tally.writes),
+        elapsed_s: checked.elapsed.as_secs_f64(),
+        operations_per_s: checked.speed(),
+        messages: messages(&tally.traffic),
+        costs: tally.efficiency().map(costs),
+        load: tally
+            .load
+            .iter()
+            .map(|(name, amount)| (name.to_owned(), amount.number()))
+            .collect(),
+        maelstrom: checked.program.as_ref().map(|_| maelstrom(tally)),
+        program: checked
+            .program
             .as_ref()
-            .filter(|_| checked.basis.is_conditional())?,
-    );
-    object["conditions"] = json!(checked.basis.conditions);
-    Some(object)
-}
-
-/// What became of the messages of all runs.
-fn messages(traffic: &Traffic) -> Json {
-    json!({
-        "sent": traffic.sent,
-        "delivered": traffic.delivered,
-        "lost": traffic.lost,
-        "cut": traffic.cut,
-        "at_dead_node": traffic.at_dead_node,
-        "duplicated": traffic.duplicated,
-        "reordered": traffic.reordered,
-        "between_nodes": traffic.between,
-    })
-}
-
-/// Each kind of fault with what it did, since one that affected nothing has tested nothing.
-fn faults(counts: &BTreeMap<FaultName, FaultCount>) -> Map<String, Json> {
-    let of_kind = |count: &FaultCount| {
-        json!({
-            "planned": count.planned,
-            "exercised": count.exercised,
-            "affected": count.affected,
-        })
+            .map(|figures| program(figures, checked)),
     };
-    let counts = counts.iter();
-    counts
-        .map(|(name, count)| (name.name().to_owned(), of_kind(count)))
-        .collect()
+    json!(store)
 }
 
-/// The figures that Maelstrom reports, computed in its way.
-fn maelstrom(tally: &Tally) -> Json {
+fn isolation(levels: &Levels) -> objects::Isolation {
+    objects::Isolation {
+        holds: levels.hold.iter().map(|level| level.name()).collect(),
+        fails: levels.fail.iter().map(|(level, _)| level.name()).collect(),
+        undecided: levels.undecided.iter().map(|level| level.name()).collect(),
+    }
+}
+
+const fn messages(traffic: &Traffic) -> objects::Messages {
+    objects::Messages {
+        sent: traffic.sent,
+        between_nodes: traffic.between,
+        delivered: traffic.delivered,
+        lost: traffic.lost,
+        cut: traffic.cut,
+        at_dead_node: traffic.at_dead_node,
+        duplicated: traffic.duplicated,
+        reordered: traffic.reordered,
+    }
+}
+
+const fn faults(count: &FaultCount) -> objects::Faults {
+    objects::Faults {
+        planned: count.planned,
+        exercised: count.exercised,
+        affected: count.affected,
+    }
+}
+
+fn maelstrom(tally: &Tally) -> objects::Maelstrom {
     let [all, servers] = tally.messages_per_operation();
     let latencies = tally.stable_latencies().map(|latencies| {
-        let millis = latencies.map(|latency| json!(u64::try_from(latency.as_millis()).ok()));
+        let millis =
+            latencies.map(|latency| u64::try_from(latency.as_millis()).unwrap_or(u64::MAX));
         let percentiles = PERCENTILES.map(|percent| format!("p{percent}"));
-        percentiles.into_iter().zip(millis).collect::<Map<_, _>>()
+        percentiles.into_iter().zip(millis).collect()
     });
-    json!({
-        "msgs_per_op": {"all": all, "servers": servers},
-        "stable_latencies_ms": latencies,
-        "ok_fraction": tally.availability(),
-    })
+    objects::Maelstrom {
+        msgs_per_op: [("all", all), ("servers", servers)].into(),
+        stable_latencies_ms: latencies,
+        ok_fraction: tally.availability(),
+    }
 }
 
-fn costs(efficiency: Efficiency) -> Json {
+fn costs(efficiency: Efficiency) -> objects::Costs {
     let nanos = |span: Duration| u64::try_from(span.as_nanos()).unwrap_or(u64::MAX);
-    let delays = efficiency.delays.map(|delays| {
-        json!({
-            "median_ns": nanos(delays.median),
-            "percent_95_ns": nanos(delays.most),
-            "percent_99_ns": nanos(delays.nearly_all),
-            "longest_ns": nanos(delays.longest),
-        })
+    objects::Costs {
+        messages_for_each_request: efficiency.messages,
+        delays: efficiency.delays.map(|delays| objects::Delays {
+            median_ns: nanos(delays.median),
+            percent_95_ns: nanos(delays.most),
+            percent_99_ns: nanos(delays.nearly_all),
+            longest_ns: nanos(delays.longest),
+        }),
+    }
+}
+
+const fn outcomes(
+    Answers {
+        ok,
+        failed,
+        unknown,
+    }: Answers,
+) -> objects::Outcomes {
+    objects::Outcomes {
+        ok,
+        failed,
+        unknown,
+    }
+}
+
+fn program(program: &ProgramFigures, checked: &Checked) -> objects::Program {
+    let levels = program.rungs.iter().map(|level| objects::FaultLevel {
+        name: level.name.to_string(),
+        faults: level.faults.iter().map(|fault| fault.name()).collect(),
+        planned: level.planned,
+        held: level.held,
+        inconclusive: level.inconclusive,
+        not_exercised: level.not_exercised,
+        failed: level.failed,
     });
-    json!({"messages_for_each_request": efficiency.messages, "delays": delays})
+    let failed = checked
+        .proof
+        .as_ref()
+        .filter(|proof| proof.is_of_a_failure());
+    let node_failure = failed.and_then(|proof| proof.failure.as_ref());
+    objects::Program {
+        command_line: program.command_line.clone(),
+        dialect: program.dialect.name().to_owned(),
+        time: program.time.name(),
+        period_ns: checked.shape.period.map(|period| period.0),
+        recovery_ns: checked.shape.recovery.map(|recovery| recovery.0),
+        agrees_first: checked.shape.agrees_first,
+        clock_refused: program.clock_refused.clone(),
+        real_time_because: program.real_time_because.clone(),
+        leaks: objects::Leaks {
+            calls: program.leaks.calls.clone(),
+            crept_ns: program.leaks.crept,
+            storage: program.leaks.storage.clone(),
+        },
+        nodes_because: program.nodes_because.clone(),
+        rungs: levels.collect(),
+        messages: program.messages,
+        messages_between_nodes: program.sent.clone(),
+        not_taken: program
+            .not_taken
+            .iter()
+            .map(|refused| (refused.kind.name(), refused.how.clone()))
+            .collect(),
+        unknown_request: program
+            .unknown_request
+            .clone()
+            .map(|unknown| [("type", unknown.request), ("how", unknown.how)].into()),
+        not_exercised: program.not_exercised.clone(),
+        tolerated: program
+            .tolerated
+            .iter()
+            .map(|oddity| (oddity.deviation.name(), oddity.count))
+            .collect(),
+        failure: program
+            .refused
+            .clone()
+            .or(node_failure.map(ToString::to_string)),
+    }
 }
 
-fn answers(answers: Answers) -> Json {
-    json!({"ok": answers.ok, "failed": answers.failed, "unknown": answers.unknown})
-}
-
-fn program(program: &ProgramFigures, checked: &Checked) -> Json {
-    let rungs: Vec<Json> = program
-        .rungs
-        .iter()
-        .map(|rung| {
-            let faults: Vec<_> = rung.faults.iter().map(|fault| fault.name()).collect();
-            json!({
-                "name": rung.name,
-                "faults": faults,
-                "planned": rung.planned,
-                "held": rung.held,
-                "inconclusive": rung.inconclusive,
-                "not_exercised": rung.not_exercised,
-                "failed": rung.failed,
-            })
-        })
-        .collect();
-    let tolerated: Map<String, Json> = program
-        .tolerated
-        .iter()
-        .map(|oddity| (oddity.deviation.name().to_owned(), oddity.count.into()))
-        .collect();
-    let not_taken: Map<String, Json> = program
-        .not_taken
-        .iter()
-        .map(|refused| (refused.kind.name().to_owned(), refused.how.clone().into()))
-        .collect();
-    json!({
-        "command_line": program.command_line,
-        "dialect": program.dialect.name(),
-        "time": program.time.name(),
-        "period_ns": checked.shape.period.map(|period| period.0),
-        "recovery_ns": checked.shape.recovery.map(|recovery| recovery.0),
-        "agrees_first": checked.shape.agrees_first,
-        "clock_refused": program.clock_refused,
-        "leaks": {"calls": program.leaks.calls, "crept_ns": program.leaks.crept, "storage": program.leaks.storage},
-        "real_time_because": program.real_time_because,
-        "nodes_because": program.nodes_because,
-        "rungs": rungs,
-        "messages": program.messages,
-        "messages_between_nodes": program.sent,
-        "not_taken": not_taken,
-        "unknown_request": program.unknown_request.as_ref().map(|unknown| {
-            json!({"type": unknown.request, "how": unknown.how})
-        }),
-        "not_exercised": program.not_exercised,
-        "tolerated": tolerated,
-        "failure": program.refused.clone().or_else(|| {
-            let failed = checked.proof.as_ref().filter(|proof| proof.is_of_a_failure());
-            failed.and_then(|proof| proof.failure.as_ref()).map(ToString::to_string)
-        }),
-    })
-}
-
-fn proof(proof: &Proof) -> Json {
-    let (saved_in, not_saved) = match &proof.saved {
-        Ok(folder) => (Some(folder.to_string_lossy().into_owned()), None),
-        Err(why) => (None, Some(why)),
-    };
-    json!({
-        "seed": proof.seed,
-        "command": proof.command,
-        "operations": proof.original,
-        "shrunk_operations": proof.shrunk.plan.operations(),
-        "shrink_tries": proof.shrunk.tries,
-        "node_failure": proof.failure.as_ref().map(ToString::to_string),
-        "failed_of_repeats": proof.repeats.map(|repeats| [repeats.failed, repeats.runs]),
-        "notes": proof.notes,
-        "saved_in": saved_in,
-        "not_saved": not_saved,
-        "verdict": proof.judged.told.to_json(),
-    })
+fn finding(proof: &Proof, basis: &Basis) -> objects::Finding {
+    let saved = proof.saved.as_ref();
+    objects::Finding {
+        seed: proof.seed,
+        command: proof.command.clone(),
+        verdict: proof.judged.told.to_json(),
+        node_failure: proof.failure.as_ref().map(ToString::to_string),
+        conditions: basis.is_conditional().then(|| basis.conditions.clone()),
+        operations: proof.original,
+        shrunk_operations: proof.shrunk.plan.operations(),
+        shrink_tries: proof.shrunk.tries,
+        failed_of_repeats: proof.repeats.map(|repeats| [repeats.failed, repeats.runs]),
+        notes: proof.notes.clone(),
+        saved_in: saved
+            .ok()
+            .map(|folder| folder.to_string_lossy().into_owned()),
+        not_saved: saved.err().cloned(),
+    }
 }
 
 fn conform(report: &conform::Report) -> Json {
-    let told = |case: &Conformed| {
-        let outcome = match &case.result {
+    json!(objects::ConformReport {
+        schema_version: SCHEMA_VERSION,
+        exit_code: report.exit().code(),
+        dialect: report.dialect.clone(),
+        cases: report.cases.iter().map(protocol_test).collect(),
+        notes: report.notes.clone(),
+        cause: report.silent_nodes().map(silence),
+    })
+}
+
+fn protocol_test(case: &Conformed) -> objects::ProtocolTest {
+    let mut test = objects::ProtocolTest {
+        name: case.name.clone(),
+        outcome: match &case.result {
             CaseResult::Failed(_) => "node failed",
             result if result.is_met() => "passed",
             _ => "failed",
-        };
-        let mut told = json!({"name": case.name, "outcome": outcome});
-        match &case.result {
-            CaseResult::Run(ran) => {
-                let said = ran.said.iter();
-                let said =
-                    said.map(|(from, to, body)| json!({"from": from, "to": to, "body": body}));
-                told["refused"] = ran.refused.0.into();
-                told["fault"] = (!ran.is_met()).then(|| ran.fault()).into();
-                told["verdict"] = ran.judged.told.to_json();
-                told["said"] = said.collect();
-            }
-            CaseResult::Lines(difference) => {
-                told["same"] = difference.same().into();
-                told["wrong"] = difference.wrong().into();
-                told["destinations"] = destinations(difference).into();
-            }
-            CaseResult::Failed(how) => told["failure"] = how.as_str().into(),
-        }
-        told
+        },
+        ..objects::ProtocolTest::default()
     };
-    json!({
-        "schema_version": SCHEMA_VERSION,
-        "exit_code": report.exit().code(),
-        "dialect": report.dialect,
-        "notes": report.notes,
-        "cause": report.silent_nodes().map(silence),
-        "cases": report.cases.iter().map(told).collect::<Vec<_>>(),
-    })
+    match &case.result {
+        CaseResult::Run(ran) => {
+            let said = ran.said.iter();
+            test.run = Some(objects::ProtocolRun {
+                fault: (!ran.is_met()).then(|| ran.fault()),
+                refused: ran.refused.0,
+                verdict: ran.judged.told.to_json(),
+                said: said
+                    .map(|(from, to, body)| json!({"from": from, "to": to, "body": body}))
+                    .collect(),
+            });
+        }
+        CaseResult::Lines(difference) => {
+            test.comparison = Some(objects::Comparison {
+                same: difference.same(),
+                wrong: difference.wrong(),
+                destinations: destinations(difference),
+            });
+        }
+        CaseResult::Failed(how) => test.failure = Some(how.clone()),
+    }
+    test
 }
 
 fn destinations(difference: &Difference) -> Vec<Json> {
