@@ -201,6 +201,11 @@ impl Column {
     }
 }
 
+/// A path as fields are looked up: their names lose a leading colon.
+pub(super) fn without_colons(path: &str) -> String {
+    path.trim_start_matches(':').replace(".:", ".")
+}
+
 /// A set of columns.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Columns(u32);

@@ -11,8 +11,7 @@ use super::{
     columns::{Column, Fields},
     micro_ops::first_verb,
     moment::Moment,
-    outcome::{self, Source},
-    outcome_words::is_unknown_word,
+    outcome::{self, Source, is_unknown_word},
     spelling::Key,
 };
 use crate::history::Name;

@@ -243,6 +243,11 @@ pub(super) fn of_result(word: Raw<'_>) -> Option<Ending> {
         .map(Ending::from))
 }
 
+/// Whether the result of a write is a word that is not understood.
+pub(super) fn is_unknown_word(result: Raw<'_>) -> bool {
+    result.is_string() && result.0.contains(char::is_alphabetic) && of_result(result).is_none()
+}
+
 /// The ending of a response that is given as text.
 pub(crate) fn of_response(response: &str) -> Ending {
     ending(Kind::Ok, &Fields::of(Raw(response)), Source::Event)

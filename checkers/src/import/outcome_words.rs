@@ -10,7 +10,11 @@ use std::{
 
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
-use super::{columns::Column, nested_values::is_read, outcome};
+use super::{
+    columns::{Column, without_colons},
+    nested_values::is_read,
+    outcome::is_unknown_word,
+};
 use crate::sequential::History;
 
 /// The outcomes that can be declared, each with a status that means it.
@@ -68,7 +72,7 @@ impl FromStr for OutcomeWord {
                 .filter(|(path, text)| !path.is_empty() && !text.is_empty())?;
             Some(Self {
                 outcome: OUTCOMES.into_iter().find(|(own, _)| *own == name)?,
-                path: super::roles::without_colons(path),
+                path: without_colons(path),
                 text: text.to_owned(),
             })
         };
@@ -85,13 +89,6 @@ impl fmt::Display for OutcomeWord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}={}={}", self.outcome.0, self.path, self.text)
     }
-}
-
-/// Whether the result of a write is a word that is not understood.
-pub(super) fn is_unknown_word(result: Raw<'_>) -> bool {
-    result.is_string()
-        && result.0.contains(char::is_alphabetic)
-        && outcome::of_result(result).is_none()
 }
 
 /// The ways in which some of the successful operations may have been rejected. A field says so if it is a flag among the

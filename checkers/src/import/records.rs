@@ -20,8 +20,7 @@ use super::{
     columns::{Column, Fields},
     event::{Event, Function, Kind, Text, asked, has_steps},
     moment::Moment,
-    outcome::{self, Source, is_false, is_not_found},
-    outcome_words::is_unknown_word,
+    outcome::{self, Source, is_false, is_not_found, is_unknown_word},
     pairing::{Operation, Operations},
     spelling::Key,
 };

@@ -12,7 +12,7 @@ use strum::VariantNames;
 
 use super::{
     ImportError,
-    columns::{Column, Fields},
+    columns::{Column, Fields, without_colons},
     outcome::Kind,
     outcome_words::OutcomeWord,
 };
@@ -103,11 +103,6 @@ impl From<OutcomeWord> for FieldRole {
             meaning: Some(Meaning::Outcome(word)),
         }
     }
-}
-
-/// A path as fields are looked up: their names lose a leading colon.
-pub(super) fn without_colons(path: &str) -> String {
-    path.trim_start_matches(':').replace(".:", ".")
 }
 
 impl FieldRole {
