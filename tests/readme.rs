@@ -88,6 +88,7 @@ fn hand_written_pages_are_short() {
         "models/siblings.md",
         "reference/messages.md",
         "reference/findings.md",
+        "reference/reports.md",
     ];
     for page in crate::support::manual() {
         let lines = fs::read_to_string(&page).unwrap().lines().count();
