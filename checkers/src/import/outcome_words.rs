@@ -133,11 +133,12 @@ pub fn possible_rejections(
         let some_lack_it = *count < responses.clone().count();
         for success in words.iter().map(Some).chain(some_lack_it.then_some(None)) {
             let others = words.iter().filter(|word| Some(*word) != success);
-            ways.push(Vec::from_iter(others.map(|word| OutcomeWord {
+            let rejections = others.map(|word| OutcomeWord {
                 outcome: OUTCOMES[1],
                 path: name.to_string(),
                 text: Raw(word).as_name().into_owned(),
-            })));
+            });
+            ways.push(rejections.collect::<Vec<_>>());
         }
     }
     ways.retain(|way| !way.is_empty());

@@ -141,7 +141,7 @@ impl Stream {
     }
 }
 
-/// The length of a stream at a version, unless that stands for any. The words are those of EventStoreDB.
+/// The length of a stream at a version, unless that stands for any. The words are those of `EventStoreDB`.
 fn length_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<i128>, String> {
     Ok(match &*plain(version.0) {
         "nostream" => Some(0),

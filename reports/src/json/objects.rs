@@ -1,5 +1,7 @@
 //! The objects of the JSON reports. `docs/reference/reports.md` is generated from these types and their comments.
 
+#![expect(clippy::struct_field_names, reason = "the names are released")]
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
@@ -212,7 +214,6 @@ pub(crate) struct Costs {
 
 /// How long after its acknowledgement reads could still miss a value, in nanoseconds.
 #[derive(Serialize)]
-#[expect(clippy::struct_field_names, reason = "they are released")]
 pub(crate) struct Delays {
     /// The median.
     pub(crate) median_ns: u64,
