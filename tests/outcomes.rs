@@ -288,6 +288,12 @@ fn a_value_in_another_place_is_no_violation() {
         verify("wrapped", &right, flags).expect(0, &[]);
         verify("wrapped", &wrong, flags).expect(1, &[]);
     }
+    verify(
+        "wrapped",
+        &edn("1 write :value 1 > :ok; 1 read > :ok :result 1 :delta 9"),
+        "",
+    )
+    .expect(0, &[]);
     let table = "op,delta,content,start,end\nincrement,2,,1,2\nget,,X,3,4\n";
     verify("wrapped", &table.replace('X', "2"), "").expect(3, &["--field output=content"]);
     verify(

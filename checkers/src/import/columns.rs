@@ -29,6 +29,8 @@ pub(super) enum Column {
     Output,
     Expected,
     New,
+    /// What an addition to a counter adds, if it has no value.
+    Amount,
     Start,
     End,
     /// The time of an event.
@@ -58,7 +60,7 @@ pub(super) enum Column {
 
 /// The spellings of each column, in small letters and without anything but letters and digits. If an object uses
 /// several spellings of one column, the first one here counts.
-const SPELLINGS: [(Column, &str); 26] = [
+const SPELLINGS: [(Column, &str); 27] = [
     (Column::Type, "type event eventtype"),
     (
         Column::Client,
@@ -71,7 +73,7 @@ const SPELLINGS: [(Column, &str); 26] = [
     (Column::Key, "key k register object item"),
     (
         Column::Value,
-        "value val v input arg args argument data written amount delta txn ops mops",
+        "value val v input arg args argument data written txn ops mops",
     ),
     (
         Column::Output,
@@ -82,6 +84,7 @@ const SPELLINGS: [(Column, &str); 26] = [
         "expected expect from old oldvalue compare",
     ),
     (Column::New, "new newvalue to swap"),
+    (Column::Amount, "amount delta"),
     (
         Column::Start,
         "start started startedat begin began call called invoke invoked invokedat invocation inv sent sentat requested \
@@ -114,7 +117,7 @@ const SPELLINGS: [(Column, &str); 26] = [
 ];
 
 /// The place of the first spelling of a value that is only for a list of micro-operations.
-const FIRST_OF_TRANSACTIONS: usize = 11;
+const FIRST_OF_TRANSACTIONS: usize = 9;
 
 /// Units and other words that may follow the name of a time.
 const UNITS: [&str; 13] = [

@@ -302,6 +302,10 @@ pub(super) fn asked(fields: &Fields, function: Option<Function>) -> Option<Text>
         (Some(Function::CompareAndSet), Some(Raw(expected))) => new
             .or(value)
             .map(|Raw(new)| format_compact!("[{expected},{new}]")),
+        (Some(Function::Add | Function::Increment | Function::Decrement), _) => value
+            .or(new)
+            .or(fields.get(Column::Amount))
+            .map(|value| value.0.into()),
         _ => value.or(new).map(|value| value.0.into()),
     }
 }

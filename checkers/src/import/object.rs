@@ -73,6 +73,7 @@ impl Object {
             Column::Final => {
                 self.has(Function::Read) && !matches!(self, Self::Registers | Self::Bank)
             }
+            Column::Amount => self.has(Function::Increment),
             Column::FromStart => self == Self::Calls(Model::Kafka),
             Column::Tombstone => false,
             other => self == Self::Siblings || !Column::OF_VERSIONS.contains(&other),

@@ -64,7 +64,7 @@ pub(crate) enum Role {
 impl Role {
     /// The column, unless only models have this role.
     fn column(self) -> Option<(Column, usize)> {
-        Column::named(self.into()).filter(|_| self != Self::From)
+        Column::named(self.into()).filter(|_| !matches!(self, Self::From | Self::Amount))
     }
 
     /// The role that a field has by its name, among those of all objects. `Ignore` stands for the envelope of an event.
