@@ -4,6 +4,9 @@ use crate::support::{Said, empty_folder, have, of_each, sibcheck};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
+/// What the probes would find out about the served Raft store.
+const RAFT: &str = "--leave-out all --time virtual --period 20ms --recovery 340ms";
+
 fn fuzz(name: &str, bin: &str, options: &str) -> Said {
     let words = [
         "fuzz",
@@ -50,7 +53,7 @@ fn membership_changes_and_quorums_are_inferred_where_nodes_accept_them() {
     of_each(
         &[("dotted", false), ("dynamo", true)],
         |(store, expected)| {
-            let said = fuzz(store, &served(store), "--runs 12 --ops 30");
+            let said = fuzz(store, &served(store), "--runs 12 --ops 30 --leave-out all");
             assert!(said.stderr.contains("dialect dvv-full"), "{said:?}");
             for inferred in [
                 "fault leave",
@@ -74,7 +77,7 @@ fn check_infers_the_quorum_claim_only_of_strict_quorums() {
     ];
     of_each(&cases, |(store, claim)| {
         let bin = served(store);
-        let options = "--nodes 5 --dialect dvv --seed 1 --faults none --for 1s";
+        let options = "--nodes 5 --dialect dvv --seed 1 --faults none --for 1s --leave-out all";
         let words = ["check", "--bin", &bin].into_iter();
         let words: Vec<&str> = words.chain(options.split(' ')).collect();
         let folder = empty_folder(&format!("blind-check-{}", store.replace(':', "-")));
@@ -87,7 +90,7 @@ fn two_phase_commit_is_searched_where_nodes_offer_it() {
     let said = fuzz(
         "two-phase",
         &served("raft"),
-        "--runs 1 --ops 40 --faults none",
+        &format!("--runs 1 --ops 40 --faults none {RAFT}"),
     );
     assert!(said.stderr.contains("dialect store-2pc-occ"), "{said:?}");
     assert_eq!(said.code, Some(0), "{said:?}");
@@ -118,7 +121,7 @@ fn retries_deletes_and_membership_changes_of_registers_are_inferred() {
 fn a_plain_raft_gets_power_losses_but_keeps_its_disks_and_its_dialect() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py no-sync");
-        let said = fuzz("no-sync", &node, "--runs 1 --ops 10");
+        let said = fuzz("no-sync", &node, "--runs 1 --ops 10 --leave-out all");
         assert!(
             said.stderr.contains("inferred the fault power-loss"),
             "{said:?}"
@@ -167,7 +170,8 @@ fn leader_schedules_reveal_wrong_commits_of_a_raft_without_no_op_entries() {
 fn a_probe_that_times_out_is_reported() {
     if have("python3") {
         let node = format!("python3 {ROOT}/tests/nodes/slow_after_restart.py");
-        let options = "--runs 1 --ops 10 --dialect lin-kv --time virtual --period 100ms";
+        let options =
+            "--runs 1 --ops 10 --dialect lin-kv --time virtual --period 100ms --leave-out all";
         let said = fuzz("slow-probe", &node, options);
         assert!(said.stderr.contains("a probe timed out"), "{said:?}");
     }
@@ -177,7 +181,11 @@ fn a_probe_that_times_out_is_reported() {
 fn a_raft_that_syncs_its_votes_but_not_its_log_is_crashed() {
     if have("python3") {
         let node = format!("python3 {ROOT}/examples/nodes/python/raft_mistakes.py lost-log");
-        let said = fuzz("lost-log", &node, "--runs 1 --ops 10 --dialect lin-kv");
+        let said = fuzz(
+            "lost-log",
+            &node,
+            "--runs 1 --ops 10 --dialect lin-kv --leave-out all",
+        );
         assert!(
             said.stderr.contains("nodes with a leader sync files"),
             "{said:?}"
@@ -201,6 +209,6 @@ fn a_store_in_memory_is_not_accused_of_forgetting() {
 #[test]
 fn an_endless_run_is_abandoned_and_is_not_valid() {
     let options =
-        "--for 1s --dialect lin-kv --faults none --leave-out all --ops 100000 --rate 1 --jobs 1";
-    fuzz("endless", &served("raft"), options).expect(3, &["runs 0 "]);
+        format!("--for 1s --dialect lin-kv --faults none --ops 100000 --rate 1 --jobs 1 {RAFT}");
+    fuzz("endless", &served("raft"), &options).expect(3, &["runs 0 "]);
 }

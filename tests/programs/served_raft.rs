@@ -2,6 +2,16 @@
 
 use crate::support;
 
+/// What the probes would find out about its timers.
+const TIMES: [&str; 6] = [
+    "--time",
+    "virtual",
+    "--period",
+    "20ms",
+    "--recovery",
+    "340ms",
+];
+
 /// Its nodes have timers, keep their data in a folder, and are killed.
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[test]
@@ -12,9 +22,10 @@ fn served_nodes_are_linearizable_in_virtual_time() {
         "check", "--bin", &bin, "--nodes", "3", "--seed", "1", "--runs", "2",
     ];
     let faults = ["--faults", "partition,crash,power-loss", "--no-ladder"];
+    let known = ["--dialect", "store-retries", "--leave-out", "all"];
     let said = support::Said::by(&mut support::sibcheck(
         &folder,
-        &[&check[..], &faults].concat(),
+        &[&check[..], &faults, &TIMES, &known].concat(),
     ));
     said.expect(0, &["VALID (claim linearizable)", "dialect store-retries"]);
 }
@@ -44,15 +55,7 @@ fn older_values_are_no_older_than_asked_for() {
             "--leave-out",
             "all",
         ];
-        let times = [
-            "--time",
-            "virtual",
-            "--period",
-            "20ms",
-            "--recovery",
-            "340ms",
-        ];
-        let words = [&check[..], &brief, &how, &times].concat();
+        let words = [&check[..], &brief, &how, &TIMES].concat();
         support::Said::by(&mut support::sibcheck(&folder, &words)).expect(code, &[told]);
     }
 }
