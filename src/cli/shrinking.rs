@@ -7,6 +7,7 @@ use std::{
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use sibcheck_base::stopwatch::Stopwatch;
+use sibcheck_reports::words::count;
 
 use super::output;
 
@@ -29,7 +30,10 @@ impl Shrinking {
             Some(begun) => begun,
             None => self.begin(),
         };
-        let message = format!("{smallest} operations after {tries} tries");
+        let message = format!(
+            "{} after {tries} tries",
+            count(smallest as u64, "operation")
+        );
         let elapsed = watch.elapsed();
         if let Some(bar) = &self.bar {
             bar.set_message(message);

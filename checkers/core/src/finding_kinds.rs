@@ -103,7 +103,7 @@ kinds! {
     LOST_UPDATE = "Lost update",
         "the check and the write are not atomic, or two nodes accept writes at the same time.";
     NOT_LINEARIZABLE = "Not linearizable",
-        "two nodes act as leader, a retried request runs twice, or a new leader drops committed entries.";
+        "a replica lags, two nodes act as leader, a retry runs twice, or a new leader drops committed entries.";
 
     DROPPED_SIBLING = "Dropped sibling",
         "a merge keeps one version (last writer wins) instead of all concurrent ones, or the only copy was lost.";
