@@ -447,12 +447,12 @@ impl Proof {
 
     /// The command that keeps the shrunk plan as a regression test of a program.
     pub(super) fn keep_command(&self, checked: &Checked) -> Option<String> {
-        let flags = checked
-            .basis
-            .profile
+        let program = checked
+            .program
             .as_ref()
-            .filter(|_| !checked.basis.is_of_kept_plan);
-        self.command_on_plan("keep", flags?)
+            .filter(|_| !checked.basis.is_of_kept_plan)?;
+        let bin = || format!(" --bin {}", shell_words::quote(&program.command_line));
+        self.command_on_plan("keep", &checked.basis.profile.clone().unwrap_or_else(bin))
     }
 
     fn command_on_plan(&self, command: &str, flags: &str) -> Option<String> {

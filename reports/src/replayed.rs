@@ -26,6 +26,8 @@ pub struct Replayed {
     pub has_random_addresses: bool,
     /// Whether a plan for virtual time ran in real time, since this machine has no other.
     pub has_fallen_back: bool,
+    /// Whether a plan has passed after a single run in real time.
+    pub has_passed_in_real_time: bool,
 }
 
 impl Replayed {
@@ -33,6 +35,10 @@ impl Replayed {
     pub(super) fn caveats(&self) -> &'static [&'static str] {
         if self.has_fallen_back {
             &[NO_VIRTUAL_TIME]
+        } else if self.has_passed_in_real_time {
+            &[
+                "a plan passed once in real time, where runs differ; `sibcheck keep` makes it a case that is run several times",
+            ]
         } else if self.has_random_addresses {
             &[RANDOM_ADDRESSES]
         } else {

@@ -117,6 +117,7 @@ impl Replayed {
             scripts: [].into(),
             has_random_addresses: false,
             has_fallen_back: false,
+            has_passed_in_real_time: false,
             judged: cases.map(|(case, judged)| (case.into(), judged)).collect(),
             unreadable: self.unreadable.clone(),
             shard: self.shard,

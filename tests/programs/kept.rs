@@ -167,3 +167,26 @@ fn cases_and_profiles_fall_back_without_a_tracer() {
     without_tracer("replay --bin 'python3 node.py 0'").expect(1, &[]);
     without_tracer("replay --time virtual").expect(5, &["--time real"]);
 }
+
+#[test]
+fn a_first_finding_can_be_kept_and_a_pass_in_real_time_has_a_caveat() {
+    if !have("python3") {
+        return;
+    }
+    let folder = &empty_folder("kept-first");
+    let node = |name| format!("--bin 'python3 -B {ROOT}/examples/nodes/python/{name}.py'");
+    let options = "--dialect vc --seed 1 --runs 1 --ops 30 --leave-out all --time real";
+    let said = run_line(
+        folder,
+        &format!("check {} {options} --shrink-for 0s", node("vc_store_lossy")),
+    );
+    let said = said.expect(1, &[]);
+    let keep = said
+        .stdout
+        .lines()
+        .find_map(|line| line.strip_prefix("  keep        sibcheck "));
+    run_line(folder, keep.unwrap()).expect(0, &["kept "]);
+    let plan = "sibcheck-results/program-seed-1/plan.json";
+    run_line(folder, &format!("replay {} {plan}", node("vc_store")))
+        .expect(0, &["passed once in real time"]);
+}

@@ -320,6 +320,7 @@ pub(super) fn replay(arguments: &Arguments) -> Result<Exit, Failure> {
     }
     replayed.has_random_addresses =
         workers.iter().any(|worker| worker.has_traced) && sibcheck_process::addresses_stay_random();
+    replayed.has_passed_in_real_time = workers.iter().any(|worker| worker.has_passed_in_real_time);
     replayed.has_fallen_back = bin::has_fallen_back();
     let is_empty = replayed.judged.is_empty() && replayed.unreadable.is_empty();
     // There may be fewer cases than parts.

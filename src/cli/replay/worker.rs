@@ -82,6 +82,8 @@ pub(super) struct Worker<'a> {
     runners: BTreeMap<PathBuf, ScriptRunner>,
     /// Whether it has run a program in virtual time.
     pub(super) has_traced: bool,
+    /// Whether a plan has passed after a single run in real time.
+    pub(super) has_passed_in_real_time: bool,
 }
 
 impl<'a> Worker<'a> {
@@ -98,6 +100,7 @@ impl<'a> Worker<'a> {
             threads,
             runners: BTreeMap::new(),
             has_traced: false,
+            has_passed_in_real_time: false,
         }
     }
 
@@ -266,6 +269,10 @@ impl<'a> Worker<'a> {
             Some(program)
         });
         self.has_traced |= time.get() == Some(Time::Virtual);
+        let has_passed = verdict
+            .as_ref()
+            .is_ok_and(|judged| judged.outcome == Outcome::Valid);
+        self.has_passed_in_real_time |= has_passed && time.get() == Some(Time::Real);
         verdict.map_err(to_failure)
     }
 }
