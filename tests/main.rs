@@ -35,7 +35,6 @@ mod registry;
 mod released;
 mod report_reference;
 mod reports;
-mod search;
 mod shrinking;
 mod testing;
 mod texts;

@@ -36,6 +36,7 @@ mod registers;
 mod replicas;
 mod run_size;
 mod runtimes;
+mod search;
 mod served_raft;
 mod store_tasks;
 mod strata;
