@@ -167,10 +167,12 @@ fn run_confirmed(
                 machine.restart();
                 continue;
             }
-            if confirmed.insert(finding.cause()) && finding.is_violation() {
+            // A refusal confirms nothing, so every worker meets it.
+            if finding.is_violation() && !confirmed.contains(&finding.cause()) {
                 require_change_in_place(machine)?;
                 require_independent_copies(machine)?;
             }
+            confirmed.insert(finding.cause());
         }
         return trial;
     }
