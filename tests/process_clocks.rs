@@ -228,10 +228,10 @@ impl<const BUG: char> SiblingStore for Register<BUG> {
     }
     fn clock_of(&self, key: &str, value: &str) -> History {
         let (clock, _) = self.siblings.iter().find(|(_, own)| *own == value).unwrap();
-        if BUG == 'k' {
-            self.context(key)
-        } else {
-            clock.clone()
+        match BUG {
+            'k' => self.context(key),
+            'o' => [(value.to_owned(), 1)].into(),
+            _ => clock.clone(),
         }
     }
     fn compare(a: &History, b: &History) -> Option<Ordering> {
@@ -246,8 +246,14 @@ fn siblings_are_reconciled_and_their_clocks_are_concurrent() {
     assert_found(
         Library::siblings::<Register<'f'>>(),
         correct(),
-        "Clock dominance",
+        "reconcile(",
         6,
+    );
+    assert_found(
+        Library::siblings::<Register<'o'>>(),
+        correct(),
+        "Clock dominance",
+        2,
     );
     assert_found(
         Library::siblings::<Register<'k'>>(),

@@ -77,7 +77,7 @@ impl<const BUG: char, const BITS: u8> Crdt for Text<BUG, BITS> {
         for (place, letter) in self.all.visible() {
             if offset < splice.n {
                 parent.clone_from(place);
-            } else if offset < splice.n + splice.count {
+            } else if offset < splice.n + splice.count && (BUG != 'd' || offset < splice.n + 64) {
                 update.removed.insert(place.clone());
             }
             offset += match BITS {
@@ -93,6 +93,7 @@ impl<const BUG: char, const BITS: u8> Crdt for Text<BUG, BITS> {
             .map(|(place, _)| place.last().unwrap().0.0)
             .max();
         let mut letters: Vec<_> = splice.value.chars().collect();
+        letters.truncate(if BUG == 'l' { 255 } else { usize::MAX });
         letters.dedup_by(|one, other| BUG == 'e' && one == other);
         letters.retain(|letter| BUG != 'w' || !letter.is_whitespace());
         for (letter, time) in letters.into_iter().rev().zip(latest.unwrap_or(0) + 1..) {
@@ -175,6 +176,8 @@ fn units_transactions_and_versions_are_checked() {
         (Library::crdt::<Text<'v'>>(), "Earlier version", 4),
         (Library::crdt::<Text<'e'>>(), "Local effect", 7),
         (Library::crdt::<Text<'w'>>(), "Local effect", 9),
+        (Library::crdt::<Text<'l'>>(), "Local effect", 1),
+        (Library::crdt::<Text<'d'>>(), "Local effect", 2),
     ] {
         assert_found(buggy, Library::crdt::<Text<' '>>(), words, steps);
     }

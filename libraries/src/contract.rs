@@ -10,6 +10,9 @@ pub(crate) const MAX_REPLICAS: usize = 64;
 /// The most keys, or elements of a set, in a script.
 pub(crate) const MAX_KEYS: usize = 4;
 
+/// The largest counter of a clock that declares none.
+pub(crate) const DEFAULT_MAX_COUNTER: u64 = (1 << 31) - 1;
+
 /// The options that only adapters of edition 2 have. An older one may use these names for something else.
 #[cfg(feature = "hosts")]
 pub(crate) const OPTIONS_OF_EDITION_2: [&str; 10] = [
@@ -199,6 +202,8 @@ pub struct Contract {
     pub local_effect: Option<bool>,
     /// Whether a replica may make updates of its own when it receives something.
     pub writes_on_receive: bool,
+    /// Whether it may do so only once one of the adapter's own operations has been made.
+    pub writes_after_operations: bool,
     /// What the positions in a text count.
     pub unit: Option<Unit>,
 }
@@ -260,7 +265,7 @@ impl Contract {
             zero_counters: true,
             max_replicas: MAX_REPLICAS,
             max_keys: MAX_KEYS,
-            max_counter: (1 << 31) - 1,
+            max_counter: DEFAULT_MAX_COUNTER,
             // No older adapter has these models.
             edition: if matches!(model, Model::ProcessClock | Model::Text) {
                 2
@@ -277,6 +282,7 @@ impl Contract {
             resolution_ms: 1,
             local_effect: None,
             writes_on_receive: false,
+            writes_after_operations: false,
             unit: None,
         }
     }
@@ -312,6 +318,11 @@ impl Contract {
     pub(crate) fn has_local_effect(&self) -> bool {
         self.local_effect.unwrap_or(self.edition >= 2)
             && (self.model.is_sequence() || self.model.has_entries())
+    }
+
+    /// Whether a receiver may ever make updates of its own.
+    pub(crate) const fn has_writing_receivers(&self) -> bool {
+        self.writes_on_receive || self.writes_after_operations
     }
 
     /// Whether clocks, stamps and contexts are passed without a copy.
@@ -353,11 +364,11 @@ impl Contract {
     /// What a valid result says nothing about, since the adapter leaves it out.
     pub fn not_checked(&self) -> Vec<&'static str> {
         let values = match self.model {
-            Model::List | Model::Text => (!self.operations.is_empty())
-                .then_some("elements after the adapter's own operations"),
             model if model.is_replicated() && self.writes_on_receive => {
                 Some("exact values and lost updates (writes_on_receive)")
             }
+            Model::List | Model::Text => (!self.operations.is_empty())
+                .then_some("elements after the adapter's own operations"),
             Model::Set | Model::Map if self.policy.is_none() => Some(if self.has_local_effect() {
                 "the winner of a conflict (no policy)"
             } else {
@@ -479,8 +490,12 @@ impl Contract {
                 "a text needs the unit of its positions: unit = \"code-points\", \"utf-16\" or \"utf-8\"",
             ),
             (
-                self.writes_on_receive && self.model.is_replicated() && !self.has("merge"),
-                "writes_on_receive needs state or diff, and merge, which carry what a receiver has written",
+                self.has_writing_receivers() && self.model.is_replicated() && !self.has("merge"),
+                "a receiver that writes needs state or diff, and merge, which carry what it has written",
+            ),
+            (
+                self.writes_after_operations && self.operations.is_empty(),
+                "writes_after_operations needs operations; without them, use writes_on_receive",
             ),
             (
                 self.mutators().is_empty(),
@@ -525,7 +540,7 @@ impl Contract {
     /// The contracts that promise one thing less, the mildest first, each with its option and that option's value.
     pub(crate) fn relaxations(&self) -> Vec<(&'static str, Self)> {
         type Relax = fn(&mut Contract);
-        let all: [(&str, Relax); 20] = [
+        let all: [(&str, Relax); 21] = [
             ("aliasing = false", |it| it.aliasing = Some(false)),
             ("values = \"strings\"", |it| {
                 it.values = Some(it.written_values().min(Values::Strings));
@@ -556,8 +571,12 @@ impl Contract {
             ("policy = null", |it| it.policy = None),
             ("local_effect = false", |it| it.local_effect = Some(false)),
             // The operations of a model give a receiver no reason to write.
+            ("writes_after_operations = true", |it| {
+                it.writes_after_operations |=
+                    it.model.is_sequence() && !it.operations.is_empty() && it.has("merge");
+            }),
             ("writes_on_receive = true", |it| {
-                it.writes_on_receive |= !it.operations.is_empty() && it.has("merge");
+                it.writes_on_receive |= it.model == Model::Opaque && it.has("merge");
             }),
         ];
         let relaxed = all.into_iter().map(|(option, relax)| {

@@ -14,8 +14,11 @@ pub(crate) const MAX_RUN: u64 = 300;
 /// From this number on, the `n` of a write of siblings selects an unusual value instead of a new string.
 pub(crate) const FIRST_UNUSUAL_VALUE: u64 = 256;
 
-/// The most operations in a transaction, and the most characters that one of them inserts or deletes.
-pub(crate) const MAX_EDIT_SIZE: usize = 8;
+/// The most operations in a transaction.
+pub(crate) const MAX_EDITS: usize = 8;
+
+/// The most characters that an operation inserts or deletes: more than a byte can count.
+pub(crate) const MAX_SPLICE: usize = 300;
 
 /// The version of the file format.
 const VERSION: u32 = 1;
@@ -89,7 +92,7 @@ impl Edit {
     fn is_in_range(&self) -> bool {
         self.key < MAX_KEYS
             && self.n < MAX_RUN
-            && self.delete.max(self.widths.len()) <= MAX_EDIT_SIZE
+            && self.delete.max(self.widths.len()) <= MAX_SPLICE
             && self.widths.iter().all(|width| (1..=4).contains(width))
     }
 }
@@ -221,12 +224,12 @@ impl Script {
                 || step.key >= MAX_KEYS
                 || step.replicas_mut().any(|replica| *replica >= MAX_REPLICAS)
                 || step.source_mut().is_some_and(|source| *source >= at)
-                || step.edits().len() > MAX_EDIT_SIZE
+                || step.edits().len() > MAX_EDITS
                 || !step.edits().iter().all(Edit::is_in_range)
             {
                 return Err(ScriptError(format!(
                     "steps[{at}] is out of range: a script has up to {MAX_STEPS} steps, {MAX_REPLICAS} replicas and \
-                     {MAX_KEYS} keys, n is below {MAX_RUN}, a step has up to {MAX_EDIT_SIZE} edits of as many characters \
+                     {MAX_KEYS} keys, n is below {MAX_RUN}, a step has up to {MAX_EDITS} edits of {MAX_SPLICE} characters \
                      with 1 to 4 bytes, and a step refers only to earlier ones"
                 )));
             }

@@ -208,7 +208,11 @@ fn smaller(n: u64) -> impl Iterator<Item = u64> {
 
 /// The operation with fewer or narrower characters, or with lower numbers.
 fn plainer_edits(edit: &Edit) -> Vec<Edit> {
-    let mut all = Vec::new();
+    let shorter = smaller(edit.widths.len() as u64).map(|length| Edit {
+        widths: (0..length).map(|_| 1).collect(),
+        ..edit.clone()
+    });
+    let mut all: Vec<_> = shorter.collect();
     for (at, width) in edit.widths.iter().enumerate() {
         for narrower in [None].into_iter().chain((1..*width).map(Some)) {
             let mut plainer = edit.clone();

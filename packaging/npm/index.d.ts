@@ -130,6 +130,8 @@ interface Crdt<Replica, Update, Value> extends Replicated<Replica> {
   local_effect?: boolean;
   /** Whether a receiver may make updates of its own. */
   writes_on_receive?: boolean;
+  /** Whether it may do so only once one of `operations` has been made. */
+  writes_after_operations?: boolean;
 }
 
 /** With a policy, reads are compared with their exact value. */

@@ -157,6 +157,14 @@ fn a_hybrid_clock_follows_causes_and_wall_clocks() {
             ),
             (&wraps_late, 1, "advance("),
             (&format!("{wraps_late}\nmax_counter = 65535"), 0, "VALID"),
+            (
+                &format!(
+                    "{}\nmax_counter = 65535",
+                    wraps_late.replace("65536", "65535")
+                ),
+                1,
+                "advance(",
+            ),
             (rounds, 1, "Physical time"),
             (&format!("{rounds}\nresolution_ms = 10"), 0, "VALID"),
             (&format!("{refuses}\nmax_drift_ms = 500"), 0, "VALID"),
@@ -184,6 +192,16 @@ fn a_store_keeps_unusual_values_and_reconciles_only_what_it_was_given() {
                  def reconcile(s, k, v, contexts): own(s, k, v, [*contexts, set(s.seen)])",
                 1,
                 "reconcile(",
+            ),
+            (
+                "own = reconcile\ndef reconcile(s, k, v, contexts): own(s, k, v, contexts[:3])",
+                1,
+                "reconcile(",
+            ),
+            (
+                "own = write\ndef write(s, k, v, c): own(s, k, v[:255], c)",
+                1,
+                "long long",
             ),
             (
                 "def write(store, key, value, context): reconcile(store, key, value, [])",

@@ -96,10 +96,23 @@ fn a_list_keeps_its_elements_and_their_order() {
             ),
             ("def read(r): return values(r)[ties(r):]", 1, "is missing"),
             (
-                "writes_on_receive = True\ndef read(r): return values(r)[ties(r):]",
+                "operations, writes_after_operations = ['touch'], True\ndef touch(r, n, value): pass\n\
+                 def read(r): return values(r)[ties(r):]",
                 1,
                 "is missing",
             ),
+            (
+                "writes_on_receive, own = True, merge\ndef merge(r, other): own(r, other); r['gone'].update(live(r)[3:])",
+                0,
+                "lost updates (writes_on_receive)",
+            ),
+            (
+                "operations, own = ['mark'], merge\ndef mark(r, n, value): insert(r, n, '*')\n\
+                 def merge(r, other): own(r, other); r['gone'].update([item for item in live(r) if item[1] == '*'][1:])",
+                1,
+                "writes_after_operations = True",
+            ),
+            ("writes_after_operations = True", 2, "needs operations"),
             (
                 "def read(r): return values(r) + values(r)[:ties(r)]",
                 1,

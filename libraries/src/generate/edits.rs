@@ -3,15 +3,18 @@
 use super::Generator;
 use crate::{
     contract::Model,
-    script::{Edit, MAX_EDIT_SIZE, Step},
+    script::{Edit, MAX_EDITS, MAX_SPLICE, Step},
 };
+
+/// The most characters that a splice inserts or deletes, unless it is a long one.
+const SHORT_SPLICE: usize = 8;
 
 impl Generator<'_, '_> {
     /// Draws an operation on a key, or a transaction that begins with one.
     pub(super) fn edit(&mut self, replica: usize, key: usize) -> bool {
         let mut edits = vec![self.operation(key)];
         if self.happens(self.transactions) {
-            for _ in 0..self.small_size(MAX_EDIT_SIZE - 1) {
+            for _ in 0..self.small_size(MAX_EDITS - 1) {
                 let key = (self.choose)(self.keys);
                 edits.push(self.operation(key));
             }
@@ -35,6 +38,15 @@ impl Generator<'_, '_> {
         1 + (self.choose)(bound)
     }
 
+    /// The number of characters that a splice inserts or deletes.
+    fn splice_size(&mut self) -> usize {
+        if self.is_pasting && self.happens(2) {
+            MAX_SPLICE >> (self.choose)(4)
+        } else {
+            self.small_size(SHORT_SPLICE)
+        }
+    }
+
     fn operation(&mut self, key: usize) -> Edit {
         let model = self.contract.model;
         let function = self.mutators[(self.choose)(self.mutators.len())];
@@ -48,10 +60,10 @@ impl Generator<'_, '_> {
         }
         if model == Model::Text && function == "splice" {
             if self.happens(self.deletions) {
-                edit.delete = self.small_size(MAX_EDIT_SIZE);
+                edit.delete = self.splice_size();
             }
             if edit.delete == 0 || self.happens(1) {
-                for _ in 0..self.small_size(MAX_EDIT_SIZE) {
+                for _ in 0..self.splice_size() {
                     edit.widths.push(if self.happens(self.unusual.min(3)) {
                         2 + (self.choose)(3)
                     } else {

@@ -10,7 +10,7 @@ pub(crate) use scopes::Enumerated;
 use sibcheck_base::random::{Purpose, Random};
 
 use crate::{
-    contract::{Contract, MAX_KEYS, MAX_REPLICAS, Model, Values},
+    contract::{Contract, DEFAULT_MAX_COUNTER, MAX_KEYS, MAX_REPLICAS, Model, Values},
     models::Compiler,
     program::Program,
     script::{Action, Context, FIRST_UNUSUAL_VALUE, MAX_RUN, Script, Step},
@@ -45,6 +45,8 @@ pub(crate) enum Size {
     Widest { is_chain: bool },
     /// The most steps.
     Longest,
+    /// A short history of a text, with long insertions and deletions.
+    Pasted,
     /// A short history, which new replicas get in many orders.
     Orders,
     /// The smallest history with this number.
@@ -61,6 +63,7 @@ impl Size {
             7 => Self::Widest { is_chain: false },
             17 => Self::Widest { is_chain: true },
             9 | 19 => Self::Longest,
+            _ if run % 24 == 13 && contract.model == Model::Text => Self::Pasted,
             _ if run % 8 == 6 && orders::fits(contract) => Self::Orders,
             ..SMALL_RUNS => Self::Small,
             _ => Self::Any,
@@ -101,6 +104,8 @@ struct Generator<'a, 'c> {
     transactions: usize,
     /// How many of four splices delete something.
     deletions: usize,
+    /// Whether splices may be long.
+    is_pasting: bool,
 }
 
 /// Draws a script, and returns it with its program.
@@ -148,11 +153,12 @@ pub(crate) fn generate<'c>(
             Values::Distinct => 0,
             _ => [0, 0, 2, 4][choose(4)],
         },
-        deletions: if contract.model == Model::Text {
-            [0, 1, 2, 2][choose(4)]
-        } else {
-            0
+        deletions: match contract.model {
+            _ if size == Size::Pasted => 2,
+            Model::Text => [0, 1, 2, 2][choose(4)],
+            _ => 0,
         },
+        is_pasting: size == Size::Pasted,
         transactions: if contract.offers("transaction") {
             [0, 1, 2, 4][choose(4)]
         } else {
@@ -261,13 +267,19 @@ impl Generator<'_, '_> {
             Kind::ReadAt => Action::ReadAt(
                 self.earlier(|step| step.action == Action::Context && step.replica == replica)?,
             ),
-            // Just below the limits of the usual number types.
-            Kind::Decode => Action::Decode(
-                (1_u64 << self.pick(&[0, 0, 0, 7, 8, 15, 16, 24, 31, 32, 53, 63])?)
-                    .saturating_sub(2),
-            ),
+            Kind::Decode => Action::Decode(self.many_events()?),
         };
         Some(self.push(replica, key, action))
+    }
+
+    /// A number of events just below a declared limit, or below that of a usual number type.
+    fn many_events(&mut self) -> Option<u64> {
+        let limit = self.contract.max_counter;
+        if limit != DEFAULT_MAX_COUNTER && (self.choose)(3) == 0 {
+            return limit.checked_sub((self.choose)(8) as u64);
+        }
+        let bits = self.pick(&[0, 0, 0, 7, 8, 15, 16, 24, 31, 32, 53, 63])?;
+        Some((1_u64 << bits).saturating_sub(2))
     }
 
     fn update(&mut self, replica: usize, key: usize) -> bool {
@@ -281,9 +293,9 @@ impl Generator<'_, '_> {
             {
                 // Half of them are the first, so that equal values meet.
                 let count = if self.contract.written_values() == Values::Json {
-                    7
+                    8
                 } else {
-                    3
+                    4
                 };
                 FIRST_UNUSUAL_VALUE + ((self.choose)(2) * (self.choose)(count)) as u64
             }
@@ -299,8 +311,8 @@ impl Generator<'_, '_> {
             _ if self.contract.model != Model::Siblings || !self.contract.has("context") => {
                 Context::Current
             }
-            choice if choice < self.blind => Context::Blind,
-            3 => Context::Current,
+            choice if choice < self.blind && function != "reconcile" => Context::Blind,
+            3 if function != "reconcile" => Context::Current,
             _ => self
                 .earlier(|step| step.action == Action::Context && step.key == key)
                 .map_or(Context::Current, Context::Of),
@@ -363,7 +375,7 @@ impl Generator<'_, '_> {
                 }
             }
         }
-        if self.contract.writes_on_receive {
+        if self.contract.has_writing_receivers() {
             for peer in (1..replicas).chain(1..replicas - 1) {
                 self.push(0, 0, Action::Settle(peer));
             }

@@ -13,7 +13,7 @@ const ORDERS: usize = 8;
 pub(super) fn fits(contract: &Contract) -> bool {
     contract.model.is_replicated()
         && contract.max_replicas > 4
-        && !contract.writes_on_receive
+        && !contract.has_writing_receivers()
         && (contract.has("apply") || contract.has("state"))
 }
 

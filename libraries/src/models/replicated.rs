@@ -4,8 +4,8 @@
 //! may drop or pass on more than it was given, within its contract, so each replica has a lower and an upper bound of its
 //! set. It is compared when the two agree.
 //!
-//! Under `writes_on_receive`, each receipt counts as a further update, which only states and diffs carry. In a list or a
-//! text that begins with the first of the adapter's own operations, so that the other scripts still show a lost element.
+//! Under `writes_on_receive`, each receipt counts as a further update, which only states and diffs carry. Under
+//! `writes_after_operations` that begins with the first of the adapter's own operations.
 
 use std::collections::BTreeMap;
 
@@ -163,7 +163,7 @@ impl Replicated {
 
     /// Whether a receiver may now make updates of its own.
     const fn receivers_write(&self, contract: &Contract) -> bool {
-        contract.writes_on_receive && (self.has_unknown_effect || !contract.model.is_sequence())
+        contract.writes_on_receive || contract.writes_after_operations && self.has_unknown_effect
     }
 
     /// What a state, a diff or a save holds of a replica.
@@ -387,7 +387,7 @@ impl Replicated {
                 step: out.step,
                 splices,
                 has_local_effect: contract.has_local_effect() && closed.is_some(),
-                updates: closed,
+                updates: closed.filter(|_| !contract.writes_on_receive),
             });
         }
     }

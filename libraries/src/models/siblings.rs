@@ -14,9 +14,6 @@ use crate::{
     step_set::StepSet,
 };
 
-/// The most contexts that `reconcile` gets.
-const MAX_CONTEXTS: usize = 3;
-
 const DOMINANCE: Law = (
     "clock dominance",
     "the clock of a write is not after that of a write that it has superseded",
@@ -33,10 +30,11 @@ fn unusual_value(number: u64, values: Values) -> Option<Json> {
         (0, _) => json!("same"),
         (1, _) => json!(""),
         (2, _) => json!(" É,e\u{301}😀\n"),
-        (3, Values::Json) => json!(0),
-        (4, Values::Json) => json!(false),
-        (5, Values::Json) => json!([]),
-        (6, Values::Json) => json!({"items": ["a", {"b": true}]}),
+        (3, _) => json!("long ".repeat(60)),
+        (4, Values::Json) => json!(0),
+        (5, Values::Json) => json!(false),
+        (6, Values::Json) => json!([]),
+        (7, Values::Json) => json!({"items": ["a", {"b": true}]}),
         _ => return None,
     })
 }
@@ -213,7 +211,7 @@ impl Siblings {
         }
     }
 
-    /// The steps with the contexts of a write that names the one of `source`. `reconcile` also gets those taken next.
+    /// The steps with the contexts of a write that names the one of `source`. `reconcile` also gets those taken since.
     fn sources(
         &self,
         step: &Step,
@@ -226,7 +224,7 @@ impl Siblings {
             taken.is_some_and(|(origin, _)| origin == step.replica || contexts == Contexts::Any)
         };
         let count = if function == "reconcile" {
-            MAX_CONTEXTS
+            usize::MAX
         } else {
             1
         };
