@@ -240,6 +240,39 @@ fn a_field_that_never_varies_excuses_no_violation() {
 }
 
 #[test]
+fn a_valid_verdict_rests_on_no_unknown_word() {
+    let table = |word| {
+        format!("op,value,reply,start,end\nput,a,STORED,1,2\nput,b,{word},3,4\nget,b,,5,6\n")
+    };
+    for model in ["", "--model revisioned"] {
+        let verify = |word, flags| verify("doubted", &table(word), &format!("{flags} {model}"));
+        let [rejected, ok] = [
+            "--outcome 'rejected=reply=EXISTS'",
+            "--outcome 'ok=reply=EXISTS'",
+        ];
+        verify("EXISTS", "").expect(3, &[rejected, ok]);
+        verify("EXISTS", rejected).expect(1, &[]);
+        verify("EXISTS", ok).expect(0, &[]);
+        verify("updated", "").expect(0, &[]);
+        verify("etag7", "").expect(0, &[]);
+    }
+}
+
+#[test]
+fn the_keys_of_maelstrom_are_not_taken_to_start_at_zero() {
+    let history = |error| {
+        edn(&format!(
+            "1 cas :value [4 2] > :fail {error}; 1 read > :ok :value 0; 1 write :value 2 > :ok; 1 read > :ok :value 2"
+        ))
+    };
+    let refused = history(":error [:precondition-failed \"the value differs\"]");
+    verify("zero", &refused, "").expect(3, &["--initial null", "--initial 0"]);
+    verify("zero", &refused, "--initial null").expect(1, &[]);
+    verify("zero", &refused, "--initial 0").expect(0, &[]);
+    verify("zero", &history(""), "").expect(0, &[]);
+}
+
+#[test]
 fn the_user_says_which_texts_are_outcomes() {
     let history = |version| {
         edn(&format!(

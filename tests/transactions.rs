@@ -219,6 +219,12 @@ fn small_files_are_judged_as_their_options_say() {
         (&zero, "--claim serializable --initial 0", 1, "internal"),
         (
             &zero,
+            "--claim serializable --preloaded",
+            1,
+            "--preloaded applies only to registers",
+        ),
+        (
+            &zero,
             "--claim serializable --initial 0 --null unknown",
             0,
             "VALID",

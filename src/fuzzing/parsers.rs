@@ -64,7 +64,7 @@ pub fn run(data: &[u8]) {
             else {
                 return;
             };
-            possible_rejections(&file.history, &["a"], &[]);
+            possible_rejections(&file.history, &["a"], &[], true);
             let mut options = Options::default();
             options.fields = fields;
             options.explains = has(6);

@@ -13,7 +13,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     columns::{Column, without_colons},
     nested_values::is_read,
-    outcome::is_unknown_word,
+    outcome::{is_unknown_word, plain},
 };
 use crate::sequential::History;
 
@@ -29,6 +29,12 @@ const OUTCOMES: [(&str, &str); 5] = [
 /// The most distinct values of a field that may be an outcome, and the most such fields.
 const MAX_WORDS: usize = 4;
 const MAX_FIELDS: usize = 4;
+
+/// Words that cast no doubt on a valid history. They decide nothing else.
+const SUCCESSES: [&str; 10] = [
+    "acquired", "added", "appended", "created", "deleted", "inserted", "released", "replaced",
+    "stored", "updated",
+];
 
 /// The outcome of the completions whose field at a path has some text, such as `rejected=reply=EXISTS`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,30 +97,42 @@ impl fmt::Display for OutcomeWord {
     }
 }
 
+/// Whether a field with this name holds the result of an operation.
+pub fn is_result_field(name: &str) -> bool {
+    matches!(Column::named(name), Some((Column::Output, _)))
+}
+
+/// Whether a word may be a refusal by its form: it is no tag or version, and no usual word for a success.
+fn may_refuse(word: Raw<'_>) -> bool {
+    word.is_string()
+        && !word.0.contains(|c: char| c.is_ascii_digit())
+        && !SUCCESSES.contains(&&*plain(word.0))
+}
+
 /// The ways in which some of the successful operations may have been rejected. A field says so if it is a flag among the
 /// `unused` ones, or a result that is one of a few unknown words. Each way takes all of its values but one for rejections.
+/// Unless the history `is_violated`, only a word that may be a refusal raises a doubt.
 pub fn possible_rejections(
     history: &History,
     unused: &[&str],
     declared: &[OutcomeWord],
+    is_violated: bool,
 ) -> Vec<Vec<OutcomeWord>> {
     let exchanges = || history.operations.iter().map(|operation| &operation.action);
-    let responses = exchanges()
-        .filter(|exchange| exchange.ending == Some(Ending::Succeeded) && !is_read(exchange))
-        .filter_map(|exchange| exchange.response.as_deref());
+    let successes = || exchanges().filter(|exchange| exchange.ending == Some(Ending::Succeeded));
     // For each field, its values and the number of responses that have one.
     let mut fields = BTreeMap::<_, (BTreeSet<&str>, usize)>::new();
-    for (name, value) in responses
-        .clone()
-        .flat_map(|response| Raw(response).fields())
-    {
-        let is_flag = matches!(value.0, "true" | "false") && unused.contains(&&*name);
-        if is_flag
-            || is_unknown_word(value) && matches!(Column::named(&name), Some((Column::Output, _)))
-        {
-            let (words, count) = fields.entry(name).or_default();
-            words.extend((words.len() <= MAX_WORDS).then_some(value.0));
-            *count += 1;
+    for exchange in successes() {
+        for (name, value) in Raw(exchange.response.as_deref().unwrap_or("{}")).fields() {
+            let is_flag = matches!(value.0, "true" | "false") && unused.contains(&&*name);
+            if (is_flag || is_result_field(&name) && is_unknown_word(value))
+                && (is_violated || may_refuse(value))
+                && !is_read(exchange)
+            {
+                let (words, count) = fields.entry(name).or_default();
+                words.extend((words.len() <= MAX_WORDS).then_some(value.0));
+                *count += 1;
+            }
         }
     }
     // A write may return the value that it has replaced.
@@ -130,7 +148,7 @@ pub fn possible_rejections(
     });
     let mut ways = Vec::new();
     for (name, (words, count)) in fields.iter().take(MAX_FIELDS) {
-        let some_lack_it = *count < responses.clone().count();
+        let some_lack_it = *count < successes().filter(|exchange| !is_read(exchange)).count();
         for success in words.iter().map(Some).chain(some_lack_it.then_some(None)) {
             let others = words.iter().filter(|word| Some(*word) != success);
             let rejections = others.map(|word| OutcomeWord {

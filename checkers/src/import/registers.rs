@@ -91,8 +91,13 @@ pub(super) fn interpret(
         return Err(fault.into());
     }
     let nulls = built.nulls(null, settings.known.null_is_unknown);
+    // A history with Maelstrom's errors is of a store whose keys should start absent.
+    let is_rejected = |each: &pairing::Operation| {
+        each.status == Status::Fail && matches!(each.marks.ending, Ending::Rejected(_))
+    };
     let initial = match given {
         Some(initial) => built.names.value(&initial),
+        None if settings.is_edn && operations.list.iter().any(is_rejected) => null,
         None => initial::infer(&built.operations, &built.names).unwrap_or(null),
     };
     let value = shown::value(built.names.named(initial));

@@ -166,6 +166,16 @@ fn expected_length(event: &Event<'_>) -> Result<Option<i128>, String> {
     }
 }
 
+/// The length after an append, if the user has named the field with its version.
+fn new_length(event: &Event<'_>) -> Result<Option<i128>, String> {
+    if !event.schema.declares(Role::Version) {
+        return Ok(None);
+    }
+    event
+        .given(RESPONSE, Role::Version)
+        .map_or(Ok(None), |version| length_at(version, event))
+}
+
 impl Decode for Stream {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         let number = |side, role| event.given(side, role).map(integer).transpose();
@@ -187,14 +197,9 @@ impl Decode for Stream {
                 for record in &records {
                     self.written.write((event.key, record.clone()));
                 }
-                let new_length = event
-                    .schema
-                    .declares(Role::Version)
-                    .then(|| length_at(event.given(RESPONSE, Role::Version)?, event).transpose())
-                    .flatten()
-                    .transpose()?;
                 let offset = number(RESPONSE, Role::Offset)?
-                    .or(new_length.map(|length| length.saturating_sub(records.len() as i128)));
+                    .or(new_length(event)?
+                        .map(|length| length.saturating_sub(records.len() as i128)));
                 Request::Append(event.key, records, [expected, offset, None])
             }
             "read" | "length" | "tail" | "checktail" if !event.has_read() => return Ok(None),

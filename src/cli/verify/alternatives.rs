@@ -4,7 +4,7 @@ use std::fmt;
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{FieldRole, OutcomeWord, Remark, possible_rejections},
+    import::{FieldRole, OutcomeWord, Remark, is_result_field, possible_rejections},
     models::{BuiltIn, Convention},
     outside::Outside,
     sequential::{Exchange, History},
@@ -301,17 +301,24 @@ pub(super) fn examine<T>(
     }
 }
 
-/// The words and flags that may mean a rejection, if there is a violation.
+/// The words and flags that may mean a rejection.
 pub(super) fn of_words(
     arguments: &Arguments,
     input: &Input,
     reading: &Reading,
 ) -> Vec<Alternative> {
     let unused = unused_fields(&reading.remarks);
-    if reading.outcome() != Outcome::Violated || unused.is_empty() && reading.model.is_none() {
+    let is_violated = reading.outcome() == Outcome::Violated;
+    // Examining registers means reading the file again.
+    let may_have_words = reading.model.is_some()
+        || unused
+            .iter()
+            .any(|name| is_violated || is_result_field(name));
+    if reading.outcome() == Outcome::Unknown || !may_have_words {
         return Vec::new();
     }
-    let find = |history: &History| possible_rejections(history, &unused, &arguments.outcomes);
+    let find =
+        |history: &History| possible_rejections(history, &unused, &arguments.outcomes, is_violated);
     let ways = examine(arguments, input, reading, find).unwrap_or_default();
     let alternative = |words: Vec<OutcomeWord>| Alternative {
         assumed: words

@@ -193,8 +193,12 @@ impl Reading {
                 fault,
                 notes,
             },
-            remarks,
+            mut remarks,
         ) = imported.map_err(|error| input.not_imported(&error))?;
+        if arguments.preloaded && !matches!(history, AnyHistory::Registers(_)) {
+            let text = "--preloaded applies only to registers".to_owned();
+            remarks.push(Remark::new("unused_option", "ignored", text));
+        }
         let initials = match &history {
             AnyHistory::Registers(history)
                 if remarks
