@@ -244,6 +244,11 @@ impl Checked {
         gaps
     }
 
+    /// Whether the check has passed although a fault had no effect, since that was only inferred.
+    pub fn excuses_faults(&self) -> bool {
+        self.proof.is_none() && self.gaps().len() < self.coverage().gaps().len()
+    }
+
     /// What was requested but not exercised, one sentence each.
     pub fn untested(&self) -> Vec<String> {
         let latency = "latency limits: the nodes' timers do not follow the clock of lockstep; use --time virtual or --time real";

@@ -180,6 +180,16 @@ fn nodes_that_keep_what_was_written_also_crash() {
     }
 }
 
+#[test]
+fn the_command_for_details_demands_no_fault_that_was_only_inferred() {
+    if !have("python3") {
+        return;
+    }
+    let said =
+        check("durable_store", &["--runs", "1", "--ops", "6"]).expect(0, &["not tested: crashes"]);
+    assert!(!said.stdout.contains("--faults"), "{said:?}");
+}
+
 /// Checks one of the small nodes of others' habits, with default settings but fewer runs.
 fn check(node: &str, arguments: &[&str]) -> Said {
     let folder = empty_folder(&format!("leaders-{node}"));

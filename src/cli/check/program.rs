@@ -127,11 +127,22 @@ fn check_dialect(
         rounds.has_deadline = prepared.facts.options.schedule.steady_for.is_some();
         let (mut checked, result) = rounds.check(&settings, kept, report)?;
         let campaign = &result.campaign;
+        let is_interrupted = session.listening.interrupt.is_raised();
+        let has_passed = checked.proof.is_none() && result.error.is_none() && !is_interrupted;
+        let figures = add_figures(&mut checked, program, prepared, campaign);
+        figures.refused.clone_from(&result.error);
+        figures.replicates = has_passed && prepared.details.replicates;
         let repeat = match program.flags.as_ref().filter(|_| program.has_file) {
             Some(selection) => {
                 repeat::with_profile(&session.job, selection, &dialect.name, prepared)
             }
-            None => repeat::with_flags(&session.job, &dialect.name, prepared, &campaign.shape),
+            None => repeat::with_flags(
+                &session.job,
+                &dialect.name,
+                prepared,
+                &campaign.shape,
+                &checked,
+            ),
         };
         match &mut checked.proof {
             _ if checked.basis.is_of_kept_plan => {}
@@ -141,11 +152,6 @@ fn check_dialect(
             Some(proof) => proof.command += &repeat::disclaimers(prepared),
             None => {}
         }
-        let is_interrupted = session.listening.interrupt.is_raised();
-        let has_passed = checked.proof.is_none() && result.error.is_none() && !is_interrupted;
-        let figures = add_figures(&mut checked, program, prepared, campaign);
-        figures.refused.clone_from(&result.error);
-        figures.replicates = has_passed && prepared.details.replicates;
         checked.basis.warnings.extend(
             settings
                 .replaces_disks

@@ -1,6 +1,7 @@
 //! The jobs that repeat the check of a program. None of them declares what was only guessed.
 
 use sibcheck_campaign::WantedFaults;
+use sibcheck_reports::Checked;
 use sibcheck_search::Job;
 use sibcheck_simulator::{
     plans::{Guarantee, Shape},
@@ -36,7 +37,13 @@ pub(super) fn with_profile(job: &Job, selection: &str, dialect: &str, prepared: 
 }
 
 /// The job that gives all capabilities as flags. `shape` has the bounds after the runs.
-pub(super) fn with_flags(job: &Job, dialect: &str, prepared: &Prepared, shape: &Shape) -> Job {
+pub(super) fn with_flags(
+    job: &Job,
+    dialect: &str,
+    prepared: &Prepared,
+    shape: &Shape,
+    checked: &Checked,
+) -> Job {
     let Prepared {
         subject,
         settings,
@@ -51,11 +58,13 @@ pub(super) fn with_flags(job: &Job, dialect: &str, prepared: &Prepared, shape: &
     };
     let mut options = shape.flags() + &subject.flags();
     let is_fault = |guarantee| matches!(guarantee, Guarantee::Survives(_));
+    // A fault that is named must have an effect, or the result is inconclusive.
     let is_known = details.declared.faults.is_some()
-        || settings
-            .inferred
-            .iter()
-            .any(|rule| is_fault(rule.guarantee));
+        || !checked.excuses_faults()
+            && settings
+                .inferred
+                .iter()
+                .any(|rule| is_fault(rule.guarantee));
     if details.declared.faults == Some(WantedFaults::All) {
         options += " --faults all";
     } else if is_known && !settings.guesses().into_iter().any(is_fault) {
