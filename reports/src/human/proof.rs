@@ -104,13 +104,13 @@ fn write_origin(out: &mut String, proof: &Proof, checked: &Checked, width: usize
         writeln!(out, "{told}")?;
     }
     if proof.shrunk.tries > 0 {
-        writeln!(
-            out,
-            "  shrunk      from {} to {} in {}",
-            count(proof.original as u64, "operation"),
-            proof.shrunk.plan.operations(),
-            count(proof.shrunk.tries, "run")
-        )?;
+        let before = count(proof.original as u64, "operation");
+        let sizes = match proof.shrunk.plan.operations() {
+            after if after == proof.original => format!("not below {before}"),
+            after => format!("from {before} to {after}"),
+        };
+        let runs = count(proof.shrunk.tries, "run");
+        writeln!(out, "  shrunk      {sizes} in {runs}")?;
     }
     if let Some(Repeats { failed, runs }) = proof.repeats {
         let why = match checked.program.as_ref().map(|program| program.time) {
