@@ -231,6 +231,44 @@ fn readings_that_disagree_give_unknown_and_the_options_for_both() {
 }
 
 #[test]
+fn a_declared_model_is_not_violated_by_the_fields_that_it_ignores() {
+    for (model, history, options) in [
+        (
+            "counter",
+            "1 add-and-get :by 5 > :ok :result 5; 1 get > :ok :result 5",
+            "--field amount=by",
+        ),
+        (
+            "mutex",
+            "1 lock :name \"a\" > :ok :result 1; 2 lock :name \"b\" > :ok :result 1; 3 lock :name \"a\" > :ok :result 0",
+            "--field key=name --convention zero-is-false",
+        ),
+        (
+            "revisioned",
+            "1 put :value 1 > :ok :result {:etag \"x\"}; 1 put :value 2 > :ok :result nil; 1 get > :ok :value 1",
+            "--outcome 'rejected=result=null'",
+        ),
+        (
+            "revisioned",
+            "1 put :value 1 > :ok :rows 1; 1 put :value 2 > :ok :rows 0; 1 put :value 3 > :ok :errno 17; 1 get > :ok :value 1",
+            "--outcome 'rejected=errno=17' --outcome 'rejected=rows=0'",
+        ),
+    ] {
+        let verify = |options| {
+            verify(
+                "ignored",
+                &edn(history),
+                &format!("--model {model} {options}"),
+            )
+        };
+        verify("").expect(3, &[options]);
+        verify(options).expect(0, &[]);
+    }
+    let lost = "1 put :value 1 > :ok :result nil :rows 0; 1 get > :ok :value nil";
+    verify("ignored", &edn(lost), "--model revisioned").expect(1, &[]);
+}
+
+#[test]
 fn a_field_that_never_varies_excuses_no_violation() {
     let lost = "1 write :value 1 > :ok :reply \"STORED\" :synced true; 1 read > :ok :value nil";
     verify("constant", &edn(lost), "").expect(1, &[]);
@@ -256,6 +294,9 @@ fn a_valid_verdict_rests_on_no_unknown_word() {
         verify("updated", "").expect(0, &[]);
         verify("etag7", "").expect(0, &[]);
     }
+    let unchanged =
+        "1 put :value 1 > :ok :rows 1; 1 put :value 2 > :ok :rows 0; 1 get > :ok :value 2";
+    verify("doubted", &edn(unchanged), "").expect(3, &["--outcome 'rejected=rows=0'"]);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::{fmt::Display, path::Path};
 
 use sibcheck_checkers::{
     history::Tombstones,
-    import::{self, Choices, FieldRole, Known, OutcomeWord, possible_rejections},
+    import::{self, Choices, FieldRole, Known, OutcomeWord, negative_signs, possible_rejections},
     models::{BuiltIn, Options},
     sequential::Budget,
 };
@@ -65,6 +65,7 @@ pub fn run(data: &[u8]) {
                 return;
             };
             possible_rejections(&file.history, &["a"], &[], true);
+            negative_signs(&file.history, &["code"], &[], true);
             let mut options = Options::default();
             options.fields = fields;
             options.explains = has(6);

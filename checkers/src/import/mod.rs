@@ -79,7 +79,7 @@ pub use encoding::open;
 pub use nested_values::reads_wrap_values;
 pub use notes::{Note, Remark};
 #[doc(hidden)]
-pub use outcome_words::{OutcomeWord, is_result_field, possible_rejections};
+pub use outcome_words::{OutcomeWord, may_show_outcome, negative_signs, possible_rejections};
 pub use plain::write_registers;
 #[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;

@@ -1,6 +1,7 @@
 //! The words and flags with which a store says how an operation has ended, if [`super::outcome`] does not know them.
 //!
-//! The user declares them. Where that has not happened, `verify` tries those that [`possible_rejections`] finds.
+//! The user declares them. Where that has not happened, `verify` tries those that [`possible_rejections`] and
+//! [`negative_signs`] find.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,7 +14,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     columns::{Column, without_colons},
     nested_values::is_read,
-    outcome::{is_unknown_word, plain},
+    outcome::{Kind, is_error, is_unknown_word, plain},
 };
 use crate::sequential::History;
 
@@ -46,6 +47,14 @@ pub struct OutcomeWord {
 }
 
 impl OutcomeWord {
+    fn rejection(path: &str, value: Raw<'_>) -> Self {
+        Self {
+            outcome: OUTCOMES[1],
+            path: path.to_owned(),
+            text: value.as_name().into_owned(),
+        }
+    }
+
     /// The status that a field stands for, if it has the text as whole words.
     pub(super) fn status(&self, field: Raw<'_>) -> Option<Raw<'static>> {
         let all = field.as_name();
@@ -98,7 +107,7 @@ impl fmt::Display for OutcomeWord {
 }
 
 /// Whether a field with this name holds the result of an operation.
-pub fn is_result_field(name: &str) -> bool {
+fn is_result_field(name: &str) -> bool {
     matches!(Column::named(name), Some((Column::Output, _)))
 }
 
@@ -151,14 +160,76 @@ pub fn possible_rejections(
         let some_lack_it = *count < successes().filter(|exchange| !is_read(exchange)).count();
         for success in words.iter().map(Some).chain(some_lack_it.then_some(None)) {
             let others = words.iter().filter(|word| Some(*word) != success);
-            let rejections = others.map(|word| OutcomeWord {
-                outcome: OUTCOMES[1],
-                path: name.to_string(),
-                text: Raw(word).as_name().into_owned(),
-            });
+            let rejections = others.map(|word| OutcomeWord::rejection(name, Raw(word)));
             ways.push(rejections.collect::<Vec<_>>());
         }
     }
     ways.retain(|way| !way.is_empty());
     ways
+}
+
+/// Whether the name of a field suggests a number of changed items.
+fn is_count_field(name: &str) -> bool {
+    let name = plain(name);
+    name.contains("count") || name.contains("rows")
+}
+
+/// Whether it suggests an error.
+fn is_error_field(name: &str) -> bool {
+    let name = plain(name);
+    name.starts_with("err") || name == "code"
+}
+
+/// Whether it suggests anything about the outcome.
+pub fn may_show_outcome(name: &str) -> bool {
+    is_result_field(name) || is_count_field(name) || is_error_field(name)
+}
+
+/// The signs of a rejection in the responses to successful writes: an error or a count of 0 among the `unused` fields, and
+/// a result of null or 0 if `with_results`. A sign counts only if another response to the same function has none.
+pub fn negative_signs(
+    history: &History,
+    unused: &[&str],
+    declared: &[OutcomeWord],
+    with_results: bool,
+) -> Vec<OutcomeWord> {
+    let is_negative = |name: &str, value: Raw<'_>| {
+        if is_result_field(name) {
+            with_results && matches!(value.0, "null" | "0")
+        } else if !unused.contains(&name) {
+            false
+        } else if is_error_field(name) {
+            is_error(value) && Kind::of(value) != Some(Kind::Ok)
+        } else {
+            is_count_field(name) && value.0 == "0"
+        }
+    };
+    // For each function, its signs and whether a response has none.
+    let mut functions = BTreeMap::<_, (BTreeSet<_>, bool)>::new();
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    for write in exchanges
+        .filter(|exchange| exchange.ending == Some(Ending::Succeeded) && !is_read(exchange))
+    {
+        let function = Raw(&write.request).field("f").map(|name| name.0);
+        let (signs, has_success) = functions.entry(function).or_default();
+        let sign = Raw(write.response.as_deref().unwrap_or("{}"))
+            .fields()
+            .find(|(name, value)| {
+                is_negative(name, *value) && declared.iter().all(|word| word.path != *name)
+            });
+        match sign {
+            Some((name, value)) => {
+                signs.extend((signs.len() < MAX_WORDS).then_some((name, value.0)));
+            }
+            None => *has_success = true,
+        }
+    }
+    let varying = functions
+        .into_values()
+        .filter(|(_, has_success)| *has_success);
+    let signs: BTreeSet<_> = varying.flat_map(|(signs, _)| signs).collect();
+    signs
+        .iter()
+        .map(|(name, value)| OutcomeWord::rejection(name, Raw(value)))
+        .collect()
 }

@@ -351,7 +351,7 @@ impl Registers {
                 "this read returned {}, and only single values were written, so this is not a register but perhaps a set or a list",
                 shown::value(self.names.named(found))
             ),
-            remedy: "name the function that adds an element \"add\", and see docs/reference/foreign-formats.md for other objects",
+            remedy: "if a field of it is the value, give --field output=PATH; for a set, name the function that adds an element \"add\", and see docs/reference/foreign-formats.md for other objects",
         })
     }
 

@@ -122,16 +122,17 @@ impl Decode for Counter {
             | "fetchadd" => given()?,
             "decrement" | "decr" | "dec" | "decrby" => given()?.saturating_neg(),
             "incrementandget" | "getandincrement" => 1,
+            "decrementandget" | "getanddecrement" => -1,
             _ => return unknown("read, add, increment, decrement, add-and-get and get-and-add"),
         };
         self.has_decrements |= amount < 0;
         let found = match &*function {
             _ if event.is_rejected() => return Ok(None),
             _ if event.response().is_none() => return Ok(Some((amount, None))),
-            "addandget" | "incrementandget" => {
+            "addandget" | "incrementandget" | "decrementandget" => {
                 Found::Value(integer(event.value(RESPONSE)?)?.saturating_sub(amount))
             }
-            "getandadd" | "fetchadd" | "getandincrement" => {
+            "getandadd" | "fetchadd" | "getandincrement" | "getanddecrement" => {
                 Found::Value(integer(event.value(RESPONSE)?)?)
             }
             _ => self.found_by(amount, event),

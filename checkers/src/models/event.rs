@@ -231,7 +231,7 @@ impl<'a> Event<'a> {
                                 | Ignore
                         )
                     )
-                    || matches!(value.0, "null" | "\"\"" | "\"ok\"" | "[]")
+                    || matches!(value.0, "null" | "\"\"" | "\"ok\"" | "\"OK\"" | "[]")
                     || path.name == "input";
                 let repeats = |side| {
                     self.fields(side).any(|(other, its)| {

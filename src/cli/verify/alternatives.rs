@@ -4,7 +4,9 @@ use std::fmt;
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{FieldRole, OutcomeWord, Remark, is_result_field, possible_rejections},
+    import::{
+        FieldRole, OutcomeWord, Remark, may_show_outcome, negative_signs, possible_rejections,
+    },
     models::{BuiltIn, Convention},
     outside::Outside,
     sequential::{Exchange, History},
@@ -104,8 +106,14 @@ impl Alternative {
         }
     }
 
+    /// Whether it divides the operations among other keys.
+    pub(super) fn names_key(&self) -> bool {
+        let is_key = |flag: &Flag| matches!(flag, Flag::Field(field) if field.to_string().starts_with("key="));
+        self.other.iter().any(is_key)
+    }
+
     /// Both alternatives at once.
-    fn and(&self, next: &Self) -> Self {
+    pub(super) fn and(&self, next: &Self) -> Self {
         Self {
             assumed: [&self.assumed[..], &next.assumed].concat(),
             other: [&self.other[..], &next.other].concat(),
@@ -233,7 +241,13 @@ pub(super) fn of_object(
     all
 }
 
-/// The roles that the names of unused fields suggest. Another key could hide a violation only of a lock.
+fn is_counter(reading: &Reading) -> bool {
+    let model = reading.model.as_ref();
+    model.is_some_and(|reading| reading.model == BuiltIn::Counter)
+}
+
+/// The roles that the names of unused fields suggest; any may be the amount of a counter.
+/// Another key could hide a violation only of a lock.
 pub(super) fn of_names(reading: &Reading) -> impl Iterator<Item = Alternative> {
     let is_violated = reading.outcome() == Outcome::Violated;
     let is_lock = reading.model.as_ref().is_some_and(|reading| {
@@ -265,6 +279,7 @@ pub(super) fn of_names(reading: &Reading) -> impl Iterator<Item = Alternative> {
                 {
                     "accepted"
                 }
+                _ if is_violated && is_counter(reading) => "amount",
                 _ => return None,
             };
             let flags = |role| {
@@ -309,16 +324,22 @@ pub(super) fn of_words(
 ) -> Vec<Alternative> {
     let unused = unused_fields(&reading.remarks);
     let is_violated = reading.outcome() == Outcome::Violated;
+    let is_suspect = is_violated || unused.iter().any(|name| may_show_outcome(name));
     // Examining registers means reading the file again.
-    let may_have_words = reading.model.is_some()
-        || unused
-            .iter()
-            .any(|name| is_violated || is_result_field(name));
-    if reading.outcome() == Outcome::Unknown || !may_have_words {
+    if reading.outcome() == Outcome::Unknown
+        || reading.model.is_none() && (unused.is_empty() || !is_suspect)
+    {
         return Vec::new();
     }
-    let find =
-        |history: &History| possible_rejections(history, &unused, &arguments.outcomes, is_violated);
+    // A write may well return nothing, and a counter 0.
+    let with_results = is_violated && !is_counter(reading);
+    let declared = &arguments.outcomes;
+    let find = |history: &History| {
+        let mut ways = possible_rejections(history, &unused, declared, is_violated);
+        ways.extend(is_suspect.then(|| negative_signs(history, &unused, declared, with_results)));
+        ways.retain(|way| !way.is_empty());
+        ways
+    };
     let ways = examine(arguments, input, reading, find).unwrap_or_default();
     let alternative = |words: Vec<OutcomeWord>| Alternative {
         assumed: words

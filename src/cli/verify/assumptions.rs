@@ -40,8 +40,18 @@ fn reversal(
         (None, Some(judged)) => of_object(arguments, reading, judged),
         (None, None) => Vec::new(),
     };
-    alternatives.extend(of_names(reading));
-    alternatives.extend(of_words(arguments, input, reading));
+    let names: Vec<_> = of_names(reading).collect();
+    let words = of_words(arguments, input, reading);
+    // If keys are mixed up, no other alternative helps by itself.
+    let key = names
+        .iter()
+        .find(|name| violation.is_some() && name.names_key());
+    let others = || alternatives.iter().chain(&words);
+    let with_key: Vec<_> = key
+        .iter()
+        .flat_map(|key| others().map(|other| key.and(other)))
+        .collect();
+    alternatives.extend([names, words, with_key].concat());
     let mut best: Option<Reading> = None;
     for alternative in alternatives {
         let Some(mut changed) = attempt(&arguments.with(&alternative.other), input)? else {
@@ -227,7 +237,7 @@ fn doubt(
         .has(Remark::UNUSED_FIELDS)
         .then_some("ignores the fields below")
         .or(detected.fails_at_once.then_some("starts empty"));
-    Ok(why.map(|why| format!("violated with --model {} ({violation}), which {why}; give that option, --field, or a model of your own", detected.model)))
+    Ok(why.map(|why| format!("violated with --model {} ({violation}), which {why}; correct the reading with --field, --outcome or a model of your own, or confirm it with that option", detected.model)))
 }
 
 impl Reading {

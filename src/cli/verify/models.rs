@@ -140,7 +140,7 @@ fn judge(
                 )
             {
                 let text = format!(
-                    "failed operations had no effect, and observed nothing: {failed}; if an error means that a condition was false, give --outcome rejected=error=TEXT"
+                    "failed operations had no effect, and observed nothing: {failed}; if an error means that a condition was false, give --outcome rejected=FIELD=TEXT"
                 );
                 remarks.push(Remark::new("failures_say_nothing", "assumed", text));
             }
