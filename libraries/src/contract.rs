@@ -367,6 +367,9 @@ impl Contract {
             model if model.is_replicated() && self.writes_on_receive => {
                 Some("exact values and lost updates (writes_on_receive)")
             }
+            model if model.is_replicated() && self.writes_after_operations => Some(
+                "elements, and what only an exchange of states repairs, after the adapter's own operations",
+            ),
             Model::List | Model::Text => (!self.operations.is_empty())
                 .then_some("elements after the adapter's own operations"),
             Model::Set | Model::Map if self.policy.is_none() => Some(if self.has_local_effect() {

@@ -41,9 +41,9 @@ impl Finding {
                 && scripts * OPTION_FACTOR > OPTION_SCRIPTS
                 && is_over()
             {
-                finding.notes.push(
-                    "an option may permit it; trying them needs more time for shrinking".to_owned(),
-                );
+                finding
+                    .notes
+                    .push("an option may permit it; to try them, raise --shrink-for".to_owned());
             }
             if machine.contract().model == Model::Text
                 && finding
@@ -66,6 +66,15 @@ impl Finding {
         {
             finding.notes.push(
                 "if the library has no result for equal clocks, define descends instead of compare"
+                    .to_owned(),
+            );
+        }
+        let advances = |step: &Step| matches!(step.action, Action::Decode(_));
+        if machine.contract().model == Model::ProcessClock
+            && finding.script.steps.iter().any(advances)
+        {
+            finding.notes.push(
+                "if the counter has a limit, declare max_counter; if it then carries into the time, leave out physical instead"
                     .to_owned(),
             );
         }

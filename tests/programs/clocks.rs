@@ -155,12 +155,20 @@ fn a_hybrid_clock_follows_causes_and_wall_clocks() {
                 0,
                 "VALID",
             ),
-            (&wraps_late, 1, "advance("),
+            (&wraps_late, 1, "declare max_counter"),
             (&format!("{wraps_late}\nmax_counter = 65535"), 0, "VALID"),
             (
                 &format!(
                     "{}\nmax_counter = 65535",
                     wraps_late.replace("65536", "65535")
+                ),
+                1,
+                "advance(",
+            ),
+            (
+                &format!(
+                    "{}\nmax_counter = 200000",
+                    wraps_late.replace("counter % 65536", "counter * (counter != 100000)")
                 ),
                 1,
                 "advance(",

@@ -272,14 +272,20 @@ impl Generator<'_, '_> {
         Some(self.push(replica, key, action))
     }
 
-    /// A number of events just below a declared limit, or below that of a usual number type.
+    /// A number of events just below a declared limit, or below that of a usual form of counters.
     fn many_events(&mut self) -> Option<u64> {
         let limit = self.contract.max_counter;
         if limit != DEFAULT_MAX_COUNTER && (self.choose)(3) == 0 {
             return limit.checked_sub((self.choose)(8) as u64);
         }
-        let bits = self.pick(&[0, 0, 0, 7, 8, 15, 16, 24, 31, 32, 53, 63])?;
-        Some((1_u64 << bits).saturating_sub(2))
+        let mut bounds =
+            Vec::from([0, 0, 0, 7, 8, 15, 16, 24, 31, 32, 53, 63].map(|bits| 1_u64 << bits));
+        if self.contract.model == Model::ProcessClock {
+            // A hybrid clock may write its counter with a fixed number of digits. Ticks alone reach the low bounds.
+            bounds.extend([1_000, 10_000, 100_000, 1_000_000]);
+            bounds.retain(|bound| (MAX_RUN..=limit).contains(bound));
+        }
+        Some(self.pick(&bounds)?.saturating_sub(2))
     }
 
     fn update(&mut self, replica: usize, key: usize) -> bool {

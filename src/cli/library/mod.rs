@@ -199,7 +199,7 @@ fn start(adapter: &Adapter) -> Result<Host, Failure> {
         functions.map(|name| (name, "a function of the model", &host.contract().functions));
     for (known, what, names) in options.chain(functions) {
         let is_similar = |name: &&String| {
-            *name != known
+            !names.iter().any(|other| other == known)
                 && strsim::normalized_damerau_levenshtein(&name.to_lowercase(), known) > 0.8
         };
         for name in names.iter().filter(is_similar) {
