@@ -143,4 +143,18 @@ class DropsCommits(Node):
         self.reply(request, offsets={})
 
 
+class ListsOneCommit(DropsCommits):
+    def __init__(self):
+        super().__init__()
+        self.committed = {}
+
+    def on_commit_offsets(self, request):
+        self.committed.update(request["offsets"])
+        self.reply(request)
+
+    def on_list_committed_offsets(self, request):
+        keys = [key for key in request["keys"] if key in self.committed]
+        self.reply(request, offsets={key: self.committed[key] for key in keys[:1]})
+
+
 globals()[sys.argv[1]]().run()

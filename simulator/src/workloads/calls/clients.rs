@@ -57,6 +57,8 @@ pub struct Clients {
     max_offsets: BTreeMap<String, u64>,
     /// The maximum number of additional keys that a poll has named. Final polls name as many.
     max_poll_extra_keys: u8,
+    /// The same for the lists of committed offsets.
+    max_list_extra_keys: u8,
     /// For each client of the final reads, how many of its polls brought nothing new, or of its transactions were retried.
     stalled_polls: BTreeMap<usize, u32>,
     /// For each key, how many values transactions have written to it.
@@ -88,6 +90,7 @@ impl workloads::Clients<Calls> for Clients {
             lists_commits: false,
             max_offsets: BTreeMap::new(),
             max_poll_extra_keys: 0,
+            max_list_extra_keys: 0,
             stalled_polls: BTreeMap::new(),
             written: vec![0; setup.keys.len()],
             has_fixed_shapes: false,
@@ -150,6 +153,8 @@ impl workloads::Clients<Calls> for Clients {
         let more_keys = act.more_keys.unwrap_or(0);
         if act.call == Call::Poll {
             self.max_poll_extra_keys = self.max_poll_extra_keys.max(more_keys);
+        } else if act.call == Call::ListCommittedOffsets {
+            self.max_list_extra_keys = self.max_list_extra_keys.max(more_keys);
         }
         self.request(call, (act.call, more_keys), &value, false)
     }
@@ -167,7 +172,8 @@ impl workloads::Clients<Calls> for Clients {
         let key = self.keys.get(call.key as usize);
         if self.lists_commits && key.is_some_and(|key| self.committed.contains_key(key.as_str())) {
             // The polls follow, since the last response for a key is the one on which nodes must agree.
-            return self.request(call, (Call::ListCommittedOffsets, 0), &Json::Null, true);
+            let list = (Call::ListCommittedOffsets, self.max_list_extra_keys);
+            return self.request(call, list, &Json::Null, true);
         }
         let last = (spec(self.model).final_read, self.max_poll_extra_keys);
         self.request(call, last, &call.op.0.into(), true)
