@@ -184,7 +184,10 @@ impl Report {
                             )
                         }));
                     }
-                    Compared::Missing(_) => pointers.push("a missing line".to_owned()),
+                    Compared::Missing(line) => pointers.push(format!(
+                        "a missing {}",
+                        line["body"]["type"].as_str().unwrap_or("line")
+                    )),
                     Compared::Unexpected(_) => pointers.push("an extra line".to_owned()),
                     Compared::Same(_) => {}
                 }

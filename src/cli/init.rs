@@ -115,7 +115,7 @@ pub(super) fn init(arguments: &Arguments) -> Result<Exit, Failure> {
         flag("profile", &path.to_string_lossy())
     };
     output::tell(&format!(
-        "\nwrote {file}; review its claim, faults and TODOs, then run: sibcheck check{}",
+        "\nwrote {file}; review its claim, its faults and any TODO, then run: sibcheck check{}",
         Outside(selection)
     ));
     Ok(Exit::Holds)
@@ -131,7 +131,8 @@ fn write_adapter(path: &Path, model: Model, overwrites: bool) -> Result<Exit, Fa
     })?;
     if path.symlink_metadata().is_ok() && !overwrites {
         return Err(Failure::usage(format!(
-            "{file} exists; name a new file, or add --force to overwrite it"
+            "{file} exists; name a new file, or add --force to replace it with a template. To check it, run: sibcheck check{}",
+            Outside(library_flag(path))
         )));
     }
     output::write_file(path, &text)?;

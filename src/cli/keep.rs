@@ -183,7 +183,11 @@ fn keep_plan(arguments: &Arguments, path: &Path, subjects: &Subjects) -> Result<
             ));
         }
     };
-    let (text, file) = read_plan(path)?;
+    let (text, file) = read_plan(path).map_err(|failure| Failure {
+        message: failure.message
+            + "\nkeep takes a plan or a script; for a recorded history, run sibcheck verify in CI",
+        ..failure
+    })?;
     let original = if path.ends_with(PLAN_FILE) {
         path.with_file_name(ORIGINAL_PLAN_FILE)
     } else {

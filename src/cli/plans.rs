@@ -15,6 +15,7 @@ use super::{
     Failure,
     finding::{Handling, PlanFinding},
     kept_plans::KeptPlans,
+    output,
     session::Session,
 };
 use crate::{
@@ -278,6 +279,7 @@ fn add_finding(
             checked.shape = Shape::of_program(dialect, plan.nodes);
         }
         checked.shape.claim = plan.claim;
+        output::tell(&format!("the failure is that of {which}"));
         proof
             .notes
             .push(format!("this is {which}; --no-kept skips it"));

@@ -219,7 +219,8 @@ fn write_program(
             .iter()
             .any(|rung| coverage.has_nothing_to_affect(rung))
     {
-        let text = "network faults had no effect: the nodes exchange no messages, and need none";
+        let text =
+            "network faults had no effect: the nodes send each other no messages, and need none";
         writeln!(out, "{}", wrapped(text, "    ", "      ", width))?;
     }
     if let Some(text) = first_failure(&program.rungs, faultless) {
