@@ -186,16 +186,16 @@ pub fn may_show_outcome(name: &str) -> bool {
 }
 
 /// The signs of a rejection in the responses to successful writes: an error or a count of 0 among the `unused` fields, and
-/// a result of null or 0 if `with_results`. A sign counts only if another response to the same function has none.
+/// one of these `results`. A sign counts only if another response to the same function has none.
 pub fn negative_signs(
     history: &History,
     unused: &[&str],
     declared: &[OutcomeWord],
-    with_results: bool,
+    results: &[&str],
 ) -> Vec<OutcomeWord> {
     let is_negative = |name: &str, value: Raw<'_>| {
         if is_result_field(name) {
-            with_results && matches!(value.0, "null" | "0")
+            results.contains(&value.0)
         } else if !unused.contains(&name) {
             false
         } else if is_error_field(name) {

@@ -331,12 +331,18 @@ pub(super) fn of_words(
     {
         return Vec::new();
     }
-    // A write may well return nothing, and a counter 0.
-    let with_results = is_violated && !is_counter(reading);
+    // A write may well return nothing. What 0 means is known of a counter, and once conventions are given.
+    let results: &[&str] = if !is_violated {
+        &[]
+    } else if is_counter(reading) || !arguments.conventions.is_empty() {
+        &["null"]
+    } else {
+        &["null", "0"]
+    };
     let declared = &arguments.outcomes;
     let find = |history: &History| {
         let mut ways = possible_rejections(history, &unused, declared, is_violated);
-        ways.extend(is_suspect.then(|| negative_signs(history, &unused, declared, with_results)));
+        ways.extend(is_suspect.then(|| negative_signs(history, &unused, declared, results)));
         ways.retain(|way| !way.is_empty());
         ways
     };
