@@ -266,6 +266,16 @@ fn a_declared_model_is_not_violated_by_the_fields_that_it_ignores() {
     }
     let lost = "1 put :value 1 > :ok :result nil :rows 0; 1 get > :ok :value nil";
     verify("ignored", &edn(lost), "--model revisioned").expect(1, &[]);
+    let signs = "1 del > :ok :reply 0; 1 set :value \"a-0\" :nx true > :ok :reply \"OK\"; 1 set :value 2 :nx true > :ok :reply nil; \
+                 1 del > :ok :reply 1; 1 set :value 3 :nx true > :ok :reply \"OK\"";
+    for (read, code) in [("3", 0), ("\"a-0\"", 1), ("nil", 1)] {
+        verify(
+            "ignored",
+            &edn(&format!("{signs}; 1 get > :ok :reply {read}")),
+            "",
+        )
+        .expect(code, &[]);
+    }
 }
 
 #[test]

@@ -55,9 +55,15 @@ impl OutcomeWord {
         }
     }
 
-    /// The status that a field stands for, if it has the text as whole words.
-    pub(super) fn status(&self, field: Raw<'_>) -> Option<Raw<'static>> {
+    /// The status that a field stands for, if it has the text as whole words. A result may hold the user's data, so there a
+    /// number or null must be all of it, and says nothing of a read unless that has found nothing.
+    pub(super) fn status(&self, field: Raw<'_>, is_of_read: bool) -> Option<Raw<'static>> {
         let all = field.as_name();
+        let is_data = is_result_field(&self.path)
+            && (self.text == "null" || self.text.parse::<i64>().is_ok());
+        if is_data && (all != self.text || is_of_read && self.outcome.0 != "missing") {
+            return None;
+        }
         let is_letter = |c: char| c.is_alphanumeric() || c == '_';
         all.match_indices(&self.text)
             .any(|(at, text)| {

@@ -13,6 +13,7 @@ use strum::VariantNames;
 use super::{
     ImportError,
     columns::{Column, Fields, without_colons},
+    event::Function,
     outcome::Kind,
     outcome_words::OutcomeWord,
 };
@@ -197,11 +198,16 @@ fn object_of(fields: &Fields) -> Option<String> {
 }
 
 /// Gives a completion the status of the first declared outcome that one of its fields has.
-fn add_outcome(fields: &mut Fields, given: &Fields, found: &[(&FieldRole, Raw<'_>)]) {
+fn add_outcome(
+    fields: &mut Fields,
+    given: &Fields,
+    found: &[(&FieldRole, Raw<'_>)],
+    is_of_read: bool,
+) {
     let status = found
         .iter()
         .find_map(|(field, value)| match &field.meaning {
-            Some(Meaning::Outcome(word)) => word.status(*value),
+            Some(Meaning::Outcome(word)) => word.status(*value, is_of_read),
             _ => None,
         });
     let declared_type = found
@@ -279,7 +285,7 @@ impl Layout {
             .iter()
             .map(|(field, text)| (*field, Raw(text)))
             .collect();
-        add_outcome(&mut fields, given, &found);
+        add_outcome(&mut fields, given, &found, self.is_read(given, &found));
         for &(field, value) in found.iter().filter(|(field, _)| field.meaning.is_none()) {
             let is_of_input =
                 input.is_some() && matches!(field.role, Role::Function | Role::Key | Role::Value);
@@ -315,16 +321,40 @@ impl Layout {
         Some(fields)
     }
 
+    /// The function that the user has declared a name to stand for.
+    fn function(&self, name: Raw<'_>) -> Option<&str> {
+        self.declared
+            .iter()
+            .find_map(|(field, _)| match &field.meaning {
+                Some(Meaning::Function(meant))
+                    if field.path == name.as_name().trim_start_matches(':') =>
+                {
+                    Some(&**meant)
+                }
+                _ => None,
+            })
+    }
+
+    /// Whether an event names its function, and that is a read.
+    fn is_read(&self, given: &Fields, found: &[(&FieldRole, Raw<'_>)]) -> bool {
+        let declared = found
+            .iter()
+            .find(|(field, _)| field.role == Role::Function && field.meaning.is_none());
+        let name = declared
+            .map(|(_, name)| *name)
+            .or(given.get(Column::Function));
+        name.is_some_and(|name| {
+            let function = Function::named(self.function(name).unwrap_or(&name.as_name()));
+            matches!(function, Some((Function::Read, _)))
+        })
+    }
+
     /// Adds a field. A function gets the name that it stands for.
     fn add(&self, fields: &mut Fields, name: &str, value: Raw<'_>) {
-        let is_function = matches!(Column::named(name), Some((Column::Function, _)));
-        let mut renamed = self.declared.iter().filter(|(field, _)| {
-            is_function && field.path == value.as_name().trim_start_matches(':')
-        });
-        let meaning = renamed.find_map(|(field, _)| match &field.meaning {
-            Some(Meaning::Function(name)) => Some(serde_json::json!(name).to_string()),
-            _ => None,
-        });
+        let meaning = matches!(Column::named(name), Some((Column::Function, _)))
+            .then(|| self.function(value))
+            .flatten()
+            .map(|name| serde_json::json!(name).to_string());
         fields.add(name, meaning.as_deref().map_or(value, Raw));
     }
 
