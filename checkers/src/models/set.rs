@@ -7,6 +7,7 @@ use sibcheck_checkers_core::{interned::NameTable, raw_json::Raw};
 use super::{
     Decode,
     event::{Event, REQUEST, RESPONSE, unknown, value},
+    settled::{Span, first_within, open_periods},
     shared_array::{Array, SharedArrays},
     written::Written,
 };
@@ -30,9 +31,26 @@ pub(super) struct Set {
     removed: Written<u32>,
     /// When each element was present, by the response to an addition.
     added_by: BTreeMap<u32, TimeNs>,
-    /// The invocation, the completion and the elements of each read of all.
-    reads: Vec<(TimeNs, TimeNs, Rc<[u32]>)>,
+    /// The elements of each read of all.
+    reads: Vec<(Span, Rc<[u32]>)>,
+    /// For each element, whether each change adds it, and whether each test has found it.
+    changes: BTreeMap<u32, Vec<(Span, bool)>>,
+    tests: BTreeMap<u32, Vec<(Span, bool)>>,
+    /// For each call, the elements that it is held to.
+    calls: Vec<(Span, Settled)>,
+    /// The number of calls that have been refined.
+    refined: usize,
     has_keys: bool,
+}
+
+/// Elements, each with whether a later response shows that it is present by now.
+type Settled = Vec<(u32, bool)>;
+
+#[derive(PartialEq, Eq, Hash)]
+pub(super) struct Response {
+    /// Whether the element was present, if the response shows it.
+    found: Option<bool>,
+    settled: Settled,
 }
 
 #[derive(PartialEq, Eq, Hash)]
@@ -58,10 +76,27 @@ impl Set {
             .copied()
             .or(self.written.of(&element).read_by)
             .filter(|_| self.removed.of(&element).writes == 1 && !self.has_keys)?;
-        let mut later = self.reads.iter().filter(|(start, ..)| *start > added);
+        let mut later = self.reads.iter().filter(|((start, _), _)| *start > added);
         later
-            .find(|(.., all)| all.binary_search(&element).is_err())
-            .map(|(_, end, _)| *end)
+            .find(|(_, all)| all.binary_search(&element).is_err())
+            .map(|((_, end), _)| *end)
+    }
+
+    /// Holds the first call after concurrent changes of an element to what a response shows before its next change.
+    fn settle(&mut self) {
+        for (&element, changes) in &self.changes {
+            let tests = self.tests.get(&element).map_or(&[][..], Vec::as_slice);
+            for period in open_periods(changes) {
+                let tested = first_within(tests, period).map(|at| tests[at].1);
+                let read = first_within(&self.reads, period)
+                    .map(|at| self.reads[at].1.binary_search(&element).is_ok());
+                if let Some((is_present, at)) =
+                    tested.or(read).zip(first_within(&self.calls, period))
+                {
+                    self.calls[at].1.push((element, is_present));
+                }
+            }
+        }
     }
 
     fn number(&mut self, element: Raw<'_>) -> u32 {
@@ -74,8 +109,7 @@ impl Set {
 impl Model for Set {
     type State = Array;
     type Request = Request;
-    /// Whether the element was present, if the response shows it.
-    type Response = Option<bool>;
+    type Response = Response;
 
     fn initial(&mut self) -> Array {
         0
@@ -85,8 +119,15 @@ impl Model for Set {
         &mut self,
         &state: &Array,
         request: &Request,
-        found: Option<&Option<bool>>,
+        response: Option<&Response>,
     ) -> Step<Array> {
+        let mut settled = response.iter().flat_map(|response| &response.settled);
+        if settled.any(|(element, is_present)| self.has(state, *element) != *is_present) {
+            return Step::refuse(
+                "a later response shows that concurrent changes had another order",
+            );
+        }
+        let found = response.and_then(|response| response.found);
         let element = match *request {
             Request::Equals(all) if all == state => return Step::Next(state),
             Request::Equals(_) | Request::Read(_) => {
@@ -97,8 +138,8 @@ impl Model for Set {
             }
         };
         match (self.has(state, element), found, request) {
-            (true, Some(Some(false)), _) => Step::refuse("the element is present"),
-            (false, Some(Some(true)), _) => Step::refuse("the element is absent"),
+            (true, Some(false), _) => Step::refuse("the element is present"),
+            (false, Some(true), _) => Step::refuse("the element is absent"),
             (false, _, Request::Add(_)) | (true, _, Request::Remove(_)) => {
                 let word = self.states.get(state, element / 32) ^ (1 << (element % 32));
                 Step::Next(self.states.with(state, element / 32, word))
@@ -134,16 +175,17 @@ impl Model for Set {
         )
     }
 
-    fn is_read_only(&self, request: &Request, found: Option<&Option<bool>>) -> Option<bool> {
+    fn is_read_only(&self, request: &Request, response: Option<&Response>) -> Option<bool> {
+        let found = response.and_then(|response| response.found);
         Some(match request {
-            Request::Add(_) => found == Some(&Some(true)),
-            Request::Remove(_) => found == Some(&Some(false)),
+            Request::Add(_) => found == Some(true),
+            Request::Remove(_) => found == Some(false),
             _ => true,
         })
     }
 
-    fn is_observation(&self, request: &Request, found: &Option<bool>) -> bool {
-        found.is_some() || matches!(request, Request::Read(_) | Request::Equals(_))
+    fn is_observation(&self, request: &Request, response: &Response) -> bool {
+        response.found.is_some() || matches!(request, Request::Read(_) | Request::Equals(_))
     }
 
     fn deadline(&self, request: &Request) -> Option<TimeNs> {
@@ -182,7 +224,7 @@ impl Decode for Set {
                 self.reads.extend(
                     event
                         .completed
-                        .map(|end| (event.invoked, end, Rc::clone(&all))),
+                        .map(|end| ((event.invoked, end), Rc::clone(&all))),
                 );
                 (Request::Read(all), None)
             }
@@ -213,16 +255,46 @@ impl Decode for Set {
             Request::Remove(element) if found != Some(false) => self.removed.write(element),
             _ => {}
         }
-        Ok(Some((request, event.response().map(|()| found))))
+        let end = event.response().and(event.completed);
+        let span = (event.invoked, end.unwrap_or(TimeNs::MAX));
+        match request {
+            Request::Add(element) | Request::Remove(element) => {
+                let adds = matches!(request, Request::Add(_));
+                self.changes.entry(element).or_default().push((span, adds));
+            }
+            Request::Contains(element) => {
+                self.tests
+                    .entry(element)
+                    .or_default()
+                    .push((span, found == Some(true)));
+            }
+            _ => {}
+        }
+        self.calls.push((span, Vec::new()));
+        let settled = Vec::new();
+        Ok(Some((
+            request,
+            event.response().map(|()| Response { found, settled }),
+        )))
     }
 
     fn refine(&mut self, call: &mut Option<Call<Self>>) {
+        // Without reads of all, elements may be in different partitions.
+        if self.refined == 0 && call.is_some() && !self.reads.is_empty() && !self.has_keys {
+            self.settle();
+        }
+        if let Some((_, response)) = call {
+            if let Some(response) = response {
+                response.settled = std::mem::take(&mut self.calls[self.refined].1);
+            }
+            self.refined += 1;
+        }
         match call {
             // An element that nobody has seen need not have been added.
             Some((Request::Add(element), None)) if self.written.of(element).read_by.is_none() => {
                 *call = None;
             }
-            Some((Request::Read(all), _)) if all.is_sorted_by(|one, next| one < next) => {
+            Some((Request::Read(all), response)) if all.is_sorted_by(|one, next| one < next) => {
                 let state =
                     all.chunk_by(|one, next| one / 32 == next / 32)
                         .fold(0, |state, word| {
@@ -232,7 +304,7 @@ impl Decode for Set {
                                 word.iter().map(|element| 1 << (element % 32)).sum(),
                             )
                         });
-                *call = Some((Request::Equals(state), Some(None)));
+                *call = Some((Request::Equals(state), response.take()));
             }
             _ => {}
         }
