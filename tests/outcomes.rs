@@ -253,6 +253,21 @@ fn a_declared_model_is_not_violated_by_the_fields_that_it_ignores() {
             "1 put :value 1 > :ok :rows 1; 1 put :value 2 > :ok :rows 0; 1 put :value 3 > :ok :errno 17; 1 get > :ok :value 1",
             "--outcome 'rejected=errno=17' --outcome 'rejected=rows=0'",
         ),
+        (
+            "revisioned --outcome missing=code=ABSENT",
+            "1 get > :ok :code \"ABSENT\"; 1 put :value 1 > :ok; 1 put :value 2 > :ok :code \"STALE\"; 1 get > :ok :value 1",
+            "--outcome 'rejected=code=STALE'",
+        ),
+        (
+            "stream",
+            "1 append :value 1 > :ok :exception \"Conflict\"; 1 append :value 2 > :ok; 1 read > :ok :value [2]",
+            "--outcome 'rejected=exception=Conflict'",
+        ),
+        (
+            "mutex --convention usual",
+            "1 lock > :ok :result 0; 2 lock > :ok :result -1",
+            "--outcome 'rejected=result=-1'",
+        ),
     ] {
         let verify = |options| {
             verify(
@@ -474,6 +489,32 @@ fn reads_say_which_timed_out_operations_took_effect() {
         )
         .expect(0, &[]);
     }
+}
+
+#[test]
+fn a_late_read_says_how_concurrent_changes_of_a_set_were_ordered() {
+    let mut history = String::new();
+    for value in 0..60 {
+        for kind in ["invoke", "ok"] {
+            for (process, function) in [(1, "add"), (2, "remove")] {
+                writeln!(
+                    history,
+                    "{{:process {process} :type :{kind} :f :{function} :value {value}}}"
+                )
+                .unwrap();
+            }
+        }
+    }
+    let even: Vec<_> = (0..60).step_by(2).collect();
+    history += &edn(&format!("3 read > :ok :value {even:?}"));
+    let options = "--model set --budget-steps 100000";
+    verify("settled", &history, options).expect(0, &[]);
+    verify(
+        "settled",
+        &(history + &edn("3 contains :value 7 > :ok :result true")),
+        options,
+    )
+    .expect(1, &[]);
 }
 
 #[test]

@@ -65,7 +65,7 @@ pub fn run(data: &[u8]) {
                 return;
             };
             possible_rejections(&file.history, &["a"], &[], true);
-            negative_signs(&file.history, &["code"], &[], &["null"]);
+            negative_signs(&file.history, &["code"], &[], |result| result == "null");
             let mut options = Options::default();
             options.fields = fields;
             options.explains = has(6);

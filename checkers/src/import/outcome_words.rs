@@ -72,6 +72,11 @@ impl OutcomeWord {
             .then_some(Raw(self.outcome.1))
     }
 
+    /// Whether it leaves no doubt about a value of a field: it has the text, or the user has said what a success is.
+    pub(super) fn explains(&self, name: &str, value: Raw<'_>) -> bool {
+        self.path == name && (self.outcome == OUTCOMES[0] || self.status(value, false).is_some())
+    }
+
     /// The same text as a sign of success.
     #[must_use]
     pub fn as_success(&self) -> Self {
@@ -143,6 +148,7 @@ pub fn possible_rejections(
             if (is_flag || is_result_field(&name) && is_unknown_word(value))
                 && (is_violated || may_refuse(value))
                 && !is_read(exchange)
+                && !declared.iter().any(|word| word.explains(&name, value))
             {
                 let (words, count) = fields.entry(name).or_default();
                 words.extend((words.len() <= MAX_WORDS).then_some(value.0));
@@ -154,9 +160,8 @@ pub fn possible_rejections(
     let is_written = |word: &&str| {
         exchanges().any(|exchange| Raw(&exchange.request).field("value") == Some(Raw(word)))
     };
-    fields.retain(|name, (words, _)| {
+    fields.retain(|_, (words, _)| {
         words.len() <= MAX_WORDS
-            && declared.iter().all(|word| word.path != *name)
             && !words
                 .iter()
                 .any(|word| word.starts_with('"') && is_written(word))
@@ -192,16 +197,18 @@ pub fn may_show_outcome(name: &str) -> bool {
 }
 
 /// The signs of a rejection in the responses to successful writes: an error or a count of 0 among the `unused` fields, and
-/// one of these `results`. A sign counts only if another response to the same function has none.
+/// a result whose JSON `is_bad_result`. A sign counts only if another response to the same function has none.
 pub fn negative_signs(
     history: &History,
     unused: &[&str],
     declared: &[OutcomeWord],
-    results: &[&str],
+    is_bad_result: fn(&str) -> bool,
 ) -> Vec<OutcomeWord> {
     let is_negative = |name: &str, value: Raw<'_>| {
         if is_result_field(name) {
-            results.contains(&value.0)
+            is_bad_result(value.0)
+        } else if name == "exception" {
+            is_error(value)
         } else if !unused.contains(&name) {
             false
         } else if is_error_field(name) {
@@ -221,7 +228,8 @@ pub fn negative_signs(
         let sign = Raw(write.response.as_deref().unwrap_or("{}"))
             .fields()
             .find(|(name, value)| {
-                is_negative(name, *value) && declared.iter().all(|word| word.path != *name)
+                is_negative(name, *value)
+                    && !declared.iter().any(|word| word.explains(name, *value))
             });
         match sign {
             Some((name, value)) => {

@@ -156,7 +156,7 @@ pub(super) fn ending(fields: &Fields, end: Option<Moment>) -> Result<Ending, Str
                 && !is_flag(said) =>
         {
             Err(format!(
-                "expected a status of ok, fail or info, found {}",
+                "expected a status of ok, fail or info, or one that --outcome declares, found {}",
                 Outside(said.to_json())
             ))
         }

@@ -268,7 +268,7 @@ impl Registers {
             (Function::CompareAndSet, None) => {
                 return Err(recorded.bad_request(
                     "expected a compare-and-set with the pair of what it expects and what it writes",
-                    "give both values",
+                    "give both values, or name the field of the first with --field expected=PATH",
                 ));
             }
             _ => {
@@ -293,7 +293,7 @@ impl Registers {
     ) -> Result<(), BadEvent> {
         match (&mut operation.action, recorded.status) {
             (Action::Read(returned), Status::Ok) => {
-                let remedy = "record what each answered read found, null for nothing";
+                let remedy = "record what each answered read found, null for nothing, or give --outcome missing=FIELD=TEXT";
                 let missing = || recorded.bad_response("expected the value that was read", remedy);
                 *returned = Some(self.value(answered.ok_or_else(missing)?));
             }

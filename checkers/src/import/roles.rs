@@ -366,7 +366,7 @@ impl Layout {
             let column = Column::named(&name);
             let says_more = |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
             let is_declared = self.declared.iter().any(|(field, _)| match &field.meaning {
-                Some(Meaning::Outcome(word)) => word.path == name && column.is_none(),
+                Some(Meaning::Outcome(word)) => word.explains(&name, value) && column.is_none(),
                 _ => field.is_at(&name) && !says_more(field.role),
             });
             if !is_declared && column.is_none_or(|(column, _)| !taken.has(column)) {

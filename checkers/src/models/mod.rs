@@ -34,7 +34,7 @@ use event::{Event, REQUEST, RESPONSE};
 pub use explain::explain_fields;
 #[doc(hidden)]
 pub use readings::{Convention, Options, OtherRoles};
-use schema::Schema;
+use schema::{Path, Schema};
 
 /// The most names of unused fields.
 const MAX_UNUSED: usize = 20;
@@ -237,7 +237,7 @@ impl BuiltIn {
             judged: check_calls(history, &calls, &mut model, budget)?,
             unused: unused
                 .take(MAX_UNUSED)
-                .map(|path| path.text.clone())
+                .map(|path| name_in_file(path, &schema).to_owned())
                 .collect(),
             conventions,
             other_roles: sample.other_roles(self, &schema),
@@ -252,6 +252,14 @@ impl BuiltIn {
             },
         })
     }
+}
+
+/// The name of an unused field in its file. The import gives a response its output as its value.
+fn name_in_file<'s>(path: &'s Path, schema: &'s Schema<'_>) -> &'s str {
+    let is_copy = path.text == "value" && !path.is_unused(REQUEST);
+    let is_output = |other: &&Path| other.role == Some(Role::Output) && other.depth == 0;
+    let output = schema.paths.iter().find(is_output);
+    &output.filter(|_| is_copy).unwrap_or(path).text
 }
 
 /// How an operation has ended, also if it comes from no file.

@@ -331,18 +331,23 @@ pub(super) fn of_words(
     {
         return Vec::new();
     }
-    // A write may well return nothing. What 0 means is known of a counter, and once conventions are given.
-    let results: &[&str] = if !is_violated {
-        &[]
-    } else if is_counter(reading) || !arguments.conventions.is_empty() {
-        &["null"]
-    } else {
-        &["null", "0"]
-    };
+    let mut bad_results: Vec<fn(&str) -> bool> = Vec::new();
+    if is_violated && !is_counter(reading) {
+        bad_results.push(|result| result == "null" || result.starts_with('-'));
+        // Conventions say what 0 means.
+        if arguments.conventions.is_empty() {
+            bad_results.push(|result| matches!(result, "null" | "0"));
+        }
+    } else if is_suspect {
+        bad_results.push(|_| false);
+    }
     let declared = &arguments.outcomes;
     let find = |history: &History| {
         let mut ways = possible_rejections(history, &unused, declared, is_violated);
-        ways.extend(is_suspect.then(|| negative_signs(history, &unused, declared, results)));
+        for is_bad in &bad_results {
+            ways.push(negative_signs(history, &unused, declared, *is_bad));
+        }
+        ways.dedup();
         ways.retain(|way| !way.is_empty());
         ways
     };
