@@ -314,6 +314,7 @@ fn a_valid_verdict_rests_on_no_unknown_word() {
             "--outcome 'ok=reply=EXISTS'",
         ];
         verify("EXISTS", "").expect(3, &[rejected, ok]);
+        verify("EXISTS", "--outcome ok=reply=STORED").expect(3, &[rejected]);
         verify("EXISTS", rejected).expect(1, &[]);
         verify("EXISTS", ok).expect(0, &[]);
         verify("updated", "").expect(0, &[]);

@@ -72,9 +72,10 @@ impl OutcomeWord {
             .then_some(Raw(self.outcome.1))
     }
 
-    /// Whether it leaves no doubt about a value of a field: it has the text, or the user has said what a success is.
+    /// Whether it leaves no doubt about a value of a field: that has the text, or is a flag.
     pub(super) fn explains(&self, name: &str, value: Raw<'_>) -> bool {
-        self.path == name && (self.outcome == OUTCOMES[0] || self.status(value, false).is_some())
+        let is_flag = matches!(value.0, "true" | "false");
+        self.path == name && (is_flag || self.status(value, false).is_some())
     }
 
     /// The same text as a sign of success.
