@@ -100,6 +100,9 @@ pub struct Checked {
     /// Whether every request's value is a pair, whose first item may be a key.
     #[doc(hidden)]
     pub has_pairs: bool,
+    /// Whether events have a field for their result.
+    #[doc(hidden)]
+    pub has_results: bool,
     /// The description of the reading, if one was asked for.
     #[doc(hidden)]
     pub explanation: Vec<Remark>,
@@ -242,6 +245,10 @@ impl BuiltIn {
             conventions,
             other_roles: sample.other_roles(self, &schema),
             has_pairs,
+            has_results: schema
+                .paths
+                .iter()
+                .any(|path| path.role == Some(Role::Output)),
             bare_condition: bare
                 .filter(|_| !has_errors)
                 .map(|path| FieldRole::new(Role::Condition, &path.text)),

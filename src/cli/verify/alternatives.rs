@@ -325,10 +325,12 @@ pub(super) fn of_words(
     let unused = unused_fields(&reading.remarks);
     let is_violated = reading.outcome() == Outcome::Violated;
     let is_suspect = is_violated || unused.iter().any(|name| may_show_outcome(name));
-    // Examining registers means reading the file again.
-    if reading.outcome() == Outcome::Unknown
-        || reading.model.is_none() && (unused.is_empty() || !is_suspect)
-    {
+    // Examining the fields takes time, and for registers means reading the file again.
+    let may_have_words = match &reading.model {
+        Some(model) => is_suspect || model.has_results,
+        None => is_suspect && !unused.is_empty(),
+    };
+    if reading.outcome() == Outcome::Unknown || !may_have_words {
         return Vec::new();
     }
     let mut bad_results: Vec<fn(&str) -> bool> = Vec::new();

@@ -53,6 +53,8 @@ pub(super) struct ModelReading {
     pub(super) bare_condition: Option<import::FieldRole>,
     /// Whether values may be pairs of a key and a value.
     pub(super) has_pairs: bool,
+    /// Whether events have a field for their result.
+    pub(super) has_results: bool,
     /// Whether another initial state could explain its violations.
     pub(super) fails_at_once: bool,
 }
@@ -150,6 +152,7 @@ fn judge(
                 conventions: checked.conventions,
                 other_roles: checked.other_roles,
                 has_pairs: checked.has_pairs,
+                has_results: checked.has_results,
                 bare_condition: checked.bare_condition,
             });
             remarks.extend(checked.explanation);
