@@ -173,6 +173,11 @@ fn a_hybrid_clock_follows_causes_and_wall_clocks() {
                 1,
                 "advance(",
             ),
+            (
+                "del physical\ndef compare(a, b): return (a[0] % 2**32 - b[0] % 2**32 or a[1] - b[1]) if min(a[0], b[0]) > 2**32 else (a > b) - (a < b)",
+                1,
+                "Causal order",
+            ),
             (rounds, 1, "Physical time"),
             (&format!("{rounds}\nresolution_ms = 10"), 0, "VALID"),
             (&format!("{refuses}\nmax_drift_ms = 500"), 0, "VALID"),
@@ -205,6 +210,11 @@ fn a_store_keeps_unusual_values_and_reconciles_only_what_it_was_given() {
                 "own = reconcile\ndef reconcile(s, k, v, contexts): own(s, k, v, contexts[:3])",
                 1,
                 "reconcile(",
+            ),
+            (
+                "def read(store, key): return list({value.lower(): value for value in store.values.values()}.values())",
+                1,
+                "Same",
             ),
             (
                 "own = write\ndef write(s, k, v, c): own(s, k, v[:255], c)",

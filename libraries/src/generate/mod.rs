@@ -299,9 +299,9 @@ impl Generator<'_, '_> {
             {
                 // Half of them are the first, so that equal values meet.
                 let count = if self.contract.written_values() == Values::Json {
-                    8
+                    10
                 } else {
-                    4
+                    5
                 };
                 FIRST_UNUSUAL_VALUE + ((self.choose)(2) * (self.choose)(count)) as u64
             }

@@ -14,8 +14,8 @@ use crate::{
     script::{Action, Step},
 };
 
-/// A wall time of today, to which the clocks may jump once.
-const PRESENT_MS: u64 = 1_700_000_000_000;
+/// A wall time of today, to which the clocks may jump once. Its lower 32 bits are about to wrap.
+const PRESENT_MS: u64 = (396 << 32) - 2;
 
 const CAUSALITY: Law = (
     "causal order",
@@ -146,7 +146,7 @@ impl ProcessClocks {
         let distance = if n < 100 { n.div_ceil(2) } else { n * n };
         let present = PRESENT_MS / out.contract.resolution_ms;
         match n {
-            10 if self.now < present => present,
+            2 | 10 if self.now < present => present,
             _ if n.is_multiple_of(2) => self.now + distance,
             _ => self.now.saturating_sub(distance.min(max_drift(out))),
         }

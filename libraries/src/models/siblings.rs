@@ -31,10 +31,12 @@ fn unusual_value(number: u64, values: Values) -> Option<Json> {
         (1, _) => json!(""),
         (2, _) => json!(" É,e\u{301}😀\n"),
         (3, _) => json!("long ".repeat(60)),
-        (4, Values::Json) => json!(0),
-        (5, Values::Json) => json!(false),
-        (6, Values::Json) => json!([]),
-        (7, Values::Json) => json!({"items": ["a", {"b": true}]}),
+        (4, _) => json!("Same"),
+        (5, Values::Json) => json!(0),
+        (6, Values::Json) => json!("0"),
+        (7, Values::Json) => json!(false),
+        (8, Values::Json) => json!([]),
+        (9, Values::Json) => json!({"items": ["a", {"b": true}]}),
         _ => return None,
     })
 }
