@@ -102,6 +102,11 @@ impl Function {
         Some((function, marks))
     }
 
+    /// Whether a name is that of a read.
+    pub(super) fn is_read(name: &str) -> bool {
+        matches!(Self::named(name), Some((Self::Read, _)))
+    }
+
     /// The name used in sentences.
     pub(super) fn name(self) -> &'static str {
         self.into()

@@ -10,10 +10,9 @@ use crate::sequential::{Exchange, History};
 
 /// Whether an operation is a read.
 pub(super) fn is_read(exchange: &Exchange) -> bool {
-    let function = Raw(&exchange.request)
+    Raw(&exchange.request)
         .field("f")
-        .and_then(|name| Function::named(&name.as_name()));
-    matches!(function, Some((Function::Read, _)))
+        .is_some_and(|name| Function::is_read(&name.as_name()))
 }
 
 /// The value of an event, or its items if it is a list.

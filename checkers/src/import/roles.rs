@@ -343,10 +343,7 @@ impl Layout {
         let name = declared
             .map(|(_, name)| *name)
             .or(given.get(Column::Function));
-        name.is_some_and(|name| {
-            let function = Function::named(self.function(name).unwrap_or(&name.as_name()));
-            matches!(function, Some((Function::Read, _)))
-        })
+        name.is_some_and(|name| Function::is_read(self.function(name).unwrap_or(&name.as_name())))
     }
 
     /// Adds a field. A function gets the name that it stands for.

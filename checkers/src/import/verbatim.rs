@@ -189,12 +189,7 @@ pub(super) fn events(
     if ending == Ending::Succeeded && nested.is_some() {
         ending = outcome::ending(kind, response, source);
     }
-    let is_read = || {
-        matches!(
-            function.and_then(|name| Function::named(&name.as_name())),
-            Some((Function::Read, _))
-        )
-    };
+    let is_read = || function.is_some_and(|name| Function::is_read(&name.as_name()));
     let is_missing = outcome::found_nothing(ending, response) && is_read();
     // A result may be a word for how the operation ended. That of a read is its value, unless it has another.
     let said = output

@@ -245,17 +245,12 @@ impl Decode for Set {
             (Request::Add(element), _) => self.written.write(*element),
             _ => {}
         }
+        let end = event.response().and(event.completed);
         match request {
-            Request::Add(element) => self.added_by.extend(
-                event
-                    .response()
-                    .and(event.completed)
-                    .map(|end| (element, end)),
-            ),
+            Request::Add(element) => self.added_by.extend(end.map(|end| (element, end))),
             Request::Remove(element) if found != Some(false) => self.removed.write(element),
             _ => {}
         }
-        let end = event.response().and(event.completed);
         let span = (event.invoked, end.unwrap_or(TimeNs::MAX));
         match request {
             Request::Add(element) | Request::Remove(element) => {
