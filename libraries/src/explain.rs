@@ -73,10 +73,9 @@ impl Finding {
         if machine.contract().model == Model::ProcessClock
             && finding.script.steps.iter().any(advances)
         {
-            finding.notes.push(
-                "if the counter has a limit, declare max_counter; if it then carries into the time, leave out physical instead"
-                    .to_owned(),
-            );
+            finding
+                .notes
+                .push("if the counter has a limit, declare max_counter".to_owned());
         }
         finding.show_objects(machine);
         finding

@@ -151,6 +151,11 @@ fn a_hybrid_clock_follows_causes_and_wall_clocks() {
             (refuses, 4, "AssertionError"),
             (advance, 0, "VALID"),
             (
+                "def advance(clock, events): clock['stamp'] = divmod(clock['stamp'][0] * 1000 + clock['stamp'][1] + events, 1000)",
+                0,
+                "VALID",
+            ),
+            (
                 "save = dict\ndef load(node, clock): tick(clock); return clock",
                 0,
                 "VALID",

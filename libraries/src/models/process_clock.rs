@@ -34,6 +34,8 @@ struct Past {
     wall_time: u64,
     /// The greatest one at which one of their clocks was loaded, and which it may have read then.
     loaded_at: u64,
+    /// Whether one of their clocks was advanced, and so may have carried a full counter into its time.
+    is_advanced: bool,
 }
 
 struct Node {
@@ -115,6 +117,7 @@ impl ProcessClocks {
                     vec![clock.clone(), Argument::value(*events)],
                 );
                 out.store(shared_of(out.step), "tick", vec![clock]);
+                self.nodes.get_mut(&replica)?.past.is_advanced = true;
                 self.add_event(replica, events + 1, None, out)
             }
             _ => None,
@@ -128,6 +131,7 @@ impl ProcessClocks {
             events: [0; MAX_REPLICAS],
             wall_time: 0,
             loaded_at: 0,
+            is_advanced: false,
         };
         let node = self.nodes.entry(replica).or_insert(Node {
             past,
@@ -179,6 +183,7 @@ impl ProcessClocks {
         ours.events = std::array::from_fn(|at| ours.events[at].max(theirs.events[at]));
         ours.wall_time = ours.wall_time.max(theirs.wall_time);
         ours.loaded_at = ours.loaded_at.max(theirs.loaded_at);
+        ours.is_advanced |= theirs.is_advanced;
         if !out.contract.receive_ticks {
             out.call("receive", Target::Discard, vec![clock, stamp]);
             self.watch(Some(source), "receive", out);
@@ -241,7 +246,7 @@ impl ProcessClocks {
             self.compare(earlier, new, None, out);
             third = Some(earlier);
         }
-        if out.contract.has("physical") && past.loaded_at <= past.wall_time {
+        if out.contract.has("physical") && past.loaded_at <= past.wall_time && !past.is_advanced {
             out.assert(
                 "physical",
                 vec![stamp],
