@@ -16,6 +16,7 @@ use std::{
 };
 
 use crate::support::{compiled, empty_folder, have};
+use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use sibcheck::{
     interrupt::Interrupt,
     nodes::process::{ExternalError, Idle, Launch, Leaks, Line, Process, Tracing},
@@ -622,6 +623,35 @@ while True:
     traced.settle();
     assert_eq!(traced.texts(), ["1005"]);
     assert_eq!(traced.process.due(), Some(Duration::from_secs(6) + SLACK));
+}
+
+#[test]
+fn a_program_that_is_woken_from_another_cpu_is_not_idle() {
+    let program = "
+import time
+while True:
+    time.sleep(1)
+    print('tick', flush=True)
+";
+    let allowed = sched_getaffinity(None).unwrap();
+    let cpus = (0..CpuSet::MAX_CPU).filter(|cpu| allowed.is_set(*cpu));
+    let Some(mut traced) = Traced::python("other-cpu", program) else {
+        return;
+    };
+    traced.settle();
+    for cpu in cpus.take(2) {
+        let mut only = CpuSet::new();
+        only.set(cpu);
+        sched_setaffinity(None, &only).unwrap();
+        for _ in 0..200 {
+            // An idle CPU takes longest to wake a thread.
+            std::thread::sleep(Duration::from_micros(300));
+            traced.next().unwrap();
+            traced.settle();
+            assert_eq!(traced.texts(), ["tick"]);
+        }
+    }
+    sched_setaffinity(None, &allowed).unwrap();
 }
 
 #[test]

@@ -271,8 +271,11 @@ impl IdleDetector {
     /// A cheaper check for a traced program, whose caller must then find no ptrace-stop pending. If each thread is seen
     /// blocked and the CPU time of all is the same before and after, none has run to wake another.
     ///
+    /// A thread that was woken from another CPU still shows its syscall until its own CPU has queued it. So unless the
+    /// caller `shares_cpu` with the program, the state of each thread is read too.
+    ///
     /// Returns `None` if it takes [`IdleDetector::check`] to tell.
-    pub(super) fn check_traced(&mut self) -> Option<Activity> {
+    pub(super) fn check_traced(&mut self, shares_cpu: bool) -> Option<Activity> {
         let (root, has_one_thread) = (self.root, self.tracked.len() == 1);
         let processes = self.tracked.iter().map(|tracked| tracked.thread.process);
         let children: BTreeSet<u32> = processes.filter(|process| *process != root).collect();
@@ -289,7 +292,7 @@ impl IdleDetector {
             let thread = &self.tracked[index].thread;
             // The standard input of a child may be a file.
             let awaits_event = |syscall, arguments| {
-                thread.process == root && tracer::awaits_event(syscall, arguments)
+                shares_cpu && thread.process == root && tracer::awaits_event(syscall, arguments)
             };
             match thread.blocked_state(awaits_event).ok()? {
                 Some(State::Sleeping) => continue,

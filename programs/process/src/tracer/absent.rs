@@ -88,6 +88,10 @@ impl Tracer {
         match *self {}
     }
 
+    pub(crate) fn shares_cpu(&self) -> bool {
+        match *self {}
+    }
+
     pub(crate) fn on_idle(&mut self, _: usize, _: usize) {
         match *self {}
     }

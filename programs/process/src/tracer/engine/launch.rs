@@ -68,8 +68,8 @@ pub fn addresses_stay_random() -> bool {
         .is_err()
 }
 
-/// Seizes the shell once it has stopped, installs the filters, and resumes it.
-pub(super) fn seize(root: Pid, filters: &[Filter]) -> io::Result<()> {
+/// Seizes the shell once it has stopped, installs the filters, and resumes it. Returns its CPU, if it was pinned to one.
+pub(super) fn seize(root: Pid, filters: &[Filter]) -> io::Result<Option<usize>> {
     let Some(process) = ProcessId::from_raw(root.as_raw()) else {
         return Err(io::ErrorKind::InvalidInput.into());
     };
@@ -89,7 +89,7 @@ pub(super) fn seize(root: Pid, filters: &[Filter]) -> io::Result<()> {
         | Options::PTRACE_O_TRACESYSGOOD
         | Options::PTRACE_O_EXITKILL;
     ptrace::seize(root, options)?;
-    scheduling::configure(process);
+    let cpu = scheduling::configure(process);
     loop {
         match wait_for_stop(root)? {
             Stop::Group(_) => break,
@@ -99,7 +99,8 @@ pub(super) fn seize(root: Pid, filters: &[Filter]) -> io::Result<()> {
     }
     kill_process(process, Signal::CONT)?;
     prepare(root, filters)?;
-    resume(root.as_raw(), Resume::Run, 0)
+    resume(root.as_raw(), Resume::Run, 0)?;
+    Ok(cpu)
 }
 
 /// Injects the syscalls, and restores the registers.

@@ -214,6 +214,8 @@ enum CrashPoint {
 #[derive(Debug)]
 pub(crate) struct Tracer {
     root: i32,
+    /// The CPU to which all its threads are pinned.
+    cpu: Option<usize>,
     tracing_file_operations: bool,
     /// The durable state of its files, if its machine can lose power.
     storage: Option<Storage>,
@@ -265,9 +267,10 @@ impl Tracer {
             filter::for_program(tracing.file_operations, tracing.storage),
             filter::for_scheduling(run_queue.is_preemptive),
         ];
-        launch::seize(Pid::from_raw(root), &filters)?;
+        let cpu = launch::seize(Pid::from_raw(root), &filters)?;
         let mut tracer = Self {
             root,
+            cpu,
             tracing_file_operations: tracing.file_operations || tracing.storage,
             storage,
             threads: BTreeMap::new(),

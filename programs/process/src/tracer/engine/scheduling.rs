@@ -36,15 +36,16 @@ const MAX_FREE_SWITCHES: i64 = 5_000;
 const MAX_WAKEUP_BYTES: u64 = 8;
 
 /// Pins a program to our current CPU, where its stops are handled fastest, and shortens its time slice and ours. What is
-/// not allowed is skipped.
-pub(super) fn configure(process: Pid) {
-    let mut cpu_set = CpuSet::new();
-    cpu_set.set(sched_getcpu());
-    let _ = sched_setaffinity(Some(process), &cpu_set);
+/// not allowed is skipped. Returns the CPU, if the program was pinned.
+pub(super) fn configure(process: Pid) -> Option<usize> {
+    let (cpu, mut cpu_set) = (sched_getcpu(), CpuSet::new());
+    cpu_set.set(cpu);
+    let is_pinned = sched_setaffinity(Some(process), &cpu_set).is_ok();
     let nice = getpriority_process(Some(process)).unwrap_or(0);
     for thread in [process.as_raw_pid(), 0] {
         let _ = set_time_slice(thread, nice, TIME_SLICE);
     }
+    is_pinned.then_some(cpu)
 }
 
 /// Why a thread that could run has to wait.
@@ -130,6 +131,11 @@ impl RunQueue {
 }
 
 impl Tracer {
+    /// Whether the calling thread runs on the CPU to which the program is pinned.
+    pub(crate) fn shares_cpu(&self) -> bool {
+        self.cpu == Some(sched_getcpu())
+    }
+
     /// Puts a stopped thread in the run queue if the node's order asks for that, and resumes it otherwise.
     pub(super) fn switch(&mut self, tid: i32, switch: Switch) -> io::Result<()> {
         let queue = &mut self.run_queue;
