@@ -318,11 +318,141 @@ fn a_valid_verdict_rests_on_no_unknown_word() {
         verify("EXISTS", rejected).expect(1, &[]);
         verify("EXISTS", ok).expect(0, &[]);
         verify("updated", "").expect(0, &[]);
-        verify("etag7", "").expect(0, &[]);
+        verify("E11000", "").expect(3, &["--outcome 'rejected=reply=E11000'"]);
+    }
+    for (first, second, code) in [
+        ("etag6", "etag7", 0),
+        ("etag6", "CONFLICT", 3),
+        ("NEW", "CHANGED", 0),
+        ("PUT_DONE", "PUT_DONE", 0),
+        ("EXISTS", "EXISTS", 3),
+    ] {
+        verify("doubted", &table(second).replace("STORED", first), "").expect(code, &[]);
     }
     let unchanged =
         "1 put :value 1 > :ok :rows 1; 1 put :value 2 > :ok :rows 0; 1 get > :ok :value 2";
     verify("doubted", &edn(unchanged), "").expect(3, &["--outcome 'rejected=rows=0'"]);
+}
+
+/// Two writes that succeed, one that may have been refused, and a read: as events, and as records.
+fn three_writes(function: &str, [success, refusal]: [&str; 2], read: &str) -> [String; 2] {
+    let operations = [
+        (function, "1", success),
+        (function, "2", success),
+        (function, "3", refusal),
+        ("read", read, ""),
+    ];
+    let (mut events, mut records) = (String::new(), String::new());
+    for (at, (f, value, said)) in operations.into_iter().enumerate() {
+        let asked = if f == "read" { "null" } else { value };
+        let said = if said.is_empty() {
+            ""
+        } else {
+            &format!(",{said}")
+        };
+        let (start, end) = (2 * at, 2 * at + 1);
+        writeln!(
+            events,
+            r#"{{"type":"invoke","client":1,"f":"{f}","value":{asked}}}"#
+        )
+        .unwrap();
+        writeln!(
+            events,
+            r#"{{"type":"ok","client":1,"f":"{f}","value":{value}{said}}}"#
+        )
+        .unwrap();
+        writeln!(
+            records,
+            r#"{{"op":"{f}","value":{value},"start":{start},"end":{end}{said}}}"#
+        )
+        .unwrap();
+    }
+    [events, records]
+}
+
+#[test]
+fn a_sign_of_a_refusal_is_tried_for_every_object_and_format() {
+    // Successes often have the weak signs too, so these are tried only for a violation.
+    for (signs, word, is_strong) in [
+        (
+            [r#""reply":"OK""#, r#""reply":"E11000""#],
+            "reply=E11000",
+            true,
+        ),
+        (["", r#""reply":"E11000""#], "reply=E11000", true),
+        ([r#""reply":"OK""#, r#""reply":null"#], "reply=null", true),
+        ([r#""result":200"#, r#""result":409"#], "result=409", true),
+        (
+            [r#""state":"applied""#, r#""state":"skipped""#],
+            "state=skipped",
+            true,
+        ),
+        (
+            [r#""result":{"n":1}"#, r#""result":{"n":0}"#],
+            "result.n=0",
+            true,
+        ),
+        ([r#""rc":0"#, r#""rc":-103"#], "rc=-103", true),
+        (["", r#""exception":"Late""#], "exception=Late", true),
+        (["", r#""conflict":true"#], "conflict=true", true),
+        ([r#""result":1"#, r#""result":0"#], "result=0", true),
+        ([r#""busy":false"#, r#""busy":true"#], "busy=true", false),
+    ] {
+        for (function, flags, [unseen, seen]) in [
+            ("put", "", ["2", "3"]),
+            ("put", "--model revisioned", ["2", "3"]),
+            ("add", "", ["[1,2]", "[1,2,3]"]),
+            ("append", "--model stream", ["[1,2]", "[1,2,3]"]),
+        ] {
+            let option = format!("--outcome 'rejected={word}'");
+            let declared = format!("{flags} {option}");
+            for correct in three_writes(function, signs, unseen) {
+                verify("signs", &correct, flags).expect(3, &[&option]);
+                verify("signs", &correct, &declared).expect(0, &[]);
+            }
+            for broken in three_writes(function, signs, seen) {
+                verify("signs", &broken, flags).expect(if is_strong { 3 } else { 0 }, &[]);
+                verify("signs", &broken, &declared).expect(1, &[]);
+            }
+        }
+    }
+}
+
+#[test]
+fn an_empty_cell_may_be_a_refusal() {
+    let table = "op,value,reply,start,end\nset,a,OK,1,2\nset,b,,3,4\nget,,X,5,6\n";
+    for (read, code) in [("a", 0), ("b", 1)] {
+        let (text, option) = (table.replace('X', read), "--outcome 'rejected=reply=null'");
+        verify("empty", &text, "").expect(3, &[option]);
+        verify("empty", &text, option).expect(code, &[]);
+    }
+}
+
+#[test]
+fn an_unknown_error_may_leave_the_outcome_open() {
+    let late = ":ok :reply \"DEADLINE\"";
+    let text = edn(&format!(
+        "1 put :value 1 > :ok :reply \"OK\"; 2 put :value 2 > {late}; 1 get > :ok :value 1; \
+         3 put :value 3 > {late}; 1 get > :ok :value 3"
+    ));
+    let option = "--outcome 'unknown=reply=DEADLINE'";
+    verify("open", &text, "").expect(3, &[option]);
+    verify("open", &text, option).expect(0, &[]);
+}
+
+#[test]
+fn a_field_that_holds_no_outcomes_excuses_no_violation() {
+    for signs in [
+        [r#""region":"east""#, r#""region":"west""#],
+        [r#""attempt":1"#, r#""attempt":2"#],
+        [r#""result":"a1""#, r#""result":"b2""#],
+    ] {
+        for (read, code) in [("2", 1), ("3", 0)] {
+            for text in three_writes("put", signs, read) {
+                verify("unrelated", &text, "").expect(code, &[]);
+            }
+        }
+    }
 }
 
 #[test]

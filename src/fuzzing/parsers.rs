@@ -7,7 +7,7 @@ use std::{fmt::Display, path::Path};
 
 use sibcheck_checkers::{
     history::Tombstones,
-    import::{self, Choices, FieldRole, Known, OutcomeWord, negative_signs, possible_rejections},
+    import::{self, Choices, Doubted, FieldRole, Known, Numbers, OutcomeWord, other_outcomes},
     models::{BuiltIn, Options},
     sequential::Budget,
 };
@@ -64,8 +64,13 @@ pub fn run(data: &[u8]) {
             else {
                 return;
             };
-            possible_rejections(&file.history, &["a"], &[], true);
-            negative_signs(&file.history, &["code"], &[], |result| result == "null");
+            let doubted = Doubted {
+                unused: &["a", "code"],
+                declared: &[],
+                tries_weak_signs: true,
+                numbers: Numbers::Unknown,
+            };
+            other_outcomes(&file.history, doubted);
             let mut options = Options::default();
             options.fields = fields;
             options.explains = has(6);

@@ -54,13 +54,15 @@ pub(super) enum Column {
     Final,
     /// Whether a client begins with its logs anew.
     FromStart,
+    /// What a client has caught. It is not read, but casts doubt on a success.
+    Exception,
     /// What Jepsen records besides, and no verdict depends on.
     Irrelevant,
 }
 
 /// The spellings of each column, in small letters and without anything but letters and digits. If an object uses
 /// several spellings of one column, the first one here counts.
-const SPELLINGS: [(Column, &str); 27] = [
+const SPELLINGS: [(Column, &str); 28] = [
     (Column::Type, "type event eventtype"),
     (
         Column::Client,
@@ -113,7 +115,8 @@ const SPELLINGS: [(Column, &str); 27] = [
     (Column::Tombstone, "tombstone"),
     (Column::Final, "final"),
     (Column::FromStart, "seektobeginning"),
-    (Column::Irrelevant, "index exception pollms"),
+    (Column::Exception, "exception"),
+    (Column::Irrelevant, "index pollms"),
 ];
 
 /// The place of the first spelling of a value that is only for a list of micro-operations.
@@ -423,8 +426,10 @@ impl Fields {
 
     /// The values in which every digit counts.
     pub(super) fn values(&self) -> impl Iterator<Item = Raw<'_>> {
-        let mut rest =
-            self.columns.0 & !(1 << Column::Time as u32 | 1 << Column::Irrelevant as u32);
+        let mut rest = self.columns.0
+            & !(1 << Column::Time as u32
+                | 1 << Column::Exception as u32
+                | 1 << Column::Irrelevant as u32);
         std::iter::from_fn(move || {
             let (_, start, end) = *self.values.get(rest.trailing_zeros() as usize)?;
             rest &= rest - 1;

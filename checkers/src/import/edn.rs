@@ -196,9 +196,12 @@ impl<'t> Reader<'t> {
             if !fields.add_with(name, column, |out| self.form(out, 1))? {
                 self.flaw = Some(self.error("expected each key of a map once"));
             }
-            if column
-                .is_some_and(|(column, _)| !matches!(column, Column::Error | Column::Irrelevant))
-            {
+            if column.is_some_and(|(column, _)| {
+                !matches!(
+                    column,
+                    Column::Error | Column::Exception | Column::Irrelevant
+                )
+            }) {
                 flaw = flaw.or(self.flaw.take());
             }
         }

@@ -11,7 +11,7 @@ use super::{
     columns::{Column, Fields},
     micro_ops::first_verb,
     moment::Moment,
-    outcome::{self, Source, is_unknown_word},
+    outcome::{self, Source},
     spelling::Key,
 };
 use crate::history::Name;
@@ -24,7 +24,7 @@ pub(super) type Text = CompactString;
 /// The function of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
-pub(super) enum Function {
+pub(crate) enum Function {
     Read,
     Write,
     Delete,
@@ -105,6 +105,17 @@ impl Function {
     /// Whether a name is that of a read.
     pub(super) fn is_read(name: &str) -> bool {
         matches!(Self::named(name), Some((Self::Read, _)))
+    }
+
+    /// Whether a name is that of a function whose result is data, also in a built-in model.
+    pub(crate) fn observes(name: &str) -> bool {
+        use Function::{Dequeue, Drain, Echo, Generate, Poll, Read};
+        match Self::named(name) {
+            Some((function, _)) => {
+                matches!(function, Read | Dequeue | Drain | Poll | Generate | Echo)
+            }
+            None => matches!(&*outcome::plain(name), "range" | "contains" | "length"),
+        }
     }
 
     /// The name used in sentences.
@@ -244,10 +255,13 @@ impl Event {
         // Jepsen's clients decide themselves what an error has shown.
         event.marks.is_missing =
             (!is_edn || kind == Kind::Ok) && outcome::found_nothing(ending, fields);
-        let has_unknown_word = event.function.is_some_and(Function::returns_nothing)
-            && output.is_some_and(is_unknown_word);
-        if has_unknown_word || is_shadowed && fields.spelling(Column::Output) != Some("found") {
+        let is_ignored = event.function.is_some_and(Function::returns_nothing)
+            && output.is_some_and(|result| outcome::is_ignored(result, fields));
+        if is_ignored || is_shadowed && fields.spelling(Column::Output) != Some("found") {
             fields.ignore(Column::Output);
+        }
+        if ending == Ending::Succeeded {
+            fields.ignore(Column::Exception);
         }
         Ok(event)
     }

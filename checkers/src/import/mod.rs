@@ -33,7 +33,7 @@ mod conditions;
 mod described;
 mod edn;
 mod encoding;
-mod event;
+pub(crate) mod event;
 mod finals;
 #[doc(hidden)]
 pub mod initial;
@@ -58,6 +58,7 @@ pub(crate) mod roles;
 mod scan;
 mod sessions;
 mod siblings;
+mod signs;
 mod spelling;
 mod table;
 mod time_cells;
@@ -79,10 +80,12 @@ pub use encoding::open;
 pub use nested_values::reads_wrap_values;
 pub use notes::{Note, Remark};
 #[doc(hidden)]
-pub use outcome_words::{OutcomeWord, may_show_outcome, negative_signs, possible_rejections};
+pub use outcome_words::{OutcomeWord, is_result_field};
 pub use plain::write_registers;
 #[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
+#[doc(hidden)]
+pub use signs::{Doubted, Numbers, other_outcomes};
 
 use columns::{Column, Fields};
 use pipeline::Settings;

@@ -9,7 +9,7 @@ use super::event::Function;
 use crate::sequential::{Exchange, History};
 
 /// Whether an operation is a read.
-pub(super) fn is_read(exchange: &Exchange) -> bool {
+fn is_read(exchange: &Exchange) -> bool {
     Raw(&exchange.request)
         .field("f")
         .is_some_and(|name| Function::is_read(&name.as_name()))

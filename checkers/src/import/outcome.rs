@@ -248,6 +248,13 @@ pub(super) fn is_unknown_word(result: Raw<'_>) -> bool {
     result.is_string() && result.0.contains(char::is_alphabetic) && of_result(result).is_none()
 }
 
+/// Whether the result of a write says something that is not read: no known outcome, nor the value that was written.
+pub(super) fn is_ignored(result: Raw<'_>, fields: &Fields) -> bool {
+    !matches!(result.0, "null" | "true" | "\"\"")
+        && of_result(result).is_none()
+        && Some(result) != fields.get(Column::Value)
+}
+
 /// The ending of a response that is given as text.
 pub(crate) fn of_response(response: &str) -> Ending {
     ending(Kind::Ok, &Fields::of(Raw(response)), Source::Event)

@@ -14,6 +14,7 @@ use super::{
     event::malformed,
     json,
     object::{Functions, Object},
+    outcome_words::is_result_field,
     pairing::Operations,
     plain::{self, HeaderLine, Numbers},
     records, registers,
@@ -162,6 +163,8 @@ impl Paired {
         let has_sums = self.operations.has_sums
             && matches!(object, Object::Calls(Model::GCounter | Model::PnCounter));
         names.extend(has_sums.then(|| Remark::SUMS.to_owned()));
+        let has_empty_results = records::has_empty_results(&self.operations);
+        names.extend(has_empty_results.then(|| "the empty results of writes".to_owned()));
         Remark::unused_fields(names)
     }
 }
@@ -218,7 +221,12 @@ pub(super) fn read(
     let mut remarks = Vec::from_iter(records::no_read_values(operations));
     let (history, is_empty) = match object {
         Object::Registers => {
-            records::settle_results(operations);
+            if records::settle_results(operations) {
+                paired
+                    .extras
+                    .unknown
+                    .retain(|name| !is_result_field(name.as_str()));
+            }
             remarks.extend(conditions::apply(operations, choices.expects_absent));
             let (history, more) = registers::interpret(operations, &settings, &mut remarks)?;
             notes.extend(more);

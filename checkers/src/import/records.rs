@@ -20,7 +20,7 @@ use super::{
     columns::{Column, Fields},
     event::{Event, Function, Kind, Text, asked, has_steps},
     moment::Moment,
-    outcome::{self, Source, is_false, is_not_found, is_unknown_word},
+    outcome::{self, Source, is_false, is_not_found},
     pairing::{Operation, Operations},
     spelling::Key,
 };
@@ -117,13 +117,16 @@ pub(super) fn events(
     }
     completion.marks.ending = ending;
     completion.marks.is_missing = is_missing;
-    let has_unknown_word = writes && result.is_some_and(is_unknown_word);
+    let is_ignored = writes && result.is_some_and(|result| outcome::is_ignored(result, fields));
     let (value, output) = (
         asked(fields, Some(function)),
         output.map(|output| output.0.into()),
     );
-    if has_unknown_word {
+    if is_ignored {
         fields.ignore(Column::Output);
+    }
+    if ending == Ending::Succeeded {
+        fields.ignore(Column::Exception);
     }
     (invocation.value, completion.value) = match function {
         _ if is_missing => (None, Some(Raw::NULL.0.into())),
@@ -178,11 +181,28 @@ pub(super) fn no_read_values(operations: &Operations) -> Option<Remark> {
     })
 }
 
+/// Whether some records of a write have a result that says it has succeeded, and others of that function have none.
+pub(super) fn has_empty_results(operations: &Operations) -> bool {
+    let writes = operations.list.iter().filter(|each| {
+        operations.are_records && each.status == Status::Ok && each.function.returns_nothing()
+    });
+    let (mut with, mut without) = (BTreeSet::new(), BTreeSet::new());
+    for write in writes {
+        if write.marks.result == Some(Kind::Ok) {
+            with.insert(write.function as u8);
+        } else if write.answered().is_none_or(Raw::is_null) {
+            without.insert(write.function as u8);
+        }
+    }
+    !with.is_disjoint(&without)
+}
+
 /// Decides whether the results of a register's records are values or say how operations ended. They are the latter if each
 /// read has such a word, and either a value beside it or one that nobody wrote. A word for a failure is one in any file.
-pub(super) fn settle_results(operations: &mut Operations) {
+/// Returns whether they are the latter.
+pub(super) fn settle_results(operations: &mut Operations) -> bool {
     if !operations.are_records {
-        return;
+        return false;
     }
     let (reads, writes): (Vec<_>, Vec<_>) = operations
         .list
@@ -241,6 +261,7 @@ pub(super) fn settle_results(operations: &mut Operations) {
             _ => continue,
         };
     }
+    are_statuses
 }
 
 /// Takes the fields of an operation out of an object for its input, and the value out of one for its output, as Porcupine

@@ -138,6 +138,11 @@ impl FieldRole {
         self.meaning.is_none() && self.path == path
     }
 
+    /// Whether it says what a result of null means.
+    fn is_empty_result(&self) -> bool {
+        matches!(&self.meaning, Some(Meaning::Outcome(word)) if word.is_empty_result())
+    }
+
     /// Whether only a built-in model reads it.
     pub fn needs_model(&self) -> bool {
         self.role != Role::Ignore && self.role.column().is_none()
@@ -272,11 +277,13 @@ impl Layout {
                 && given.spelling(Column::Value) == Some("input")
         });
         let mut request = Fields::new(true);
+        let is_record = given.columns().has(Column::Start);
         let found = self.declared.iter().filter_map(|(field, is_found)| {
             let value = objects
                 .into_iter()
                 .flatten()
-                .find_map(|object| find(object, &field.path))?;
+                .find_map(|object| find(object, &field.path))
+                .or_else(|| (is_record && field.is_empty_result()).then(|| "null".into()))?;
             is_found.store(true, Ordering::Relaxed);
             Some((field, value))
         });

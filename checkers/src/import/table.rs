@@ -48,7 +48,7 @@ impl Table {
                 let mut known: Vec<_> = cells
                     .iter()
                     .filter_map(|cell| Some(layout.column(cell)?.0))
-                    .filter(|column| *column != Column::Irrelevant)
+                    .filter(|column| !matches!(column, Column::Exception | Column::Irrelevant))
                     .collect();
                 known.order();
                 known.dedup();

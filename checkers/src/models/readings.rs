@@ -9,7 +9,7 @@ use super::{
     event::{Event, REQUEST, RESPONSE, Version},
     schema::Schema,
 };
-use crate::import::{FieldRole, roles::Role};
+use crate::import::{FieldRole, event::Function, roles::Role};
 
 /// A way in which correct stores differ.
 #[derive(
@@ -122,7 +122,7 @@ impl Sample {
                 .map(|field| (field.path, Version::of(field.value)))
                 .filter(|(_, version)| *version != Version::Number(0))
         };
-        let is_read = matches!(&*event.function(), "get" | "read" | "range");
+        let is_read = Function::observes(&event.function());
         // A record has each field on both sides.
         let is_record = event.peek(REQUEST, Role::Start).is_some();
         let returned = self.returned.entry(event.key).or_default();

@@ -4,9 +4,7 @@ use std::fmt;
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{
-        FieldRole, OutcomeWord, Remark, may_show_outcome, negative_signs, possible_rejections,
-    },
+    import::{Doubted, FieldRole, Numbers, OutcomeWord, Remark, is_result_field, other_outcomes},
     models::{BuiltIn, Convention},
     outside::Outside,
     sequential::{Exchange, History},
@@ -299,60 +297,55 @@ pub(super) fn of_names(reading: &Reading) -> impl Iterator<Item = Alternative> {
         })
 }
 
-/// Examines all fields of a history, if a built-in model has read it or it is of registers.
+/// Examines all fields of a foreign history, unless the user's own model has read them.
 pub(super) fn examine<T>(
     arguments: &Arguments,
     input: &Input,
     reading: &Reading,
     find: impl Fn(&History) -> T,
 ) -> Option<T> {
-    let judged = reading.judged()?;
-    match judged.of::<Exchange>() {
+    match reading.judged()?.of::<Exchange>() {
         Some(judged) => reading.model.is_some().then(|| find(&judged.history)),
-        None if judged.object() == "register" && reading.judgement.source.is_some() => {
-            Some(find(&models::import(arguments, input).ok()?.history))
+        None if reading.judgement.source.is_some() => {
+            Some(find(&models::verbatim(arguments, input).ok()?.history))
         }
         None => None,
     }
 }
 
-/// The words and flags that may mean a rejection.
-pub(super) fn of_words(
+/// The other outcomes that the responses to writes may show.
+pub(super) fn of_outcomes(
     arguments: &Arguments,
     input: &Input,
     reading: &Reading,
 ) -> Vec<Alternative> {
     let unused = unused_fields(&reading.remarks);
     let is_violated = reading.outcome() == Outcome::Violated;
-    let is_suspect = is_violated || unused.iter().any(|name| may_show_outcome(name));
-    // Examining the fields takes time, and for registers means reading the file again.
-    let may_have_words = match &reading.model {
-        Some(model) => is_suspect || model.has_results,
-        None => is_suspect && !unused.is_empty(),
-    };
-    if reading.outcome() == Outcome::Unknown || !may_have_words {
+    // Examining the fields takes time, and without a model means reading the file again.
+    let model = reading.model.as_ref();
+    let is_all_read = unused.is_empty() && model.is_none_or(|model| !model.has_results);
+    if reading.outcome() == Outcome::Unknown || is_all_read {
         return Vec::new();
     }
-    let mut bad_results: Vec<fn(&str) -> bool> = Vec::new();
-    if is_violated && !is_counter(reading) {
-        bad_results.push(|result| result == "null" || result.starts_with('-'));
-        // Conventions say what 0 means.
-        if arguments.conventions.is_empty() {
-            bad_results.push(|result| matches!(result, "null" | "0"));
-        }
-    } else if is_suspect {
-        bad_results.push(|_| false);
-    }
-    let declared = &arguments.outcomes;
-    let find = |history: &History| {
-        let mut ways = possible_rejections(history, &unused, declared, is_violated);
-        for is_bad in &bad_results {
-            ways.push(negative_signs(history, &unused, declared, *is_bad));
-        }
-        ways.dedup();
-        ways.retain(|way| !way.is_empty());
-        ways
+    let has_read_results = model.is_none() && !unused.iter().any(|name| is_result_field(name));
+    let numbers = if has_read_results || is_counter(reading) || unused.contains(&Remark::SUMS) {
+        Numbers::Known
+    } else if arguments.conventions.is_empty() {
+        Numbers::Unknown
+    } else {
+        Numbers::ZeroIsKnown
     };
+    // A rejected transaction loses its reads too, so that nearly any flag would excuse a violation.
+    let of_transactions = reading
+        .judged()
+        .is_some_and(|judged| judged.object() == "transactions");
+    let doubted = Doubted {
+        unused: &unused,
+        declared: &arguments.outcomes,
+        tries_weak_signs: is_violated && !of_transactions,
+        numbers,
+    };
+    let find = |history: &History| other_outcomes(history, doubted);
     let ways = examine(arguments, input, reading, find).unwrap_or_default();
     let alternative = |words: Vec<OutcomeWord>| Alternative {
         assumed: words

@@ -13,7 +13,7 @@ use sibcheck_reports::Found;
 
 use super::{
     Arguments, Reading,
-    alternatives::{Alternative, Flag, examine, of_model, of_names, of_object, of_words, typed},
+    alternatives::{Alternative, Flag, examine, of_model, of_names, of_object, of_outcomes, typed},
     input::Input,
     unused_fields,
 };
@@ -41,7 +41,7 @@ fn reversal(
         (None, None) => Vec::new(),
     };
     let names: Vec<_> = of_names(reading).collect();
-    let words = of_words(arguments, input, reading);
+    let words = of_outcomes(arguments, input, reading);
     // If keys are mixed up, no other alternative helps by itself.
     let key = names
         .iter()
@@ -154,7 +154,7 @@ fn unread_values(
         .violations()
         .iter()
         .any(|violation| violation.explanation().kind.name == "Garbage read");
-    if (reading.model.is_some() || has_garbage)
+    if (reading.model.is_some() || has_garbage && judged.object() == "register")
         && examine(arguments, input, reading, reads_wrap_values) == Some(true)
     {
         return Ok(Some("reads return what was written within other fields; name it, as in --field value=records.*.body".to_owned()));

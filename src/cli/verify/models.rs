@@ -59,8 +59,8 @@ pub(super) struct ModelReading {
     pub(super) fails_at_once: bool,
 }
 
-/// Reads a file without interpreting its operations.
-pub(super) fn import(arguments: &Arguments, input: &Input) -> Result<Verbatim, Failure> {
+/// Reads a file for a model.
+fn import(arguments: &Arguments, input: &Input) -> Result<Verbatim, Failure> {
     if arguments
         .claim()
         .map_err(Failure::usage)?
@@ -70,6 +70,11 @@ pub(super) fn import(arguments: &Arguments, input: &Input) -> Result<Verbatim, F
             "a model is checked for linearizability; leave --claim out",
         ));
     }
+    verbatim(arguments, input)
+}
+
+/// Reads a file without interpreting its operations.
+pub(super) fn verbatim(arguments: &Arguments, input: &Input) -> Result<Verbatim, Failure> {
     let (reader, is_foreign) = input.open()?;
     if is_foreign || !arguments.fields.is_empty() {
         return import_verbatim_with_roles(reader, &arguments.known(), &arguments.roles())
