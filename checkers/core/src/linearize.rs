@@ -6,7 +6,7 @@
 //!
 //! - orders that delay a read-only operation that is possible;
 //! - orders that place equal operations other than by deadline or, if they are optional, by invocation;
-//! - configurations in which it is too late for a pending operation;
+//! - configurations in which it is too late for a pending operation, or in which one lacks what no other can supply in time;
 //! - configurations that have used more optional operations than an otherwise equal one.
 //!
 //! An optional operation can cover up a wrong choice, and then be missing much later. So one is used only after the others
@@ -81,6 +81,16 @@ pub(crate) trait Transitions {
     /// Whether an operation is impossible in this state and in all that can follow it.
     fn is_too_late(&self, _state: u32, _class: u32) -> bool {
         false
+    }
+
+    /// Something that an operation lacks in this state, and that only an operation which supplies it can bring about.
+    fn lacks(&self, _state: u32, _class: u32) -> Option<u64> {
+        None
+    }
+
+    /// Whether an operation may bring about what another lacks.
+    fn supplies(&self, _class: u32, _need: u64) -> bool {
+        true
     }
 }
 
@@ -417,10 +427,7 @@ impl<'a> Search<'a> {
             new.invoked - (new.pending.1 - new.pending.0),
         );
         self.configurations.push(new);
-        let is_dead_end = self.pending[start..].iter().any(|rank| {
-            self.machine
-                .is_too_late(new.state, self.items[*rank as usize].class)
-        });
+        let is_dead_end = self.is_dead_end(&new);
         self.queues[0].extend(
             self.pending
                 .get(start)
@@ -431,6 +438,32 @@ impl<'a> Search<'a> {
             (self.best, self.stalled) = ((length, at), 0);
             self.grown_at = self.spent.steps;
         }
+    }
+
+    /// Whether some pending operation can never be placed.
+    fn is_dead_end(&mut self, at: &Configuration) -> bool {
+        let (pending, item) = (slice(&self.pending, at.pending), |rank: &u32| {
+            self.items[*rank as usize]
+        });
+        let mut compared = 0;
+        let is_dead_end = pending.iter().map(item).any(|waiting| {
+            let lacks_for_ever = |need| {
+                let is_in_time = |other: &Item| other.invoked <= waiting.deadline;
+                let later = self.invocations[at.invoked as usize..].iter().map(item);
+                let optional = &self.items[self.invocations.len() + self.expired(at)..];
+                let mut others = (pending.iter().map(item))
+                    .chain(later.take_while(is_in_time))
+                    .chain(optional.iter().copied().take_while(is_in_time));
+                !others.any(|other| {
+                    compared += 1;
+                    self.machine.supplies(other.class, need)
+                })
+            };
+            let need = || self.machine.lacks(at.state, waiting.class);
+            self.machine.is_too_late(at.state, waiting.class) || need().is_some_and(lacks_for_ever)
+        });
+        self.spent.steps += compared / 4;
+        is_dead_end
     }
 
     fn is_absorbed(&mut self, state: u32, rank: u32) -> bool {

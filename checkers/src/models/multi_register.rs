@@ -35,6 +35,13 @@ pub(super) struct Access {
     value: u32,
 }
 
+impl Access {
+    /// Its register and its value as one number.
+    fn entry(self) -> u64 {
+        u64::from(self.register) << u32::BITS | u64::from(self.value)
+    }
+}
+
 impl Model for MultiRegister {
     type State = Array;
     type Request = Vec<Access>;
@@ -68,10 +75,10 @@ impl Model for MultiRegister {
     }
 
     fn refusal(&self, state: &Array, accesses: &Vec<Access>) -> Option<String> {
-        let (register, held) = self.wrong_read(*state, accesses)?;
+        let (read, held) = self.wrong_read(*state, accesses)?;
         Some(format!(
             "{} is {}",
-            self.registers.name(register).as_str(),
+            self.registers.name(read.register).as_str(),
             self.values.name(held).as_str()
         ))
     }
@@ -99,6 +106,15 @@ impl Model for MultiRegister {
         accesses.iter().any(|access| !access.writes)
     }
 
+    fn lacks(&self, state: &Array, accesses: &Vec<Access>) -> Option<u64> {
+        Some(self.wrong_read(*state, accesses)?.0.entry())
+    }
+
+    fn supplies(&self, accesses: &Vec<Access>, entry: u64) -> bool {
+        let mut writes = accesses.iter().filter(|access| access.writes);
+        writes.any(|write| write.entry() == entry)
+    }
+
     fn deadline(&self, writes: &Vec<Access>) -> Option<TimeNs> {
         writes
             .iter()
@@ -113,8 +129,8 @@ impl Model for MultiRegister {
 }
 
 impl MultiRegister {
-    /// The first register that is read with another value than it has, and that value.
-    fn wrong_read(&self, state: Array, accesses: &[Access]) -> Option<(u32, u32)> {
+    /// The first read of a register that has another value, and that value.
+    fn wrong_read(&self, state: Array, accesses: &[Access]) -> Option<(Access, u32)> {
         let mut reads = accesses
             .iter()
             .enumerate()
@@ -127,7 +143,7 @@ impl MultiRegister {
                 .map(|own| own.value)
                 .or(self.states.get(state, read.register).checked_sub(1))
                 .or(self.initial)?;
-            (held != read.value).then_some((read.register, held))
+            (held != read.value).then_some((*read, held))
         })
     }
 

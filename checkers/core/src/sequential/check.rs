@@ -81,6 +81,16 @@ impl<M: Model> Transitions for Partition<'_, M> {
         self.model
             .is_too_late(&self.states[state as usize], request, response.as_ref())
     }
+
+    fn lacks(&self, state: u32, class: u32) -> Option<u64> {
+        let (_, (request, _)) = self.ops[self.classes[class as usize]];
+        self.model.lacks(&self.states[state as usize], request)
+    }
+
+    fn supplies(&self, class: u32, need: u64) -> bool {
+        let (_, (request, _)) = self.ops[self.classes[class as usize]];
+        self.model.supplies(request, need)
+    }
 }
 
 impl<M: Model> Partition<'_, M> {

@@ -111,6 +111,18 @@ pub trait Model {
         false
     }
 
+    /// Something that a request lacks in this state, and that only a request which supplies it can bring about.
+    #[doc(hidden)]
+    fn lacks(&self, state: &Self::State, request: &Self::Request) -> Option<u64> {
+        None
+    }
+
+    /// Whether a request may bring about what another lacks.
+    #[doc(hidden)]
+    fn supplies(&self, request: &Self::Request, need: u64) -> bool {
+        true
+    }
+
     /// The time by which a request without a response must have taken effect, if a later response shows that it has.
     #[doc(hidden)]
     fn deadline(&self, request: &Self::Request) -> Option<TimeNs> {
