@@ -34,7 +34,11 @@ pub(super) fn write_verified(
     let Some(source) = &judgement.source else {
         return Ok(());
     };
-    writeln!(out, "  read as {}", source.format)?;
+    write!(out, "  read as {}", source.format)?;
+    match &source.fault {
+        Some(fault) => writeln!(out, ", but only up to the error in line {}", fault.line)?,
+        None => writeln!(out)?,
+    }
     for Remark { label, text, .. } in source.remarks(remarks) {
         writeln!(
             out,
