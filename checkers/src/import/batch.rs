@@ -6,6 +6,7 @@ use super::{
     Fault, ImportError,
     columns::{Column, Columns, Fields},
     event::{Event, Function, is_nemesis},
+    numbering::Numbering,
     outcome::Source,
     records,
     roles::Layout,
@@ -93,6 +94,7 @@ pub(super) struct Batch {
     pub(super) line: u64,
     /// Whether an error of syntax makes the rest of the file unreadable.
     pub(super) is_broken: bool,
+    pub(super) numbering: Numbering,
 }
 
 impl Batch {
@@ -148,6 +150,9 @@ impl Batch {
         {
             self.extras
                 .add_word(*function, || Name::from(&*word.as_name()));
+        }
+        if self.numbering.is_broken_by(fields.get(Column::Index)) {
+            fields.ignore(Column::Index);
         }
         self.extras.columns |= fields.columns();
         for name in fields.unknown() {

@@ -56,13 +56,15 @@ pub(super) enum Column {
     FromStart,
     /// What a client has caught. It is not read, but casts doubt on a success.
     Exception,
+    /// The number of an event, unless [`super::numbering`] finds otherwise.
+    Index,
     /// What Jepsen records besides, and no verdict depends on.
     Irrelevant,
 }
 
 /// The spellings of each column, in small letters and without anything but letters and digits. If an object uses
 /// several spellings of one column, the first one here counts.
-const SPELLINGS: [(Column, &str); 28] = [
+const SPELLINGS: [(Column, &str); 29] = [
     (Column::Type, "type event eventtype"),
     (
         Column::Client,
@@ -116,7 +118,8 @@ const SPELLINGS: [(Column, &str); 28] = [
     (Column::Final, "final"),
     (Column::FromStart, "seektobeginning"),
     (Column::Exception, "exception"),
-    (Column::Irrelevant, "index pollms"),
+    (Column::Index, "index"),
+    (Column::Irrelevant, "pollms"),
 ];
 
 /// The place of the first spelling of a value that is only for a list of micro-operations.
@@ -173,7 +176,7 @@ impl Column {
             b"key" | b":key" => (Self::Key, 0),
             b"value" | b":value" => (Self::Value, 0),
             b"time" | b":time" => (Self::Time, 0),
-            b"index" | b":index" => (Self::Irrelevant, 0),
+            b"index" | b":index" => (Self::Index, 0),
             _ => return Self::look_up(name),
         })
     }
@@ -217,6 +220,11 @@ pub(super) fn without_colons(path: &str) -> String {
 pub(super) struct Columns(u32);
 
 impl Columns {
+    /// What recorders add, and no check reads.
+    pub(super) const ASIDES: Self = Self(
+        1 << Column::Exception as u32 | 1 << Column::Index as u32 | 1 << Column::Irrelevant as u32,
+    );
+
     pub(super) const fn has(self, column: Column) -> bool {
         self.0 >> column as u32 & 1 == 1
     }
@@ -381,7 +389,7 @@ impl Fields {
             self.values[column as usize] = (place, start, end);
             self.columns.0 |= 1 << column as u32;
         }
-        if let Some(there) = there.filter(|_| column != Column::Irrelevant) {
+        if let Some(there) = there.filter(|_| !Columns::ASIDES.has(column)) {
             let unused = SPELLINGS[column as usize]
                 .1
                 .split(' ')
@@ -426,10 +434,7 @@ impl Fields {
 
     /// The values in which every digit counts.
     pub(super) fn values(&self) -> impl Iterator<Item = Raw<'_>> {
-        let mut rest = self.columns.0
-            & !(1 << Column::Time as u32
-                | 1 << Column::Exception as u32
-                | 1 << Column::Irrelevant as u32);
+        let mut rest = self.columns.0 & !(1 << Column::Time as u32 | Columns::ASIDES.0);
         std::iter::from_fn(move || {
             let (_, start, end) = *self.values.get(rest.trailing_zeros() as usize)?;
             rest &= rest - 1;

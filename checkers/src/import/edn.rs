@@ -18,7 +18,7 @@ use sibcheck_checkers_core::{
 use super::{
     Fault, ImportError,
     batch::Batch,
-    columns::{Column, Fields},
+    columns::{Column, Columns, Fields},
     event::{is_nemesis, malformed, not_utf8},
 };
 
@@ -196,12 +196,9 @@ impl<'t> Reader<'t> {
             if !fields.add_with(name, column, |out| self.form(out, 1))? {
                 self.flaw = Some(self.error("expected each key of a map once"));
             }
-            if column.is_some_and(|(column, _)| {
-                !matches!(
-                    column,
-                    Column::Error | Column::Exception | Column::Irrelevant
-                )
-            }) {
+            if column
+                .is_some_and(|(column, _)| column != Column::Error && !Columns::ASIDES.has(column))
+            {
                 flaw = flaw.or(self.flaw.take());
             }
         }

@@ -298,6 +298,18 @@ impl Event {
             (None, _) | (_, None | Some(Function::CompareAndSet)) => {}
             _ => fields.ignore(Column::Expected),
         }
+        let is_amount = function == Some(Function::Add)
+            && fields
+                .get(Column::Value)
+                .or(fields.get(Column::Amount))
+                .is_none();
+        if matches!(
+            function,
+            Some(Function::Add | Function::Increment | Function::Decrement)
+        ) && !is_amount
+        {
+            fields.ignore(Column::New);
+        }
         let text = |column| fields.given(column).map(|value| value.0.into());
         Ok(Self {
             line,
@@ -322,8 +334,8 @@ pub(super) fn asked(fields: &Fields, function: Option<Function>) -> Option<Text>
             .or(value)
             .map(|Raw(new)| format_compact!("[{expected},{new}]")),
         (Some(Function::Add | Function::Increment | Function::Decrement), _) => value
-            .or(new)
             .or(fields.get(Column::Amount))
+            .or(new.filter(|_| function == Some(Function::Add)))
             .map(|value| value.0.into()),
         _ => value.or(new).map(|value| value.0.into()),
     }

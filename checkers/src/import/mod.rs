@@ -45,6 +45,7 @@ mod micro_ops;
 mod moment;
 mod nested_values;
 mod notes;
+pub(crate) mod numbering;
 mod object;
 pub(crate) mod outcome;
 mod outcome_words;

@@ -39,13 +39,19 @@ impl OutcomeWord {
     /// number or null must be all of it, and says nothing of a read unless that has found nothing.
     pub(super) fn status(&self, field: Raw<'_>, is_of_read: bool) -> Option<Raw<'static>> {
         let all = field.as_name();
-        let is_data = is_result_field(&self.path)
-            && (self.text == "null" || self.text.parse::<i64>().is_ok());
-        if is_data && (all != self.text || is_of_read && self.outcome.0 != "missing") {
+        // Tables and languages spell null and flags in many ways.
+        let text = match &*self.text.to_lowercase() {
+            _ if field.is_string() || field.is_object() || field.is_array() => self.text.clone(),
+            "nil" | "none" => "null".to_owned(),
+            text => text.to_owned(),
+        };
+        let is_data =
+            is_result_field(&self.path) && (text == "null" || text.parse::<i64>().is_ok());
+        if is_data && (all != text || is_of_read && self.outcome.0 != "missing") {
             return None;
         }
         let is_letter = |c: char| c.is_alphanumeric() || c == '_';
-        all.match_indices(&self.text)
+        all.match_indices(&text)
             .any(|(at, text)| {
                 !all[..at].ends_with(is_letter) && !all[at + text.len()..].starts_with(is_letter)
             })
@@ -114,4 +120,9 @@ impl fmt::Display for OutcomeWord {
 /// Whether a field with this name holds the result of an operation.
 pub fn is_result_field(name: &str) -> bool {
     matches!(Column::named(name), Some((Column::Output, _)))
+}
+
+/// Whether a path is that of a result, or of a part of one.
+pub(super) fn is_in_result(path: &str) -> bool {
+    path.split('.').next().is_some_and(is_result_field)
 }

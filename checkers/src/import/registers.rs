@@ -72,7 +72,9 @@ pub(super) fn interpret(
     let mut built = operations.interpret(new, Registers::push);
     let null = built.names.value(&Json::Null);
     // Porcupine's maps of strings begin with the empty string.
+    let has_list = (built.composite).is_some_and(|(_, found)| built.names.named(found).is_array());
     let of_strings = settings.is_edn
+        && !has_list
         && operations.list.iter().any(|each| each.marks.of_map)
         && operations
             .list
@@ -246,6 +248,8 @@ impl Registers {
             (Function::Delete, _) => (Action::Write(self.value(Raw::NULL)), Raw::NULL),
             (Function::Write, Some([value, _])) => (Action::Write(self.value(value)), value),
             (Function::Append, Some([value, _])) if value.as_str().is_some() => {
+                self.has_written = true;
+                self.wrote_composite |= value.0.contains('[');
                 return Ok(Action::Append(self.value(value)));
             }
             (Function::CompareAndSet, Some([from, to])) => {

@@ -15,7 +15,7 @@ use super::{
     columns::{Column, Fields, without_colons},
     event::Function,
     outcome::Kind,
-    outcome_words::OutcomeWord,
+    outcome_words::{OutcomeWord, is_in_result},
 };
 use crate::outside::Outside;
 
@@ -73,7 +73,7 @@ impl Role {
         match Column::named(name)?.0 {
             Column::Swapped => Some(Self::Accepted),
             Column::TimedOut => Some(Self::Status),
-            Column::Irrelevant => Some(Self::Ignore),
+            Column::Index | Column::Irrelevant => Some(Self::Ignore),
             column => column.name().parse().ok(),
         }
     }
@@ -294,16 +294,20 @@ impl Layout {
             .collect();
         add_outcome(&mut fields, given, &found, self.is_read(given, &found));
         for &(field, value) in found.iter().filter(|(field, _)| field.meaning.is_none()) {
-            let is_of_input =
-                input.is_some() && matches!(field.role, Role::Function | Role::Key | Role::Value);
+            let is_of_input = input.is_some()
+                && !is_in_result(&field.path)
+                && matches!(field.role, Role::Function | Role::Key | Role::Value);
             let target = if is_of_input {
                 &mut request
             } else {
                 &mut fields
             };
-            match field.role.column() {
+            // The result of a record comes before its value, so a part of the result has to replace that.
+            let is_output = is_record && field.role == Role::Value && is_in_result(&field.path);
+            let role = if is_output { Role::Output } else { field.role };
+            match role.column() {
                 Some((column, _)) if !target.columns().has(column) => {
-                    self.add(target, field.role.into(), value);
+                    self.add(target, role.into(), value);
                 }
                 None if field.role != Role::Ignore => _ = target.add_as(&field.path, None, value),
                 _ => {}

@@ -11,7 +11,7 @@ use super::{
     columns::Column,
     event::Function,
     outcome::{Kind, is_error, is_unknown_word, of_result, plain},
-    outcome_words::{OutcomeWord, is_result_field},
+    outcome_words::{OutcomeWord, is_in_result, is_result_field},
 };
 use crate::sequential::{Exchange, History};
 
@@ -86,11 +86,6 @@ fn says_refusal(word: &str) -> bool {
     word.strip_prefix("not").is_some_and(says_success)
         || word.starts_with("err")
         || REFUSALS.split(' ').any(|part| word.contains(part))
-}
-
-/// Whether a path is that of a result, or of a part of one.
-fn is_in_result(path: &str) -> bool {
-    path.split('.').next().is_some_and(is_result_field)
 }
 
 /// The form of the sign that a value is, if it is no success.

@@ -13,7 +13,12 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 use super::roles::Layout;
 use super::{
-    ImportError, batch::Batch, columns::Column, encoding::foreign_line, event::not_utf8, records,
+    ImportError,
+    batch::Batch,
+    columns::{Column, Columns},
+    encoding::foreign_line,
+    event::not_utf8,
+    records,
     time_cells::Notation,
 };
 use crate::sorting::Order;
@@ -48,7 +53,7 @@ impl Table {
                 let mut known: Vec<_> = cells
                     .iter()
                     .filter_map(|cell| Some(layout.column(cell)?.0))
-                    .filter(|column| !matches!(column, Column::Exception | Column::Irrelevant))
+                    .filter(|column| !Columns::ASIDES.has(*column))
                     .collect();
                 known.order();
                 known.dedup();

@@ -22,7 +22,7 @@ impl BuiltIn {
             ..options.clone()
         };
         let find = |shown: &dyn Fn(&Event<'_>) -> Option<Self>| {
-            Reader::new(options, false).each(history, |_, event| {
+            Reader::new(options, false, history).each(history, |_, event| {
                 shown(event).map_or(ControlFlow::Continue(()), ControlFlow::Break)
             })
         };
@@ -39,8 +39,21 @@ impl BuiltIn {
             })
             .is_some()
         });
+        // Then an append adds a record, and no text.
+        let has_lists = LazyCell::new(|| {
+            find(&|event| {
+                let is_list = event
+                    .given(RESPONSE, Role::Value)
+                    .is_some_and(Raw::is_array);
+                (is_list && event.function() == "read").then_some(Self::Stream)
+            })
+            .is_some()
+        });
         find(&|event| {
-            shown_by(event).filter(|model| *model != Self::Versioned || !*has_value_at_zero)
+            let is_of_stream = || event.function() == "append" && *has_lists;
+            shown_by(event)
+                .filter(|model| *model != Self::Versioned || !*has_value_at_zero)
+                .or_else(|| is_of_stream().then_some(Self::Stream))
         })
     }
 }

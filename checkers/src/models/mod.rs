@@ -165,7 +165,7 @@ impl BuiltIn {
                 self.run(mutex::Mutex::new(self), history, budget, options)
             }
             Self::Counter => self.run(counter::Counter::default(), history, budget, options),
-            Self::Set => self.run(set::Set::default(), history, budget, options),
+            Self::Set => self.run(set::Set::new(&history), history, budget, options),
             Self::Stream => self.run(stream::Stream::default(), history, budget, options),
             Self::MultiRegister => self.run(
                 multi_register::MultiRegister::default(),
@@ -187,6 +187,7 @@ impl BuiltIn {
         let mut reader = Reader::new(
             options,
             matches!(self, Self::Mutex | Self::OwnedMutex | Self::FencedMutex),
+            &history,
         );
         let mut calls = Vec::with_capacity(history.operations.len());
         let mut keys = Vec::with_capacity(calls.capacity());
@@ -305,10 +306,10 @@ struct Reader<'o> {
 }
 
 impl<'o> Reader<'o> {
-    fn new(options: &'o Options, is_lock: bool) -> Self {
+    fn new(options: &'o Options, is_lock: bool, history: &History) -> Self {
         Self {
             options,
-            schema: Schema::new(&options.fields, is_lock),
+            schema: Schema::new(&options.fields, is_lock, history),
             is_lock,
             keys: NameTable::default(),
             possible: RefCell::default(),

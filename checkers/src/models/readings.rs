@@ -32,7 +32,7 @@ pub enum Convention {
     OmitsFalse,
     /// An addition returns the value before it.
     ReturnsOldValue,
-    /// The result of an addition is not the counter's value.
+    /// The result of an addition is not the counter's value; that of a change does not say whether a set has changed.
     ReturnsNoValue,
     /// An attempt on a lock that returns 0 has failed.
     ZeroIsFalse,

@@ -7,7 +7,15 @@ use hashbrown::HashTable;
 use rustc_hash::FxBuildHasher;
 use sibcheck_checkers_core::raw_json::Raw;
 
-use crate::import::{FieldRole, outcome::plain, roles::Role};
+use crate::{
+    import::{
+        FieldRole,
+        numbering::{INDEX, Numbering},
+        outcome::plain,
+        roles::Role,
+    },
+    sequential::{Exchange, History},
+};
 
 /// The names of the roles that models read. Of several in one event, the first counts.
 const NAMES: [(Role, &str); 14] = [
@@ -35,6 +43,9 @@ const NAMES: [(Role, &str); 14] = [
 
 /// The depth up to which objects are searched for fields.
 const MAX_DEPTH: usize = 4;
+
+/// The number of operations that show whether `index` numbers them.
+const MAX_NUMBERED: usize = 500;
 
 /// A place in events.
 pub(super) struct Path {
@@ -80,15 +91,28 @@ pub(super) struct Schema<'d> {
     declared: &'d [FieldRole],
     /// Whether values hold fields, and not the user's data.
     opens_values: bool,
+    /// Whether `index` is something other than the number of an event.
+    has_own_index: bool,
     pub(super) paths: Vec<Path>,
     numbers: HashTable<usize>,
 }
 
 impl<'d> Schema<'d> {
-    pub(super) fn new(declared: &'d [FieldRole], opens_values: bool) -> Self {
+    pub(super) fn new(declared: &'d [FieldRole], opens_values: bool, history: &History) -> Self {
+        let mut numbering = Numbering::default();
+        let mut first = history.operations.iter().take(MAX_NUMBERED);
         Self {
             declared,
             opens_values,
+            has_own_index: first.any(|operation| {
+                let Exchange {
+                    request, response, ..
+                } = &operation.action;
+                let index = |event| Raw(event).field(INDEX);
+                let only_response_has_it =
+                    index(request).is_none() && response.as_deref().and_then(index).is_some();
+                numbering.is_broken_by(index(request)) || only_response_has_it
+            }),
             paths: Vec::new(),
             numbers: HashTable::new(),
         }
@@ -107,6 +131,9 @@ impl<'d> Schema<'d> {
         spelling: &str,
         parent: Option<&Path>,
     ) -> Option<(Role, usize)> {
+        if name == INDEX && self.has_own_index {
+            return None;
+        }
         let named = NAMES
             .iter()
             .find_map(|(role, names)| Some((*role, names.split(' ').position(|own| own == name)?)));

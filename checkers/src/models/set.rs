@@ -1,11 +1,17 @@
 //! A set with removal, which starts empty, as Java's `Set`: `add` and `remove` may return whether they have changed it.
+//!
+//! Other sets say that with 1 or 0, as Redis does, or with the element or null.
 
-use std::{collections::BTreeMap, rc::Rc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    rc::Rc,
+};
 
+use compact_str::CompactString;
 use sibcheck_checkers_core::{interned::NameTable, raw_json::Raw};
 
 use super::{
-    Decode,
+    Convention, Decode,
     event::{Event, REQUEST, RESPONSE, unknown, value},
     settled::{Span, first_within, open_periods},
     shared_array::{Array, SharedArrays},
@@ -13,8 +19,8 @@ use super::{
 };
 use crate::{
     history::TimeNs,
-    import::roles::Role,
-    sequential::{Call, Model, Step},
+    import::{is_result_field, outcome::plain, roles::Role},
+    sequential::{Call, History, Model, Step},
 };
 
 /// The most elements of a set that is never partitioned.
@@ -41,6 +47,13 @@ pub(super) struct Set {
     /// The number of calls that have been refined.
     refined: usize,
     has_keys: bool,
+    /// The functions whose results say whether they have changed it, although they are not true or false.
+    answering: BTreeSet<CompactString>,
+}
+
+/// Whether a result is something other than 0 or null.
+fn is_yes(result: Raw<'_>) -> bool {
+    !matches!(result.0, "0" | "null")
 }
 
 /// Elements, each with whether a later response shows that it is present by now.
@@ -64,6 +77,48 @@ pub(super) enum Request {
 }
 
 impl Set {
+    /// A function answers if it ever returns 1, or both something and nothing.
+    pub(super) fn new(history: &History) -> Self {
+        let mut results = BTreeMap::<_, [bool; 2]>::new();
+        for exchange in history.operations.iter().map(|operation| &operation.action) {
+            let rejection = exchange.rejection.as_deref().map(|(_, text)| text);
+            let response = exchange.response.as_ref().or(rejection);
+            let mut fields = Raw(response.map_or("{}", |text| text)).fields();
+            if let Some((_, result)) = fields.find(|(name, _)| is_result_field(name))
+                && !result.is_object()
+                && let Some(function) = Raw(&exchange.request).field("f")
+            {
+                let [has_yes, has_no] = results.entry(plain(function.0)).or_default();
+                *has_yes |= is_yes(result);
+                *has_no |= !is_yes(result) || result.0 == "1";
+            }
+        }
+        results.retain(|_, found| *found == [true; 2]);
+        Self {
+            answering: results.into_keys().collect(),
+            ..Self::default()
+        }
+    }
+
+    /// Whether an operation says that it has found its element, or has changed the set.
+    fn answer(&self, event: &Event<'_>) -> Option<bool> {
+        event.flag().or_else(|| {
+            let (function, result) = (event.function(), event.get(RESPONSE, Role::Output)?);
+            let answers = if function == "contains" {
+                matches!(result.0, "0" | "1")
+            } else {
+                self.answering.contains(&function)
+                    && !result.is_array()
+                    && !event.follows(Convention::ReturnsNoValue)
+            };
+            answers.then(|| {
+                // The import has copied it there.
+                event.get(RESPONSE, Role::Value);
+                is_yes(result)
+            })
+        })
+    }
+
     fn has(&self, state: Array, element: u32) -> bool {
         self.states.get(state, element / 32) >> (element % 32) & 1 == 1
     }
@@ -203,13 +258,7 @@ impl Model for Set {
 
 impl Decode for Set {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
-        // Redis answers with 1 or 0.
-        let count = || {
-            event
-                .get(RESPONSE, Role::Output)
-                .filter(|count| matches!(count.0, "0" | "1") && event.function() == "contains")
-        };
-        let flag = event.flag().or_else(|| count().map(|count| count.0 == "1"));
+        let flag = self.answer(event);
         self.has_keys |= event.key > 0;
         let mut element = || event.value(REQUEST).map(|element| self.number(element));
         let (request, found) = match &*event.function() {
@@ -231,10 +280,14 @@ impl Decode for Set {
             _ if event.is_rejected() => return Ok(None),
             "add" | "insert" => (Request::Add(element()?), flag.map(|is_new| !is_new)),
             "remove" | "delete" => (Request::Remove(element()?), flag),
-            "contains" => (
-                Request::Contains(element()?),
-                Some(flag.ok_or("expected true or false as the result")?),
-            ),
+            "contains" => {
+                (
+                    Request::Contains(element()?),
+                    Some(flag.ok_or(
+                        "expected true or false as the result; --field output=PATH names it",
+                    )?),
+                )
+            }
             _ => return unknown("add, remove, contains and read"),
         };
         match (&request, found) {
