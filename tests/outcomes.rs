@@ -264,6 +264,11 @@ fn a_declared_model_is_not_violated_by_the_fields_that_it_ignores() {
             "--outcome 'rejected=exception=Conflict'",
         ),
         (
+            "revisioned",
+            "1 put :value 1 > :ok :version 0 :reply \"OK\"; 1 put :value 2 > :ok :reply \"BUSY\"; 1 get > :ok :value 1 :version 0",
+            "--convention versions-from-zero --outcome 'rejected=reply=BUSY'",
+        ),
+        (
             "mutex --convention usual",
             "1 lock > :ok :result 0; 2 lock > :ok :result -1",
             "--outcome 'rejected=result=-1'",
@@ -456,6 +461,99 @@ fn a_field_that_holds_no_outcomes_excuses_no_violation() {
 }
 
 #[test]
+fn a_set_may_answer_with_a_count_or_its_element() {
+    for [yes, no] in [["1", "0"], ["9", "nil"]] {
+        let history = |second| {
+            edn(&format!(
+                "1 remove :value 9 > :ok :result {no}; 1 add :value 9 > :ok; \
+                 1 remove :value 9 > :ok :result {yes}; 1 remove :value 9 > :ok :result {second}"
+            ))
+        };
+        verify("answers", &history(no), "").expect(0, &[]);
+        verify("answers", &history(yes), "").expect(3, &["returns-no-value"]);
+        verify("answers", &history(yes), "--convention usual").expect(1, &[]);
+    }
+    let void = "1 add :value 9 > :ok :result nil; 1 remove :value 9 > :ok :result nil; 1 contains :value 9 > :ok :result 0";
+    verify("answers", &edn(void), "").expect(0, &[]);
+    let table = "op,value,result,start,end\nset,a,OK,1,2\nset,b,None,3,4\nget,,b,5,6\n";
+    verify("answers", table, "--outcome rejected=result=None").expect(1, &[]);
+}
+
+#[test]
+fn appends_that_are_read_as_a_list_are_those_of_a_stream() {
+    for (list, code) in [(r#"["a" "b"]"#, 0), (r#"["b" "a"]"#, 1)] {
+        let history = format!(
+            r#"1 append :value "a" > :ok; 1 append :value "b" > :ok; 1 read > :ok :value {list}"#
+        );
+        let flags = if code == 0 { "" } else { "--model stream" };
+        verify("lists", &edn(&history), flags).expect(code, &["model: stream"]);
+    }
+}
+
+#[test]
+fn an_index_is_ignored_only_if_it_numbers_the_events() {
+    let history = |[first, second, third]: [u8; 3]| {
+        edn(&format!(
+            "1 put :value 1 :index 0 > :ok :index 5; 1 put :value 2 :index {first} > :ok :index {second}; \
+             2 put :value 3 :index {third} > :ok :index 9; 1 get :index 10 > :ok :value 3 :index 11"
+        ))
+    };
+    let said = verify("index", &history([6, 7, 8]), "").expect(0, &[]);
+    assert!(!said.stdout.contains("index"), "{}", said.stdout);
+    let stale = edn(
+        "1 put :value 1 > :ok :index 5; 1 put :value 2 :index 5 > :ok :index 6; \
+         2 put :value 3 :index 5 > :ok :index 7; 1 get > :ok :value 3 :index 7",
+    );
+    verify("index", &stale, "").expect(3, &["--field condition=index"]);
+}
+
+#[test]
+fn the_new_value_of_a_counter_is_not_its_amount() {
+    let table = "op,amount,newValue,result,start,end\nincr,2,2,,1,2\nincr,3,X,,3,4\nget,,,5,5,6\n";
+    verify("sums", &table.replace('X', "5"), "").expect(0, &["newvalue"]);
+    verify("sums", &table.replace('X', "5"), "--model counter").expect(0, &[]);
+    verify("sums", &table.replace('X', "3"), "--model counter").expect(3, &["output=newValue"]);
+}
+
+#[test]
+fn a_role_that_no_name_suggests_is_tried_if_many_operations_fit_it() {
+    let operations = |count: usize, each: &dyn Fn(usize) -> String| {
+        edn(&(0..count).map(each).collect::<Vec<_>>().join(";"))
+    };
+    let two_registers = |at: usize| {
+        let (shelf, value) = (at % 2, at / 4 * 2 + at % 2);
+        match at % 4 {
+            0 | 1 => format!("1 write :value {value} :shelf {shelf} > :ok"),
+            _ => format!("1 read :shelf {shelf} > :ok :value {value}"),
+        }
+    };
+    verify("evidence", &operations(16, &two_registers), "").expect(3, &["--field key=shelf"]);
+    verify("evidence", &operations(4, &two_registers), "").expect(1, &[]);
+    let appends = |slot: fn(usize) -> usize| {
+        operations(16, &|at| match at {
+            15 => format!("1 read > :ok :value {:?}", (0..15).collect::<Vec<_>>()),
+            _ => format!("1 append :value {at} > :ok :slot {}", slot(at)),
+        })
+    };
+    verify("evidence", &appends(|at| at), "").expect(0, &[]);
+    verify("evidence", &appends(|at| at.min(13)), "").expect(3, &["--field offset=slot"]);
+    verify("evidence", &appends(|at| 40 - at), "").expect(0, &[]);
+}
+
+#[test]
+fn a_condition_is_named_although_a_model_misreads_the_file() {
+    let records = r#"{"op":"put","value":1,"start":1,"end":2,"response":{"tag":"a"}}
+        {"op":"put","value":2,"base":"a","start":3,"end":4,"response":{"tag":"b"}}
+        {"op":"put","value":3,"base":"a","start":5,"end":6,"response":{"tag":"c"}}
+        {"op":"get","start":7,"end":8,"response":{"tag":"c","val":3}}"#;
+    verify("misread", records, "").expect(3, &["base may be a condition"]);
+    let roles = "--field condition=base --field etag=response.tag --field value=response.val";
+    verify("misread", records, roles).expect(1, &[]);
+    let fresh = records.replace(r#"3,"base":"a""#, r#"3,"base":"b""#);
+    verify("misread", &fresh, roles).expect(0, &[]);
+}
+
+#[test]
 fn the_keys_of_maelstrom_are_not_taken_to_start_at_zero() {
     let history = |error| {
         edn(&format!(
@@ -546,7 +644,8 @@ fn an_error_in_a_table_has_its_line() {
             "put,b,4,3",
             "",
         ];
-        verify("lines", &rows.join(end), "").expect(2, &["line 5:"]);
+        verify("lines", &rows.join(end), "")
+            .expect(2, &["line 5:", "only up to the error in line 5"]);
     }
 }
 

@@ -94,6 +94,8 @@ pub(super) struct Alternative {
     pub(super) assumed: Vec<Flag>,
     /// Those that replace it.
     pub(super) other: Vec<Flag>,
+    /// Whether nothing suggests it, so that it counts only if many operations fit it.
+    pub(super) needs_evidence: bool,
 }
 
 impl Alternative {
@@ -101,6 +103,7 @@ impl Alternative {
         Self {
             assumed: vec![assumed],
             other: vec![other],
+            needs_evidence: false,
         }
     }
 
@@ -115,6 +118,7 @@ impl Alternative {
         Self {
             assumed: [&self.assumed[..], &next.assumed].concat(),
             other: [&self.other[..], &next.other].concat(),
+            needs_evidence: self.needs_evidence || next.needs_evidence,
         }
     }
 }
@@ -160,6 +164,7 @@ pub(super) fn of_model(
     all.extend(roles.map(|roles| Alternative {
         assumed: fields(&roles.assumed),
         other: fields(&roles.other),
+        needs_evidence: false,
     }));
     if reading.has_pairs && arguments.keyed.is_none() {
         all.push(Alternative::new(Flag::Keyed(false), Flag::Keyed(true)));
@@ -244,57 +249,66 @@ fn is_counter(reading: &Reading) -> bool {
     model.is_some_and(|reading| reading.model == BuiltIn::Counter)
 }
 
-/// The roles that the names of unused fields suggest; any may be the amount of a counter.
+/// The roles that an unused field may have, each with whether its name suggests that.
 /// Another key could hide a violation only of a lock.
-pub(super) fn of_names(reading: &Reading) -> impl Iterator<Item = Alternative> {
-    let is_violated = reading.outcome() == Outcome::Violated;
-    let is_lock = reading.model.as_ref().is_some_and(|reading| {
-        matches!(
-            reading.model,
-            BuiltIn::Mutex | BuiltIn::OwnedMutex | BuiltIn::FencedMutex
-        )
-    });
-    let has_one_key = reading.judged().is_some_and(|judged| {
-        judged.keys().len() == 1 && (judged.object() == "register" || reading.model.is_some())
-    });
-    unused_fields(&reading.remarks)
-        .into_iter()
-        .filter_map(move |path| {
-            let role = match &*path.rsplit('.').next()?.to_lowercase() {
-                "name" | "lock" | "resource" | "path" | "_id" | "pk"
-                    if is_lock || is_violated && has_one_key =>
-                {
-                    "key"
-                }
-                "code" | "status_code" | "statuscode" | "http_status" if is_violated => "status",
-                "fromrevision" | "from_revision" | "fromversion" | "from_version"
-                    if is_violated && reading.model.is_some() =>
-                {
-                    "from"
-                }
-                "applied" | "[applied]" | "matchedcount" | "rowcount" | "rows_affected"
-                    if is_violated =>
-                {
-                    "accepted"
-                }
-                _ if is_violated && is_counter(reading) => "amount",
-                _ => return None,
-            };
-            let flags = |role| {
-                let model = reading
-                    .model
-                    .as_ref()
-                    .map(|reading| Flag::Model(reading.model));
-                model
-                    .into_iter()
-                    .chain(format!("{role}={path}").parse().map(Flag::Field))
-                    .collect()
-            };
-            Some(Alternative {
-                assumed: flags("ignore"),
-                other: flags(role),
-            })
-        })
+fn possible_roles(reading: &Reading, path: &str) -> Vec<(&'static str, bool)> {
+    let mut name = path.rsplit('.').next().unwrap_or(path).to_lowercase();
+    name.retain(char::is_alphanumeric);
+    let is = |names: &str| names.split(' ').any(|own| own == name);
+    let model = reading.model.as_ref().map(|reading| reading.model);
+    let is_lock = matches!(
+        model,
+        Some(BuiltIn::Mutex | BuiltIn::OwnedMutex | BuiltIn::FencedMutex)
+    );
+    let is_key = is("name lock resource path pk row") || path.ends_with("_id") && is("id");
+    let mut roles = Vec::new();
+    if reading.outcome() == Outcome::Violated {
+        let has_one_key = reading
+            .judged()
+            .is_some_and(|judged| judged.keys().len() == 1);
+        // Each holder of a lock would pass with a key of its own.
+        let may_be_key = if is_lock { is_key } else { has_one_key };
+        roles.extend(may_be_key.then_some(("key", is_key)));
+        let named = match model {
+            _ if is("code statuscode httpstatus") => Some("status"),
+            Some(_) if is("fromrevision fromversion") => Some("from"),
+            _ if is("applied matchedcount rowcount rowsaffected") => Some("accepted"),
+            Some(BuiltIn::Counter) if !is_key => Some("amount"),
+            _ => None,
+        };
+        roles.extend(named.map(|role| (role, true)));
+    } else {
+        roles.extend(match model {
+            _ if is_lock && is_key => Some(("key", true)),
+            Some(BuiltIn::Counter) => Some(("output", is("new newvalue total sum"))),
+            Some(BuiltIn::Stream) => Some(("offset", is("entryid position"))),
+            _ => None,
+        });
+    }
+    roles
+}
+
+/// The other roles that unused fields may have, first those that their names suggest.
+pub(super) fn of_names(reading: &Reading) -> Vec<Alternative> {
+    let mut all = Vec::new();
+    for path in unused_fields(&reading.remarks) {
+        let flags = |role| {
+            let model = reading.model.as_ref();
+            let model = model.map(|reading| Flag::Model(reading.model));
+            model
+                .into_iter()
+                .chain(format!("{role}={path}").parse().map(Flag::Field))
+                .collect()
+        };
+        let roles = possible_roles(reading, path).into_iter();
+        all.extend(roles.map(|(role, is_suggested)| Alternative {
+            assumed: flags("ignore"),
+            other: flags(role),
+            needs_evidence: !is_suggested,
+        }));
+    }
+    all.sort_by_key(|alternative| alternative.needs_evidence);
+    all
 }
 
 /// Examines all fields of a foreign history, unless the user's own model has read them.
@@ -354,6 +368,7 @@ pub(super) fn of_outcomes(
             .map(Flag::Outcome)
             .collect(),
         other: words.into_iter().map(Flag::Outcome).collect(),
+        needs_evidence: false,
     };
     ways.into_iter().map(alternative).collect()
 }

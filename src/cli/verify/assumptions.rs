@@ -19,6 +19,15 @@ use super::{
 };
 use crate::cli::{Exit, Failure};
 
+/// How many operations must fit a reading that nothing else suggests.
+const MIN_EVIDENCE: usize = 12;
+
+/// The most fields that are tried as the key together with another alternative.
+const MAX_KEYS: usize = 3;
+
+/// The most alternatives that are taken one after the other, as long as each explains more operations.
+const MAX_ROUNDS: usize = 3;
+
 /// The reading under other flags, if the file allows it.
 fn attempt(arguments: &Arguments, input: &Input) -> Result<Option<Reading>, Failure> {
     match Reading::of(arguments, input) {
@@ -27,52 +36,68 @@ fn attempt(arguments: &Arguments, input: &Input) -> Result<Option<Reading>, Fail
     }
 }
 
+/// The alternatives that could reverse the verdict of a reading.
+fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<Alternative> {
+    let is_violated = reading.headline().is_some();
+    let mut all = match (&reading.model, reading.judged()) {
+        (Some(model), _) => of_model(arguments, model, is_violated),
+        (None, Some(judged)) => of_object(arguments, reading, judged),
+        (None, None) => Vec::new(),
+    };
+    let names = of_names(reading);
+    let outcomes = of_outcomes(arguments, input, reading);
+    // If keys are mixed up, no other alternative helps by itself.
+    let keys = names.iter().filter(|name| is_violated && name.names_key());
+    let others = || all.iter().chain(&outcomes);
+    let with_key: Vec<_> = keys
+        .take(MAX_KEYS)
+        .flat_map(|key| others().map(|other| key.and(other)))
+        .collect();
+    all.extend([names, outcomes, with_key].concat());
+    all
+}
+
 /// An alternative that reverses a verdict, and the violation under one of the two readings. If a model is violated under
-/// all, the reading becomes that which explains the most operations.
+/// all, the reading becomes that which explains the most operations, and its own alternatives are tried.
 fn reversal(
     arguments: &Arguments,
     input: &Input,
     reading: &mut Reading,
 ) -> Result<Option<(Alternative, String)>, Failure> {
     let violation = reading.headline();
-    let mut alternatives = match (&reading.model, reading.judged()) {
-        (Some(model), _) => of_model(arguments, model, violation.is_some()),
-        (None, Some(judged)) => of_object(arguments, reading, judged),
-        (None, None) => Vec::new(),
-    };
-    let names: Vec<_> = of_names(reading).collect();
-    let words = of_outcomes(arguments, input, reading);
-    // If keys are mixed up, no other alternative helps by itself.
-    let key = names
-        .iter()
-        .find(|name| violation.is_some() && name.names_key());
-    let others = || alternatives.iter().chain(&words);
-    let with_key: Vec<_> = key
-        .iter()
-        .flat_map(|key| others().map(|other| key.and(other)))
-        .collect();
-    alternatives.extend([names, words, with_key].concat());
-    let mut best: Option<Reading> = None;
-    for alternative in alternatives {
-        let Some(mut changed) = attempt(&arguments.with(&alternative.other), input)? else {
-            continue;
+    let mut best: Option<(Alternative, Reading)> = None;
+    for _ in 0..MAX_ROUNDS {
+        let (taken, base) = match &best {
+            Some((taken, base)) => (taken.clone(), base),
+            None => (Alternative::default(), &*reading),
         };
-        if let Some(violation) = violation.clone().xor(changed.headline()) {
-            return Ok(Some((alternative, violation)));
+        let (mut progress, mut better) = (base.progress(), None);
+        for next in alternatives(&arguments.with(&taken.other), input, base) {
+            let alternative = taken.and(&next);
+            let changed = attempt(&arguments.with(&alternative.other), input)?;
+            let Some(changed) = changed
+                .filter(|changed| !next.needs_evidence || changed.explained() >= MIN_EVIDENCE)
+            else {
+                continue;
+            };
+            if let Some(violation) = violation.clone().xor(changed.headline()) {
+                return Ok(Some((alternative, violation)));
+            }
+            if changed.progress() > progress {
+                (progress, better) = (changed.progress(), Some((alternative, changed)));
+            }
         }
-        if changed.progress() > best.as_ref().unwrap_or(reading).progress() {
-            let text = format!(
-                "{}; the other readings are violated sooner",
-                typed(&alternative.other)
-            );
-            changed
-                .remarks
-                .push(Remark::new("assumed_reading", "assumed", text));
-            best = Some(changed);
+        match better {
+            Some(better) => best = Some(better),
+            None => break,
         }
     }
-    if let Some(best) = best {
-        *reading = best;
+    if let Some((alternative, changed)) = best {
+        let flags = typed(&alternative.other);
+        let text = format!("{flags}; the other readings are violated sooner");
+        *reading = changed;
+        let remark = Remark::new("assumed_reading", "assumed", text);
+        reading.remarks.push(remark);
     }
     Ok(None)
 }
@@ -138,6 +163,26 @@ fn is_condition(name: &str) -> bool {
         || name == "overwrite"
 }
 
+/// An unused field of a valid history that may be a condition. Its name says so, or it repeats what responses have returned,
+/// and the model that would check it does not understand the file.
+fn condition(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+) -> Result<Option<String>, Failure> {
+    let unused = unused_fields(&reading.remarks);
+    let named = unused.iter().find(|name| is_condition(name));
+    if named.is_some() || unused.is_empty() || reading.model.is_some() {
+        return Ok(named.map(ToString::to_string));
+    }
+    let arguments = arguments.with(&[Flag::Model(BuiltIn::Revisioned)]);
+    let misread = attempt(&arguments, input)?.filter(|found| found.outcome() == Outcome::Violated);
+    let model = misread.and_then(|reading| reading.model);
+    let roles = model.into_iter().flat_map(|model| model.other_roles);
+    let mut fields = roles.flat_map(|roles| roles.other);
+    Ok(fields.find_map(|field| Some(field.to_string().strip_prefix("condition=")?.to_owned())))
+}
+
 /// Why a violation may only show that the values of reads were not found.
 fn unread_values(
     arguments: &Arguments,
@@ -186,7 +231,7 @@ fn doubt(
         None => stricter_model(arguments, input, reading)?,
         found => found,
     };
-    if let Some((Alternative { assumed, other }, violation)) = reversed {
+    if let Some((Alternative { assumed, other, .. }, violation)) = reversed {
         let [violated, valid] = if reading.headline().is_some() {
             [assumed, other]
         } else {
@@ -212,11 +257,9 @@ fn doubt(
         return Ok(Some("the conditions of puts were not checked; give --model revisioned for that, or --object register to ignore them".to_owned()));
     } else if reading.outcome() == Outcome::Valid
         && (is_register || has_versions)
-        && let Some(name) = unused_fields(&reading.remarks)
-            .into_iter()
-            .find(|name| is_condition(name))
+        && let Some(name) = condition(arguments, input, reading)?
     {
-        let name = shell_words::quote(name);
+        let name = shell_words::quote(&name);
         return Ok(Some(format!(
             "{name} may be a condition, and was not checked; name the expected version with --field condition=PATH and the returned one with --field version=PATH, or give --field if-absent={name}, or --field ignore={name}"
         )));
@@ -262,6 +305,15 @@ impl Reading {
                 .map(|violation| violation.finding.length)
                 .sum(),
         ))
+    }
+
+    /// The number of operations that are known to fit it: all, or the mean for the keys that violate a model.
+    fn explained(&self) -> usize {
+        match (self.judged(), self.progress()) {
+            (Some(judged), _) if self.outcome() != Outcome::Violated => judged.operations(),
+            (_, Some((Reverse(keys), length))) => length / keys.max(1),
+            _ => 0,
+        }
     }
 
     /// Its main violation.

@@ -400,8 +400,18 @@ fn calls(arguments: &Arguments, history: calls::History) -> Result<Found, String
     };
     if !known.contains(&promise.claim) {
         let (claim, object) = (promise.claim, history.tables.model);
+        let model = match object {
+            calls::Model::GCounter | calls::Model::PnCounter => ", or give --model counter",
+            calls::Model::GSet => ", or give --model set",
+            _ => "",
+        };
+        let model = if claim == Claim::Linearizable {
+            model
+        } else {
+            ""
+        };
         return Err(format!(
-            "{claim} does not apply to {object}, whose claims are {}; correct --claim",
+            "{claim} does not apply to {object}, whose claims are {}; correct --claim{model}",
             known
                 .iter()
                 .map(ToString::to_string)
