@@ -59,6 +59,15 @@ impl Exchange {
     }
 }
 
+/// A value as the file has it, unless it spans lines there.
+fn on_one_line(value: Raw<'_>) -> String {
+    if value.0.contains(['\n', '\r']) {
+        shown::value(&value.to_json())
+    } else {
+        shown::value(&value.0)
+    }
+}
+
 /// The request and the response of an operation: `put 7 version=1`, `ok`.
 pub(super) fn in_words(operation: &Operation<Exchange>) -> [String; 2] {
     let Exchange {
@@ -90,8 +99,8 @@ pub(super) fn in_words(operation: &Operation<Exchange>) -> [String; 2] {
         fields.dedup_by(|one, other| one.0.eq_ignore_ascii_case(&other.0));
         let words = fields.iter().take(8).map(|(name, value)| match &**name {
             "f" => Outside(&shown::value(&value.as_name())).to_string(),
-            "value" => shown::value(&value.0),
-            _ => format!("{}={}", shown::key(name), shown::value(&value.0)),
+            "value" => on_one_line(*value),
+            _ => format!("{}={}", shown::key(name), on_one_line(*value)),
         });
         words.collect()
     };
