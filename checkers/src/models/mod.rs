@@ -9,6 +9,7 @@ mod mutex;
 mod readings;
 mod schema;
 mod set;
+mod set_answers;
 mod settled;
 mod shared_array;
 mod stream;

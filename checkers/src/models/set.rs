@@ -1,25 +1,19 @@
 //! A set with removal, which starts empty, as Java's `Set`: `add` and `remove` may return whether they have changed it.
-//!
-//! Other sets say that with 1 or 0, as Redis does, or with the element or null.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    rc::Rc,
-};
+use std::{collections::BTreeMap, rc::Rc};
 
-use compact_str::CompactString;
 use sibcheck_checkers_core::{interned::NameTable, raw_json::Raw};
 
 use super::{
-    Convention, Decode,
-    event::{Event, REQUEST, RESPONSE, unknown, value},
+    Decode,
+    event::{Event, REQUEST, unknown, value},
+    set_answers::Answers,
     settled::{Span, first_within, open_periods},
     shared_array::{Array, SharedArrays},
     written::Written,
 };
 use crate::{
     history::TimeNs,
-    import::{is_result_field, outcome::plain, roles::Role},
     sequential::{Call, History, Model, Step},
 };
 
@@ -47,13 +41,7 @@ pub(super) struct Set {
     /// The number of calls that have been refined.
     refined: usize,
     has_keys: bool,
-    /// The functions whose results say whether they have changed it, although they are not true or false.
-    answering: BTreeSet<CompactString>,
-}
-
-/// Whether a result is something other than 0 or null.
-fn is_yes(result: Raw<'_>) -> bool {
-    !matches!(result.0, "0" | "null")
+    answers: Answers,
 }
 
 /// Elements, each with whether a later response shows that it is present by now.
@@ -77,46 +65,11 @@ pub(super) enum Request {
 }
 
 impl Set {
-    /// A function answers if it ever returns 1, or both something and nothing.
     pub(super) fn new(history: &History) -> Self {
-        let mut results = BTreeMap::<_, [bool; 2]>::new();
-        for exchange in history.operations.iter().map(|operation| &operation.action) {
-            let rejection = exchange.rejection.as_deref().map(|(_, text)| text);
-            let response = exchange.response.as_ref().or(rejection);
-            let mut fields = Raw(response.map_or("{}", |text| text)).fields();
-            if let Some((_, result)) = fields.find(|(name, _)| is_result_field(name))
-                && !result.is_object()
-                && let Some(function) = Raw(&exchange.request).field("f")
-            {
-                let [has_yes, has_no] = results.entry(plain(function.0)).or_default();
-                *has_yes |= is_yes(result);
-                *has_no |= !is_yes(result) || result.0 == "1";
-            }
-        }
-        results.retain(|_, found| *found == [true; 2]);
         Self {
-            answering: results.into_keys().collect(),
+            answers: Answers::of(history),
             ..Self::default()
         }
-    }
-
-    /// Whether an operation says that it has found its element, or has changed the set.
-    fn answer(&self, event: &Event<'_>) -> Option<bool> {
-        event.flag().or_else(|| {
-            let (function, result) = (event.function(), event.get(RESPONSE, Role::Output)?);
-            let answers = if function == "contains" {
-                matches!(result.0, "0" | "1")
-            } else {
-                self.answering.contains(&function)
-                    && !result.is_array()
-                    && !event.follows(Convention::ReturnsNoValue)
-            };
-            answers.then(|| {
-                // The import has copied it there.
-                event.get(RESPONSE, Role::Value);
-                is_yes(result)
-            })
-        })
     }
 
     fn has(&self, state: Array, element: u32) -> bool {
@@ -258,7 +211,7 @@ impl Model for Set {
 
 impl Decode for Set {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
-        let flag = self.answer(event);
+        let flag = self.answers.read(event);
         self.has_keys |= event.key > 0;
         let mut element = || event.value(REQUEST).map(|element| self.number(element));
         let (request, found) = match &*event.function() {
@@ -277,7 +230,7 @@ impl Decode for Set {
                 );
                 (Request::Read(all), None)
             }
-            _ if event.is_rejected() => return Ok(None),
+            _ if event.is_rejected() && flag.is_none() => return Ok(None),
             "add" | "insert" => (Request::Add(element()?), flag.map(|is_new| !is_new)),
             "remove" | "delete" => (Request::Remove(element()?), flag),
             "contains" => {

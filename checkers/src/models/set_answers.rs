@@ -1,0 +1,77 @@
+//! How a set says whether an operation has changed it, or has found its element.
+//!
+//! Java's says true or false, and Redis 1 or 0. Others return the element or null, or reject an operation that changes
+//! nothing. Some return a constant, so a function's results count only if it ever returns 1, or both a yes and a no.
+
+use std::collections::BTreeMap;
+
+use compact_str::CompactString;
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+
+use super::{
+    Convention,
+    event::{Event, RESPONSE},
+};
+use crate::{
+    import::{is_result_field, outcome::plain, roles::Role},
+    sequential::History,
+};
+
+/// What the responses to one function have said.
+#[derive(Clone, Copy, Default)]
+struct Said {
+    yes: bool,
+    no: bool,
+    /// Whether one is a rejection. Then a success without a result is a yes.
+    rejects: bool,
+}
+
+/// The responses to each function of a file.
+#[derive(Default)]
+pub(super) struct Answers(BTreeMap<CompactString, Said>);
+
+/// Whether a result says yes or no. An object or a list says neither.
+fn is_yes(result: Raw<'_>) -> Option<bool> {
+    (!result.is_object() && !result.is_array()).then_some(!matches!(result.0, "0" | "null"))
+}
+
+impl Answers {
+    pub(super) fn of(history: &History) -> Self {
+        let mut all = BTreeMap::<_, Said>::new();
+        for exchange in history.operations.iter().map(|operation| &operation.action) {
+            let function = Raw(&exchange.request).field("f").unwrap_or(Raw::NULL);
+            let said = all.entry(plain(function.0)).or_default();
+            let mut fields = Raw(exchange.response.as_deref().unwrap_or("{}")).fields();
+            if matches!(exchange.ending, Some(Ending::Rejected(_))) {
+                said.rejects = true;
+            } else if let Some((_, result)) = fields.find(|(name, _)| is_result_field(name)) {
+                said.yes |= is_yes(result) == Some(true);
+                said.no |= is_yes(result) == Some(false) || result.0 == "1";
+            }
+        }
+        Self(all)
+    }
+
+    /// The answer of an operation, if it has one.
+    pub(super) fn read(&self, event: &Event<'_>) -> Option<bool> {
+        let (function, result) = (event.function(), event.get(RESPONSE, Role::Output));
+        if let Some(flag) = event.response().and_then(|()| event.flag()) {
+            return Some(flag);
+        } else if function == "contains" {
+            return result
+                .filter(|count| matches!(count.0, "0" | "1"))
+                .and_then(is_yes);
+        }
+        let said = event.response().and(self.0.get(&function))?;
+        let answer = match result {
+            _ if event.is_rejected() => false,
+            Some(result) if said.yes && (said.no || said.rejects) => is_yes(result)?,
+            _ => said.rejects.then_some(true)?,
+        };
+        if result.is_some() {
+            // The import has copied it there.
+            event.get(RESPONSE, Role::Value);
+        }
+        (!event.follows(Convention::ReturnsNoValue)).then_some(answer)
+    }
+}
