@@ -480,6 +480,84 @@ fn a_set_may_answer_with_a_count_or_its_element() {
 }
 
 #[test]
+fn a_set_that_rejects_operations_says_whether_it_has_changed() {
+    let table = "op,value,result,start,end\nadd,1,Ok,1,2\nadd,1,Err,3,4\nadd,X,5,6\n";
+    let flags = "--model set --convention usual --outcome rejected=result=Err";
+    for (last, code) in [("1,Err", 0), ("2,Ok", 0), ("1,Ok", 1), ("2,Err", 1)] {
+        verify("rejecting", &table.replace('X', last), flags).expect(code, &[]);
+    }
+}
+
+#[test]
+fn a_word_beside_the_value_of_a_read_is_no_garbage() {
+    let table = "op,value,response,start,end\nget,,Miss,1,2\nset,a,Success,3,4\nget,X,5,6\n";
+    let flags = "--field status=response --outcome missing=response=Miss --outcome ok=response=Hit";
+    for model in ["", "--model revisioned"] {
+        let verify = |read, flags| {
+            verify(
+                "beside",
+                &table.replace('X', read),
+                &format!("{flags} {model}"),
+            )
+        };
+        verify("a,Hit", "").expect(3, &["--field status=response"]);
+        verify("a,Hit", flags).expect(0, &[]);
+        verify(",Miss", flags).expect(1, &[]);
+    }
+}
+
+#[test]
+fn a_lock_may_have_its_name_in_any_field_that_its_clients_share() {
+    let history = |door: fn(usize, usize) -> usize| {
+        let round = |at: usize| {
+            let [first, second] = [1, 2].map(|client| door(at, client));
+            format!(
+                "1 lock :door {first} > :ok; 2 lock :door {second} > :ok; \
+                 1 unlock :door {first} > :ok; 2 unlock :door {second} > :ok"
+            )
+        };
+        edn(&(0..4).map(round).collect::<Vec<_>>().join(";"))
+    };
+    let shared = history(|round, client| (round + client) % 2);
+    verify("doors", &shared, "--model mutex").expect(3, &["--field key=door"]);
+    verify("doors", &history(|_, client| client), "--model mutex").expect(1, &[]);
+}
+
+#[test]
+fn a_register_may_need_two_alternatives() {
+    let history = "1 read > :ok :value 7; 1 put :value 1 > :ok :reply \"OK\"; \
+                   1 put :value 2 > :ok :reply \"BUSY\"; 1 read > :ok :value 1";
+    let options = ["--initial 7", "--outcome 'rejected=reply=BUSY'"];
+    verify("two", &edn(history), "").expect(3, &options);
+    verify("two", &edn(history), &options.join(" ")).expect(0, &[]);
+}
+
+#[test]
+fn a_record_after_an_error_may_explain_a_read() {
+    let table = "op,value,start,end\nput,a,1,2\nget,b,3,9\nput,b,4,soon\n";
+    for model in ["", "--model revisioned"] {
+        verify("partial", table, model).expect(2, &["UNKNOWN", "line 4"]);
+    }
+}
+
+#[test]
+fn a_proof_is_that_of_the_most_plausible_reading() {
+    let history = "1 lock > :ok :rc 0; 2 lock > :ok :rc -16; 1 unlock > :ok :rc 0; \
+                   2 lock > :ok :rc 0; 2 unlock > :ok :rc -16; 1 lock > :ok :rc 0";
+    let expected = [
+        "violated with --outcome 'rejected=rc=-16'",
+        "'unknown=rc=-16'",
+    ];
+    verify("plausible", &edn(history), "--model mutex").expect(3, &expected);
+}
+
+#[test]
+fn a_proof_shows_a_value_on_one_line() {
+    let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
+    verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);
+}
+
+#[test]
 fn appends_that_are_read_as_a_list_are_those_of_a_stream() {
     for (list, code) in [(r#"["a" "b"]"#, 0), (r#"["b" "a"]"#, 1)] {
         let history = format!(

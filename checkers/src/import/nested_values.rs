@@ -1,11 +1,11 @@
-//! Detects reads that return what was written inside an object with metadata, where a comparison would find garbage.
+//! Detects reads whose value is in another place than was assumed, where a comparison would find garbage.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::event::Function;
+use super::{event::Function, outcome::is_unknown_word, outcome_words::is_result_field};
 use crate::sequential::{Exchange, History};
 
 /// Whether an operation is a read.
@@ -48,4 +48,24 @@ pub fn reads_wrap_values(history: &History) -> bool {
     };
     !read().any(|value| is_written(&value))
         && read().any(|value| value.as_object().is_some_and(contains_one))
+}
+
+/// The result field of records, if no read has a written value there, but some have one in their field for values.
+pub fn result_beside_values(history: &History) -> Option<String> {
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    let (reads, writes): (Vec<_>, Vec<_>) = exchanges.partition(|exchange| is_read(exchange));
+    let values = writes
+        .iter()
+        .filter_map(|write| Raw(&write.request).field("value"));
+    let values = values.flat_map(|value| value.items().chain([value]));
+    let written: BTreeSet<_> = values
+        .filter(|value| !value.is_null())
+        .map(|value| value.0)
+        .collect();
+    let fields = || reads.iter().flat_map(|read| Raw(&read.request).fields());
+    let results = || fields().filter(|(name, _)| is_result_field(name));
+    let is_beside = fields().any(|(name, value)| name == "value" && written.contains(value.0))
+        && !results().any(|(_, result)| written.contains(result.0));
+    let (name, _) = results().find(|(_, result)| is_beside && is_unknown_word(*result))?;
+    Some(name.into())
 }

@@ -171,8 +171,11 @@ impl<'h> Responses<'h> {
             exchanges().filter_map(|exchange| {
                 let function = function(exchange).filter(|f| !Function::observes(&f.as_name()))?;
                 let response = Raw(exchange.response.as_deref()?);
-                (exchange.ending == Some(Ending::Succeeded))
-                    .then(|| (function.0, Raw(&exchange.request), response))
+                (exchange.ending == Some(Ending::Succeeded)).then_some((
+                    function.0,
+                    Raw(&exchange.request),
+                    response,
+                ))
             })
         };
         let is_start = |name: &str| matches!(Column::named(name), Some((Column::Start, _)));

@@ -244,6 +244,14 @@ pub(super) fn of_object(
     all
 }
 
+/// Whether a model of a lock has read the file.
+pub(super) fn is_lock(reading: &Reading) -> bool {
+    matches!(
+        reading.model.as_ref().map(|reading| reading.model),
+        Some(BuiltIn::Mutex | BuiltIn::OwnedMutex | BuiltIn::FencedMutex)
+    )
+}
+
 fn is_counter(reading: &Reading) -> bool {
     let model = reading.model.as_ref();
     model.is_some_and(|reading| reading.model == BuiltIn::Counter)
@@ -256,18 +264,14 @@ fn possible_roles(reading: &Reading, path: &str) -> Vec<(&'static str, bool)> {
     name.retain(char::is_alphanumeric);
     let is = |names: &str| names.split(' ').any(|own| own == name);
     let model = reading.model.as_ref().map(|reading| reading.model);
-    let is_lock = matches!(
-        model,
-        Some(BuiltIn::Mutex | BuiltIn::OwnedMutex | BuiltIn::FencedMutex)
-    );
+    let is_lock = is_lock(reading);
     let is_key = is("name lock resource path pk row") || path.ends_with("_id") && is("id");
     let mut roles = Vec::new();
     if reading.outcome() == Outcome::Violated {
         let has_one_key = reading
             .judged()
             .is_some_and(|judged| judged.keys().len() == 1);
-        // Each holder of a lock would pass with a key of its own.
-        let may_be_key = if is_lock { is_key } else { has_one_key };
+        let may_be_key = has_one_key || is_lock && is_key;
         roles.extend(may_be_key.then_some(("key", is_key)));
         let named = match model {
             _ if is("code statuscode httpstatus") => Some("status"),

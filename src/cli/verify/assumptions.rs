@@ -1,106 +1,22 @@
 //! The one place where assumptions about a file are tested: one that decides between valid and violated gives unknown.
 
-use std::cmp::Reverse;
-
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{Note, Remark, reads_wrap_values},
+    import::{Format, Note, Remark, reads_wrap_values, result_beside_values},
     judged::Conditional,
     models::BuiltIn,
-    sequential::Exchange,
+    sequential::History,
 };
 use sibcheck_reports::Found;
 
 use super::{
     Arguments, Reading,
-    alternatives::{Alternative, Flag, examine, of_model, of_names, of_object, of_outcomes, typed},
+    alternatives::{Alternative, Flag, examine, typed},
     input::Input,
+    reversal::{attempt, reversal},
     unused_fields,
 };
-use crate::cli::{Exit, Failure};
-
-/// How many operations must fit a reading that nothing else suggests.
-const MIN_EVIDENCE: usize = 12;
-
-/// The most fields that are tried as the key together with another alternative.
-const MAX_KEYS: usize = 3;
-
-/// The most alternatives that are taken one after the other, as long as each explains more operations.
-const MAX_ROUNDS: usize = 3;
-
-/// The reading under other flags, if the file allows it.
-fn attempt(arguments: &Arguments, input: &Input) -> Result<Option<Reading>, Failure> {
-    match Reading::of(arguments, input) {
-        Err(failure) if failure.exit == Exit::Machine => Err(failure),
-        result => Ok(result.ok()),
-    }
-}
-
-/// The alternatives that could reverse the verdict of a reading.
-fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<Alternative> {
-    let is_violated = reading.headline().is_some();
-    let mut all = match (&reading.model, reading.judged()) {
-        (Some(model), _) => of_model(arguments, model, is_violated),
-        (None, Some(judged)) => of_object(arguments, reading, judged),
-        (None, None) => Vec::new(),
-    };
-    let names = of_names(reading);
-    let outcomes = of_outcomes(arguments, input, reading);
-    // If keys are mixed up, no other alternative helps by itself.
-    let keys = names.iter().filter(|name| is_violated && name.names_key());
-    let others = || all.iter().chain(&outcomes);
-    let with_key: Vec<_> = keys
-        .take(MAX_KEYS)
-        .flat_map(|key| others().map(|other| key.and(other)))
-        .collect();
-    all.extend([names, outcomes, with_key].concat());
-    all
-}
-
-/// An alternative that reverses a verdict, and the violation under one of the two readings. If a model is violated under
-/// all, the reading becomes that which explains the most operations, and its own alternatives are tried.
-fn reversal(
-    arguments: &Arguments,
-    input: &Input,
-    reading: &mut Reading,
-) -> Result<Option<(Alternative, String)>, Failure> {
-    let violation = reading.headline();
-    let mut best: Option<(Alternative, Reading)> = None;
-    for _ in 0..MAX_ROUNDS {
-        let (taken, base) = match &best {
-            Some((taken, base)) => (taken.clone(), base),
-            None => (Alternative::default(), &*reading),
-        };
-        let (mut progress, mut better) = (base.progress(), None);
-        for next in alternatives(&arguments.with(&taken.other), input, base) {
-            let alternative = taken.and(&next);
-            let changed = attempt(&arguments.with(&alternative.other), input)?;
-            let Some(changed) = changed
-                .filter(|changed| !next.needs_evidence || changed.explained() >= MIN_EVIDENCE)
-            else {
-                continue;
-            };
-            if let Some(violation) = violation.clone().xor(changed.headline()) {
-                return Ok(Some((alternative, violation)));
-            }
-            if changed.progress() > progress {
-                (progress, better) = (changed.progress(), Some((alternative, changed)));
-            }
-        }
-        match better {
-            Some(better) => best = Some(better),
-            None => break,
-        }
-    }
-    if let Some((alternative, changed)) = best {
-        let flags = typed(&alternative.other);
-        let text = format!("{flags}; the other readings are violated sooner");
-        *reading = changed;
-        let remark = Remark::new("assumed_reading", "assumed", text);
-        reading.remarks.push(remark);
-    }
-    Ok(None)
-}
+use crate::cli::Failure;
 
 /// A model that finds a violation in the fields that a register or a counter has not used, and that violation.
 fn stricter_model(
@@ -158,6 +74,7 @@ fn stricter_model(
 fn is_condition(name: &str) -> bool {
     let name = name.to_lowercase();
     name.starts_with("if") && name.contains("match")
+        || name.contains("onlyif")
         || name.starts_with("expected") && name.contains("sion")
         || name.contains("condition")
         || name == "overwrite"
@@ -199,10 +116,20 @@ fn unread_values(
         .violations()
         .iter()
         .any(|violation| violation.explanation().kind.name == "Garbage read");
+    let find = |history: &History| {
+        if reads_wrap_values(history) {
+            return Some("reads return what was written within other fields; name it, as in --field value=records.*.body".to_owned());
+        }
+        let name = result_beside_values(history)?;
+        let flag = Flag::Field(format!("status={name}").parse().ok()?);
+        Some(format!(
+            "reads have what was written as their value, but a word as their result; if that is an outcome, give {flag}"
+        ))
+    };
     if (reading.model.is_some() || has_garbage && judged.object() == "register")
-        && examine(arguments, input, reading, reads_wrap_values) == Some(true)
+        && let Some(why) = examine(arguments, input, reading, find).flatten()
     {
-        return Ok(Some("reads return what was written within other fields; name it, as in --field value=records.*.body".to_owned()));
+        return Ok(Some(why));
     }
     let unused = unused_fields(&reading.remarks)
         .into_iter()
@@ -224,6 +151,9 @@ fn doubt(
     input: &Input,
     reading: &mut Reading,
 ) -> Result<Option<String>, Failure> {
+    if reading.outcome() == Outcome::Violated && reading.may_lack_writes() {
+        return Ok(Some("the lines after the error may have writes that explain what was read before it; correct the file".to_owned()));
+    }
     if let Some(why) = unread_values(arguments, input, reading)? {
         return Ok(Some(why));
     }
@@ -295,29 +225,16 @@ impl Reading {
         self.judgement.found.outcome()
     }
 
-    /// How far a model has come: the fewer keys are violated and the longer their orders, the further.
-    fn progress(&self) -> Option<(Reverse<usize>, usize)> {
-        let violations = &self.judged()?.of::<Exchange>()?.verdict.violations;
-        Some((
-            Reverse(violations.len()),
-            violations
-                .iter()
-                .map(|violation| violation.finding.length)
-                .sum(),
-        ))
-    }
-
-    /// The number of operations that are known to fit it: all, or the mean for the keys that violate a model.
-    fn explained(&self) -> usize {
-        match (self.judged(), self.progress()) {
-            (Some(judged), _) if self.outcome() != Outcome::Violated => judged.operations(),
-            (_, Some((Reverse(keys), length))) => length / keys.max(1),
-            _ => 0,
-        }
+    /// Whether the file was read in part, and its lines are not in the order of events.
+    fn may_lack_writes(&self) -> bool {
+        self.judgement.source.as_ref().is_some_and(|source| {
+            source.fault.is_some()
+                && (source.format == Format::Records || source.notes.contains(&Note::Sorted))
+        })
     }
 
     /// Its main violation.
-    fn headline(&self) -> Option<String> {
+    pub(super) fn headline(&self) -> Option<String> {
         let judged = self.judged()?;
         let sentence = judged
             .violations()

@@ -1,0 +1,189 @@
+//! Searches the alternatives of a reading for one that reverses its verdict.
+
+use std::{cmp::Reverse, collections::BTreeMap};
+
+use sibcheck_checkers::{
+    AnyJudged,
+    history::OpId,
+    import::Remark,
+    models::{BuiltIn, Convention},
+    sequential::Exchange,
+};
+
+use super::{
+    Arguments, Reading,
+    alternatives::{Alternative, Flag, is_lock, of_model, of_names, of_object, of_outcomes, typed},
+    input::Input,
+};
+use crate::cli::{Exit, Failure};
+
+/// How many operations must fit a reading that nothing else suggests.
+const MIN_EVIDENCE: usize = 12;
+
+/// The most fields that are tried as the key together with another alternative.
+const MAX_KEYS: usize = 3;
+
+/// The most alternatives that are taken one after the other, as long as each explains more operations.
+const MAX_ROUNDS: usize = 3;
+
+/// The reading under other flags, if the file allows it.
+pub(super) fn attempt(arguments: &Arguments, input: &Input) -> Result<Option<Reading>, Failure> {
+    match Reading::of(arguments, input) {
+        Err(failure) if failure.exit == Exit::Machine => Err(failure),
+        result => Ok(result.ok()),
+    }
+}
+
+/// The alternatives that could reverse the verdict of a reading.
+fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<Alternative> {
+    let is_violated = reading.headline().is_some();
+    let mut all = match (&reading.model, reading.judged()) {
+        (Some(model), _) => of_model(arguments, model, is_violated),
+        (None, Some(judged)) => of_object(arguments, reading, judged),
+        (None, None) => Vec::new(),
+    };
+    let names = of_names(reading);
+    let outcomes = of_outcomes(arguments, input, reading);
+    // If keys are mixed up, no other alternative helps by itself.
+    let keys = names.iter().filter(|name| is_violated && name.names_key());
+    let others = || all.iter().chain(&outcomes);
+    let with_key: Vec<_> = keys
+        .take(MAX_KEYS)
+        .flat_map(|key| others().map(|other| key.and(other)))
+        .collect();
+    // A set that rejects an operation may have other reasons than its elements.
+    let is_no_answer = Flag::Convention(Convention::ReturnsNoValue);
+    let is_set = reading
+        .model
+        .as_ref()
+        .is_some_and(|reading| reading.model == BuiltIn::Set);
+    let no_answer = Alternative::new(Flag::Convention(Convention::Usual), is_no_answer);
+    let without_answers: Vec<_> = outcomes
+        .iter()
+        .filter(|_| is_violated && is_set && arguments.conventions.is_empty())
+        .map(|outcome| no_answer.and(outcome))
+        .collect();
+    all.extend([names, outcomes, without_answers, with_key].concat());
+    all
+}
+
+/// The result of trying the alternatives of one reading.
+enum Round {
+    /// This alternative reverses the verdict, and this is the violation under one of its two readings.
+    Reversed(Alternative, String),
+    /// All are violated, and this one latest.
+    Further(Alternative, Box<Reading>),
+    Unchanged,
+}
+
+/// Tries the alternatives of `base`, which is the reading under those that were `taken`.
+fn round(
+    arguments: &Arguments,
+    input: &Input,
+    (taken, base): (&Alternative, &Reading),
+    violation: Option<&str>,
+) -> Result<Round, Failure> {
+    let (mut result, mut progress) = (Round::Unchanged, base.progress());
+    // For each assumption, a replacement that is violated too, but later. The report then shows that one.
+    let mut rivals = BTreeMap::new();
+    for next in alternatives(&arguments.with(&taken.other), input, base) {
+        let mut alternative = taken.and(&next);
+        let changed = attempt(&arguments.with(&alternative.other), input)?;
+        let Some(changed) = changed.filter(|changed| changed.supports(&next)) else {
+            continue;
+        };
+        let question = typed(&alternative.assumed);
+        match (violation, changed.headline()) {
+            (None, Some(found)) => return Ok(Round::Reversed(alternative, found)),
+            (Some(first), None) => {
+                let rival = rivals.remove(&question);
+                let (flags, found) = rival.unwrap_or((alternative.assumed, first.to_owned()));
+                alternative.assumed = flags;
+                return Ok(Round::Reversed(alternative, found));
+            }
+            (Some(_), Some(found)) if changed.progress() > base.progress() => {
+                rivals.insert(question, (alternative.other.clone(), found));
+                if changed.progress() > progress {
+                    progress = changed.progress();
+                    result = Round::Further(alternative, Box::new(changed));
+                }
+            }
+            _ => {}
+        }
+    }
+    Ok(result)
+}
+
+/// An alternative that reverses a verdict, and the violation under one of the two readings. If all are violated, the
+/// alternatives of that which explains the most operations are tried next. For a model, that one becomes the reading.
+pub(super) fn reversal(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &mut Reading,
+) -> Result<Option<(Alternative, String)>, Failure> {
+    let (violation, none) = (reading.headline(), Alternative::default());
+    let mut best = None;
+    for _ in 0..MAX_ROUNDS {
+        let start = match &best {
+            Some((taken, base)) => (taken, base),
+            None => (&none, &*reading),
+        };
+        match round(arguments, input, start, violation.as_deref())? {
+            Round::Reversed(alternative, found) => return Ok(Some((alternative, found))),
+            Round::Further(alternative, changed) => best = Some((alternative, *changed)),
+            Round::Unchanged => break,
+        }
+    }
+    if let Some((alternative, changed)) = best.filter(|_| reading.model.is_some()) {
+        let flags = typed(&alternative.other);
+        let text = format!("{flags}; the other readings are violated sooner");
+        *reading = changed;
+        let remark = Remark::new("assumed_reading", "assumed", text);
+        reading.remarks.push(remark);
+    }
+    Ok(None)
+}
+
+/// Whether clients take turns on the keys. Each holder of a lock would pass with a key of its own, and may get a new name
+/// after a timeout.
+fn clients_share_keys(judged: &dyn AnyJudged) -> bool {
+    let operations = (0..).take(judged.operations());
+    let operations = operations.map(|at| judged.operation(OpId(at)));
+    let (mut last_clients, mut turns) = (BTreeMap::new(), 0);
+    // The first key also has all operations without effect.
+    for operation in operations.filter(|operation| operation.key > 0) {
+        let name = judged.clients()[operation.client as usize].as_str();
+        let client = name.split('~').next();
+        let last = last_clients.insert(operation.key, client);
+        turns += usize::from(last.is_some_and(|last| last != client));
+    }
+    turns * MIN_EVIDENCE >= judged.operations()
+}
+
+impl Reading {
+    /// How far a violated reading has come: the fewer violations and the more operations before them, the further.
+    fn progress(&self) -> Option<(Reverse<usize>, usize)> {
+        let judged = self.judged()?;
+        let lengths: Vec<_> = if let Some(model) = judged.of::<Exchange>() {
+            let violations = model.verdict.violations.iter();
+            violations.map(|each| each.finding.length).collect()
+        } else {
+            let last = |evidence: &[OpId]| evidence.last().map_or(0, |op| op.0 as usize);
+            let violations = judged.violations().into_iter();
+            violations.map(|each| last(each.evidence)).collect()
+        };
+        (!lengths.is_empty()).then(|| (Reverse(lengths.len()), lengths.iter().sum()))
+    }
+
+    /// Whether it is plausible enough, as the reading under an alternative.
+    fn supports(&self, alternative: &Alternative) -> bool {
+        let Some(judged) = self.judged().filter(|_| alternative.needs_evidence) else {
+            return !alternative.needs_evidence;
+        };
+        let explained = match self.progress() {
+            Some((Reverse(violations), length)) => length / violations,
+            None => judged.operations(),
+        };
+        explained >= MIN_EVIDENCE && (!is_lock(self) || clients_share_keys(judged))
+    }
+}
