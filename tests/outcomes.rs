@@ -552,6 +552,39 @@ fn a_proof_is_that_of_the_most_plausible_reading() {
 }
 
 #[test]
+fn the_value_that_a_write_has_replaced_is_checked() {
+    let events = edn(
+        "1 put :value 1 > :ok :prev nil; 1 put :value 2 > :ok :prev 1; 2 put :value 4 > :info; \
+         1 put :value 3 > :ok :prev X; 1 get > :ok :value 3",
+    );
+    let table =
+        "op,value,result,start,end\nput,v1,,1,2\nput,v2,v1,3,4\nput,v3,vX,5,6\nget,,v3,7,8\n";
+    for (text, option) in [
+        (&*events, "--field expected=prev"),
+        (table, "--field expected=result"),
+    ] {
+        let [right, wrong] = ["2", "1"].map(|value| text.replace('X', value));
+        verify("replaced", &right, "").expect(0, &[]);
+        verify("replaced", &right, option).expect(0, &[]);
+        verify("replaced", &wrong, "").expect(3, &[option]);
+        verify("replaced", &wrong, option).expect(1, &[]);
+        verify("replaced", &wrong, "--object register").expect(0, &[]);
+    }
+}
+
+#[test]
+fn a_part_of_a_result_does_not_hide_the_rest() {
+    let records = r#"{"op":"put","request":{"text":1},"start":1,"end":2,"response":{"text":{"size":1}}}
+        {"op":"get","start":3,"end":4,"response":{"text":1,"sum":"a"}}
+        {"op":"put","request":{"text":2,"sum":"a"},"start":5,"end":6,"response":{}}
+        {"op":"get","start":7,"end":8,"response":{"text":2,"sum":"b"}}
+        {"op":"put","request":{"text":3,"sum":"X"},"start":9,"end":10,"response":{}}"#;
+    let roles = "--field value=request.text --field output=response.text";
+    verify("rest", &records.replace('X', "b"), roles).expect(0, &[]);
+    verify("rest", &records.replace('X', "a"), roles).expect(3, &["condition=request.sum"]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);

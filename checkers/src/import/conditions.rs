@@ -11,8 +11,10 @@ use super::{
     pairing::{Operation, Operations},
 };
 
+/// The value that an operation has expected. A response may give it instead, as the value that was replaced.
 fn condition(operation: &Operation) -> Option<Raw<'_>> {
-    Raw(operation.versions.as_ref()?[0].as_deref()?).field("expected")
+    let mut sides = operation.versions.as_ref()?.iter().flatten();
+    sides.find_map(|side| Raw(side).field("expected"))
 }
 
 /// Applies the conditions, and returns a remark on what was assumed or ignored.

@@ -52,6 +52,7 @@ mod outcome_words;
 mod pairing;
 mod pipeline;
 mod plain;
+mod previous_values;
 mod provenance;
 mod records;
 mod registers;
@@ -83,6 +84,8 @@ pub use notes::{Note, Remark};
 #[doc(hidden)]
 pub use outcome_words::{OutcomeWord, is_result_field};
 pub use plain::write_registers;
+#[doc(hidden)]
+pub use previous_values::previous_values;
 #[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 #[doc(hidden)]

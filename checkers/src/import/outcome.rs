@@ -43,8 +43,8 @@ impl Kind {
             "invoke" => Self::Invoke,
             "ok" | "true" | "success" | "succeeded" | "done" | "committed" => Self::Ok,
             "fail" | "failed" | "refused" | "rejected" | "aborted" => Self::Fail,
-            "info" | "unknown" | "error" | "timeout" | "timed out" | "timedout" | "false"
-            | "null" => Self::Info,
+            "info" | "unknown" | "error" | "timeout" | "timed out" | "timedout"
+            | "deadlineexceeded" | "deadline_exceeded" | "false" | "null" => Self::Info,
             // A status code of HTTP.
             code => match code.trim_end_matches(".0").parse().ok()? {
                 200..=299 => Self::Ok,

@@ -80,10 +80,10 @@ pub(super) fn interpret(
             .list
             .iter()
             .all(|each| each.function != Function::Delete)
-        && built
-            .operations
-            .iter()
-            .all(|each| each.action != Action::Read(Some(null)));
+        && built.operations.iter().all(|each| match each.action {
+            Action::CompareAndSet { expected, .. } => expected != null,
+            action => action != Action::Read(Some(null)),
+        });
     let given = settings
         .initial
         .clone()

@@ -15,7 +15,7 @@ use super::{
     columns::{Column, Fields, without_colons},
     event::Function,
     outcome::Kind,
-    outcome_words::{OutcomeWord, is_in_result},
+    outcome_words::{OutcomeWord, is_in_result, is_result_field},
 };
 use crate::outside::Outside;
 
@@ -136,6 +136,11 @@ impl FieldRole {
     /// Whether it is about the field at a path.
     pub(crate) fn is_at(&self, path: &str) -> bool {
         self.meaning.is_none() && self.path == path
+    }
+
+    /// Whether it gives a role to the field of an operation. Where a write has what it expects, a read may have its result.
+    fn applies(&self, is_read: bool) -> bool {
+        self.meaning.is_none() && !(is_read && self.role == Role::Expected)
     }
 
     /// Whether it says what a result of null means.
@@ -292,8 +297,9 @@ impl Layout {
             .iter()
             .map(|(field, text)| (*field, Raw(text)))
             .collect();
-        add_outcome(&mut fields, given, &found, self.is_read(given, &found));
-        for &(field, value) in found.iter().filter(|(field, _)| field.meaning.is_none()) {
+        let is_read = self.is_read(given, &found);
+        add_outcome(&mut fields, given, &found, is_read);
+        for &(field, value) in found.iter().filter(|(field, _)| field.applies(is_read)) {
             let is_of_input = input.is_some()
                 && !is_in_result(&field.path)
                 && matches!(field.role, Role::Function | Role::Key | Role::Value);
@@ -314,11 +320,11 @@ impl Layout {
             }
         }
         if let Some(input) = input {
-            self.add_others(&mut request, input);
+            self.add_others(&mut request, input, is_read);
             fields.add("input", Raw(&object_of(&request)?));
         }
         let taken = fields.columns();
-        self.add_others(&mut fields, Raw(&text));
+        self.add_others(&mut fields, Raw(&text), is_read);
         // A response leaves out a nested value that does not exist.
         let is_nested_value = |(field, _): &(FieldRole, _)| {
             matches!(field.role, Role::Value | Role::Output) && field.path.contains('.')
@@ -368,16 +374,19 @@ impl Layout {
 
     /// Adds the fields of an object that have no role of the user's, nor one that another field has taken. One that says
     /// whether its operation was accepted may say more, as a token does.
-    fn add_others(&self, fields: &mut Fields, object: Raw<'_>) {
+    fn add_others(&self, fields: &mut Fields, object: Raw<'_>, is_read: bool) {
         let taken = fields.columns();
         for (name, value) in object.fields() {
             let column = Column::named(&name);
             let says_more = |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
             let is_declared = self.declared.iter().any(|(field, _)| match &field.meaning {
                 Some(Meaning::Outcome(word)) => word.explains(&name, value) && column.is_none(),
-                _ => field.is_at(&name) && !says_more(field.role),
+                _ => field.is_at(&name) && field.applies(is_read) && !says_more(field.role),
             });
-            if !is_declared && column.is_none_or(|(column, _)| !taken.has(column)) {
+            // The rest of a result may have versions.
+            let has_more =
+                self.is_verbatim && value.is_object() && is_result_field(&name) && name != "output";
+            if !is_declared && (has_more || column.is_none_or(|(column, _)| !taken.has(column))) {
                 self.add(fields, &name, value);
             }
         }

@@ -4,7 +4,10 @@ use std::fmt;
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{Doubted, FieldRole, Numbers, OutcomeWord, Remark, is_result_field, other_outcomes},
+    import::{
+        Doubted, FieldRole, Format, Numbers, OutcomeWord, Remark, is_result_field, other_outcomes,
+        previous_values,
+    },
     models::{BuiltIn, Convention},
     outside::Outside,
     sequential::{Exchange, History},
@@ -329,6 +332,27 @@ pub(super) fn examine<T>(
         }
         None => None,
     }
+}
+
+/// The reading of a valid register in which its writes have found the values that they return.
+pub(super) fn of_previous_values(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+) -> Option<Alternative> {
+    let unused = unused_fields(&reading.remarks);
+    let is_register = arguments.object.is_none() && reading.judged()?.object() == "register";
+    if !is_register || reading.outcome() != Outcome::Valid || unused.is_empty() {
+        return None;
+    }
+    let find = |history: &History| previous_values(history, &unused);
+    let name = examine(arguments, input, reading, find)??;
+    let expected = Flag::Field(format!("expected={name}").parse().ok()?);
+    let mut alternative = Alternative::new(Flag::Object("register"), expected);
+    // A record that has timed out has an empty field too.
+    let has_events = reading.judgement.source.as_ref()?.format != Format::Records;
+    alternative.other.push(Flag::ExpectsAbsent(has_events));
+    Some(alternative)
 }
 
 /// The other outcomes that the responses to writes may show.

@@ -39,25 +39,25 @@ fn stricter_model(
         (arguments.keyed.is_none() && source.notes.contains(&Note::Keyed))
             .then_some(Flag::Keyed(true)),
     );
-    if model == BuiltIn::Revisioned {
-        // Without these fields the model has to agree, or it has misread something else.
-        let ignored: Vec<_> = unused
-            .iter()
-            .filter_map(|name| format!("ignore={name}").parse().ok())
-            .map(Flag::Field)
-            .collect();
-        if attempt(&arguments.with(&alternative.other).with(&ignored), input)?
-            .is_none_or(|plain| plain.outcome() != Outcome::Valid)
-        {
-            return Ok(None);
-        }
-    }
+    // Without these fields the model has to agree, or it has misread something else.
+    let ignored = unused
+        .iter()
+        .filter_map(|name| format!("ignore={name}").parse().ok());
+    let ignored: Vec<_> = ignored.map(Flag::Field).collect();
+    let plain = arguments.with(&alternative.other).with(&ignored);
     // A convention may remove a violation, and a further field then show another.
-    for _ in 0..2 {
+    for is_first in [true, false] {
         let arguments = arguments.with(&alternative.other);
         let Some(mut stricter) = attempt(&arguments, input)? else {
             break;
         };
+        if is_first
+            && model == BuiltIn::Revisioned
+            && stricter.outcome() != Outcome::Valid
+            && attempt(&plain, input)?.is_none_or(|plain| plain.outcome() != Outcome::Valid)
+        {
+            break;
+        }
         let violation = stricter.headline();
         let Some((further, found)) = reversal(&arguments, input, &mut stricter)? else {
             return Ok(violation.map(|violation| (alternative, violation)));

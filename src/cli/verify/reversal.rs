@@ -12,7 +12,10 @@ use sibcheck_checkers::{
 
 use super::{
     Arguments, Reading,
-    alternatives::{Alternative, Flag, is_lock, of_model, of_names, of_object, of_outcomes, typed},
+    alternatives::{
+        Alternative, Flag, is_lock, of_model, of_names, of_object, of_outcomes, of_previous_values,
+        typed,
+    },
     input::Input,
 };
 use crate::cli::{Exit, Failure};
@@ -42,11 +45,13 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
         (None, Some(judged)) => of_object(arguments, reading, judged),
         (None, None) => Vec::new(),
     };
+    all.extend(of_previous_values(arguments, input, reading));
     let names = of_names(reading);
     let outcomes = of_outcomes(arguments, input, reading);
     // If keys are mixed up, no other alternative helps by itself.
     let keys = names.iter().filter(|name| is_violated && name.names_key());
-    let others = || all.iter().chain(&outcomes);
+    let roles = || names.iter().filter(|name| !name.names_key());
+    let others = || all.iter().chain(roles()).chain(&outcomes);
     let with_key: Vec<_> = keys
         .take(MAX_KEYS)
         .flat_map(|key| others().map(|other| key.and(other)))
@@ -89,7 +94,9 @@ fn round(
     for next in alternatives(&arguments.with(&taken.other), input, base) {
         let mut alternative = taken.and(&next);
         let changed = attempt(&arguments.with(&alternative.other), input)?;
-        let Some(changed) = changed.filter(|changed| changed.supports(&next)) else {
+        let Some(changed) = changed
+            .filter(|changed| changed.last_line() >= base.last_line() && changed.supports(&next))
+        else {
             continue;
         };
         let question = typed(&alternative.assumed);
@@ -134,10 +141,14 @@ pub(super) fn reversal(
             Round::Unchanged => break,
         }
     }
-    if let Some((alternative, changed)) = best.filter(|_| reading.model.is_some()) {
+    if let Some((alternative, changed)) = best {
         let flags = typed(&alternative.other);
-        let text = format!("{flags}; the other readings are violated sooner");
-        *reading = changed;
+        let text = if reading.model.is_some() {
+            *reading = changed;
+            format!("{flags}; the other readings are violated sooner")
+        } else {
+            format!("the proof is for this reading; {flags} gives another violation")
+        };
         let remark = Remark::new("assumed_reading", "assumed", text);
         reading.remarks.push(remark);
     }
@@ -161,6 +172,13 @@ fn clients_share_keys(judged: &dyn AnyJudged) -> bool {
 }
 
 impl Reading {
+    /// The line up to which the file was read.
+    fn last_line(&self) -> u64 {
+        let source = self.judgement.source.as_ref();
+        let fault = source.and_then(|source| source.fault.as_ref());
+        fault.map_or(u64::MAX, |fault| fault.line)
+    }
+
     /// How far a violated reading has come: the fewer violations and the more operations before them, the further.
     fn progress(&self) -> Option<(Reverse<usize>, usize)> {
         let judged = self.judged()?;
