@@ -461,6 +461,22 @@ fn a_field_that_holds_no_outcomes_excuses_no_violation() {
 }
 
 #[test]
+fn an_unrelated_number_is_no_result_of_a_counter() {
+    let reads = (0..12).map(|_| "1 read > :ok :value 0".to_owned());
+    let additions = (0..12).map(|at| format!("1 add :value 1 > :ok :micros {}", 90 - at));
+    let history = edn(&reads.chain(additions).collect::<Vec<_>>().join(";"));
+    verify("micros", &history, "--model counter").expect(0, &[]);
+}
+
+#[test]
+fn an_error_of_a_set_need_not_say_what_it_holds() {
+    let history = "1 add :value 1 > :ok :busy false; 1 add :value 2 > :ok :busy true; 1 read > :ok :value [1]";
+    let flags = "--model set --outcome 'failed=busy=true'";
+    verify("busy", &edn(history), "--model set").expect(3, &["'failed=busy=true'"]);
+    verify("busy", &edn(history), flags).expect(0, &[]);
+}
+
+#[test]
 fn a_set_may_answer_with_a_count_or_its_element() {
     for [yes, no] in [["1", "0"], ["9", "nil"]] {
         let history = |second| {

@@ -34,6 +34,7 @@ mod described;
 mod edn;
 mod encoding;
 pub(crate) mod event;
+mod field_shapes;
 mod finals;
 #[doc(hidden)]
 pub mod initial;
@@ -78,6 +79,8 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 pub use described::Described;
 pub use encoding::open;
+#[doc(hidden)]
+pub use field_shapes::FieldShape;
 #[doc(hidden)]
 pub use nested_values::{reads_wrap_values, result_beside_values};
 pub use notes::{Note, Remark};

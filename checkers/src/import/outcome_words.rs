@@ -65,7 +65,7 @@ impl OutcomeWord {
     }
 
     /// Whether it is about a result that is null, which a table leaves out.
-    pub(super) fn is_empty_result(&self) -> bool {
+    pub fn is_empty_result(&self) -> bool {
         self.text == "null" && is_result_field(&self.path)
     }
 
@@ -73,6 +73,15 @@ impl OutcomeWord {
     pub(super) fn as_unknown(&self) -> Self {
         Self {
             outcome: OUTCOMES[4],
+            ..self.clone()
+        }
+    }
+
+    /// The same text as a sign of a failure without effect.
+    #[must_use]
+    pub fn as_failure(&self) -> Self {
+        Self {
+            outcome: OUTCOMES[3],
             ..self.clone()
         }
     }

@@ -55,7 +55,7 @@ impl Answers {
     /// The answer of an operation, if it has one.
     pub(super) fn read(&self, event: &Event<'_>) -> Option<bool> {
         let (function, result) = (event.function(), event.get(RESPONSE, Role::Output));
-        if let Some(flag) = event.response().and_then(|()| event.flag()) {
+        if let Some(flag) = event.flag().filter(|_| event.has_read()) {
             return Some(flag);
         } else if function == "contains" {
             return result

@@ -4,18 +4,13 @@ use std::fmt;
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{
-        Doubted, FieldRole, Format, Numbers, OutcomeWord, Remark, is_result_field, other_outcomes,
-        previous_values,
-    },
+    import::{FieldRole, OutcomeWord, Remark},
     models::{BuiltIn, Convention},
     outside::Outside,
     sequential::{Exchange, History},
 };
 
-use super::{
-    Arguments, Choice, Deleted, ModelReading, Reading, YesOrNo, input::Input, models, unused_fields,
-};
+use super::{Arguments, Choice, Deleted, ModelReading, Reading, YesOrNo, input::Input, models};
 
 /// The most alternatives of a model whose combinations are tried.
 const MAX_COMBINED: usize = 4;
@@ -247,77 +242,6 @@ pub(super) fn of_object(
     all
 }
 
-/// Whether a model of a lock has read the file.
-pub(super) fn is_lock(reading: &Reading) -> bool {
-    matches!(
-        reading.model.as_ref().map(|reading| reading.model),
-        Some(BuiltIn::Mutex | BuiltIn::OwnedMutex | BuiltIn::FencedMutex)
-    )
-}
-
-fn is_counter(reading: &Reading) -> bool {
-    let model = reading.model.as_ref();
-    model.is_some_and(|reading| reading.model == BuiltIn::Counter)
-}
-
-/// The roles that an unused field may have, each with whether its name suggests that.
-/// Another key could hide a violation only of a lock.
-fn possible_roles(reading: &Reading, path: &str) -> Vec<(&'static str, bool)> {
-    let mut name = path.rsplit('.').next().unwrap_or(path).to_lowercase();
-    name.retain(char::is_alphanumeric);
-    let is = |names: &str| names.split(' ').any(|own| own == name);
-    let model = reading.model.as_ref().map(|reading| reading.model);
-    let is_lock = is_lock(reading);
-    let is_key = is("name lock resource path pk row") || path.ends_with("_id") && is("id");
-    let mut roles = Vec::new();
-    if reading.outcome() == Outcome::Violated {
-        let has_one_key = reading
-            .judged()
-            .is_some_and(|judged| judged.keys().len() == 1);
-        let may_be_key = has_one_key || is_lock && is_key;
-        roles.extend(may_be_key.then_some(("key", is_key)));
-        let named = match model {
-            _ if is("code statuscode httpstatus") => Some("status"),
-            Some(_) if is("fromrevision fromversion") => Some("from"),
-            _ if is("applied matchedcount rowcount rowsaffected") => Some("accepted"),
-            Some(BuiltIn::Counter) if !is_key => Some("amount"),
-            _ => None,
-        };
-        roles.extend(named.map(|role| (role, true)));
-    } else {
-        roles.extend(match model {
-            _ if is_lock && is_key => Some(("key", true)),
-            Some(BuiltIn::Counter) => Some(("output", is("new newvalue total sum"))),
-            Some(BuiltIn::Stream) => Some(("offset", is("entryid position"))),
-            _ => None,
-        });
-    }
-    roles
-}
-
-/// The other roles that unused fields may have, first those that their names suggest.
-pub(super) fn of_names(reading: &Reading) -> Vec<Alternative> {
-    let mut all = Vec::new();
-    for path in unused_fields(&reading.remarks) {
-        let flags = |role| {
-            let model = reading.model.as_ref();
-            let model = model.map(|reading| Flag::Model(reading.model));
-            model
-                .into_iter()
-                .chain(format!("{role}={path}").parse().map(Flag::Field))
-                .collect()
-        };
-        let roles = possible_roles(reading, path).into_iter();
-        all.extend(roles.map(|(role, is_suggested)| Alternative {
-            assumed: flags("ignore"),
-            other: flags(role),
-            needs_evidence: !is_suggested,
-        }));
-    }
-    all.sort_by_key(|alternative| alternative.needs_evidence);
-    all
-}
-
 /// Examines all fields of a foreign history, unless the user's own model has read them.
 pub(super) fn examine<T>(
     arguments: &Arguments,
@@ -332,71 +256,4 @@ pub(super) fn examine<T>(
         }
         None => None,
     }
-}
-
-/// The reading of a valid register in which its writes have found the values that they return.
-pub(super) fn of_previous_values(
-    arguments: &Arguments,
-    input: &Input,
-    reading: &Reading,
-) -> Option<Alternative> {
-    let unused = unused_fields(&reading.remarks);
-    let is_register = arguments.object.is_none() && reading.judged()?.object() == "register";
-    if !is_register || reading.outcome() != Outcome::Valid || unused.is_empty() {
-        return None;
-    }
-    let find = |history: &History| previous_values(history, &unused);
-    let name = examine(arguments, input, reading, find)??;
-    let expected = Flag::Field(format!("expected={name}").parse().ok()?);
-    let mut alternative = Alternative::new(Flag::Object("register"), expected);
-    // A record that has timed out has an empty field too.
-    let has_events = reading.judgement.source.as_ref()?.format != Format::Records;
-    alternative.other.push(Flag::ExpectsAbsent(has_events));
-    Some(alternative)
-}
-
-/// The other outcomes that the responses to writes may show.
-pub(super) fn of_outcomes(
-    arguments: &Arguments,
-    input: &Input,
-    reading: &Reading,
-) -> Vec<Alternative> {
-    let unused = unused_fields(&reading.remarks);
-    let is_violated = reading.outcome() == Outcome::Violated;
-    // Examining the fields takes time, and without a model means reading the file again.
-    let model = reading.model.as_ref();
-    let is_all_read = unused.is_empty() && model.is_none_or(|model| !model.has_results);
-    if reading.outcome() == Outcome::Unknown || is_all_read {
-        return Vec::new();
-    }
-    let has_read_results = model.is_none() && !unused.iter().any(|name| is_result_field(name));
-    let numbers = if has_read_results || is_counter(reading) || unused.contains(&Remark::SUMS) {
-        Numbers::Known
-    } else if arguments.conventions.is_empty() {
-        Numbers::Unknown
-    } else {
-        Numbers::ZeroIsKnown
-    };
-    // A rejected transaction loses its reads too, so that nearly any flag would excuse a violation.
-    let of_transactions = reading
-        .judged()
-        .is_some_and(|judged| judged.object() == "transactions");
-    let doubted = Doubted {
-        unused: &unused,
-        declared: &arguments.outcomes,
-        tries_weak_signs: is_violated && !of_transactions,
-        numbers,
-    };
-    let find = |history: &History| other_outcomes(history, doubted);
-    let ways = examine(arguments, input, reading, find).unwrap_or_default();
-    let alternative = |words: Vec<OutcomeWord>| Alternative {
-        assumed: words
-            .iter()
-            .map(OutcomeWord::as_success)
-            .map(Flag::Outcome)
-            .collect(),
-        other: words.into_iter().map(Flag::Outcome).collect(),
-        needs_evidence: false,
-    };
-    ways.into_iter().map(alternative).collect()
 }

@@ -6,6 +6,7 @@ mod assumptions;
 mod explain;
 mod input;
 mod models;
+mod of_fields;
 mod reversal;
 mod user_model;
 

@@ -2,21 +2,13 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use sibcheck_checkers::{
-    AnyJudged,
-    history::OpId,
-    import::Remark,
-    models::{BuiltIn, Convention},
-    sequential::Exchange,
-};
+use sibcheck_checkers::{AnyJudged, Outcome, history::OpId, import::Remark, sequential::Exchange};
 
 use super::{
     Arguments, Reading,
-    alternatives::{
-        Alternative, Flag, is_lock, of_model, of_names, of_object, of_outcomes, of_previous_values,
-        typed,
-    },
+    alternatives::{Alternative, of_model, of_object, typed},
     input::Input,
+    of_fields::{is_lock, of_fields},
 };
 use crate::cli::{Exit, Failure};
 
@@ -45,30 +37,12 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
         (None, Some(judged)) => of_object(arguments, reading, judged),
         (None, None) => Vec::new(),
     };
-    all.extend(of_previous_values(arguments, input, reading));
-    let names = of_names(reading);
-    let outcomes = of_outcomes(arguments, input, reading);
+    all.extend(of_fields(arguments, input, reading));
     // If keys are mixed up, no other alternative helps by itself.
-    let keys = names.iter().filter(|name| is_violated && name.names_key());
-    let roles = || names.iter().filter(|name| !name.names_key());
-    let others = || all.iter().chain(roles()).chain(&outcomes);
-    let with_key: Vec<_> = keys
-        .take(MAX_KEYS)
-        .flat_map(|key| others().map(|other| key.and(other)))
-        .collect();
-    // A set that rejects an operation may have other reasons than its elements.
-    let is_no_answer = Flag::Convention(Convention::ReturnsNoValue);
-    let is_set = reading
-        .model
-        .as_ref()
-        .is_some_and(|reading| reading.model == BuiltIn::Set);
-    let no_answer = Alternative::new(Flag::Convention(Convention::Usual), is_no_answer);
-    let without_answers: Vec<_> = outcomes
-        .iter()
-        .filter(|_| is_violated && is_set && arguments.conventions.is_empty())
-        .map(|outcome| no_answer.and(outcome))
-        .collect();
-    all.extend([names, outcomes, without_answers, with_key].concat());
+    let (keys, others): (Vec<_>, Vec<_>) = all.iter().partition(|each| each.names_key());
+    let keys = keys.iter().filter(|_| is_violated).take(MAX_KEYS);
+    let with_key = keys.flat_map(|key| others.iter().map(|other| key.and(other)));
+    all.extend(with_key.collect::<Vec<_>>());
     all
 }
 
@@ -91,12 +65,12 @@ fn round(
     let (mut result, mut progress) = (Round::Unchanged, base.progress());
     // For each assumption, a replacement that is violated too, but later. The report then shows that one.
     let mut rivals = BTreeMap::new();
-    for next in alternatives(&arguments.with(&taken.other), input, base) {
-        let mut alternative = taken.and(&next);
+    for next in &alternatives(&arguments.with(&taken.other), input, base) {
+        let mut alternative = taken.and(next);
         let changed = attempt(&arguments.with(&alternative.other), input)?;
-        let Some(changed) = changed
-            .filter(|changed| changed.last_line() >= base.last_line() && changed.supports(&next))
-        else {
+        let Some(changed) = changed.filter(|changed| {
+            changed.last_line() >= base.last_line() && changed.supports(next, base)
+        }) else {
             continue;
         };
         let question = typed(&alternative.assumed);
@@ -193,8 +167,8 @@ impl Reading {
         (!lengths.is_empty()).then(|| (Reverse(lengths.len()), lengths.iter().sum()))
     }
 
-    /// Whether it is plausible enough, as the reading under an alternative.
-    fn supports(&self, alternative: &Alternative) -> bool {
+    /// Whether it is plausible enough, as the reading under an alternative to `base`.
+    fn supports(&self, alternative: &Alternative, base: &Self) -> bool {
         let Some(judged) = self.judged().filter(|_| alternative.needs_evidence) else {
             return !alternative.needs_evidence;
         };
@@ -202,6 +176,19 @@ impl Reading {
             Some((Reverse(violations), length)) => length / violations,
             None => judged.operations(),
         };
-        explained >= MIN_EVIDENCE && (!is_lock(self) || clients_share_keys(judged))
+        // Reads of the first state fit any results of writes.
+        let has_moved = || {
+            let model = judged.of::<Exchange>().into_iter();
+            let mut violations = model.flat_map(|model| &model.verdict.violations);
+            violations.any(|each| {
+                each.finding
+                    .order
+                    .iter()
+                    .any(|(_, state)| *state != each.finding.state)
+            })
+        };
+        explained >= MIN_EVIDENCE
+            && (base.outcome() == Outcome::Violated || has_moved())
+            && (!is_lock(self) || clients_share_keys(judged))
     }
 }

@@ -1,0 +1,183 @@
+//! The other readings that the fields of a file allow, if a reading has not used them.
+
+use sibcheck_checkers::{
+    Outcome,
+    import::{
+        Doubted, FieldShape, Format, Numbers, OutcomeWord, Remark, is_result_field, other_outcomes,
+        previous_values,
+    },
+    models::BuiltIn,
+    sequential::History,
+};
+
+use super::{
+    Arguments, Reading,
+    alternatives::{Alternative, Flag, examine},
+    input::Input,
+    unused_fields,
+};
+
+/// Whether a model of a lock has read the file.
+pub(super) fn is_lock(reading: &Reading) -> bool {
+    matches!(
+        reading.model.as_ref().map(|reading| reading.model),
+        Some(BuiltIn::Mutex | BuiltIn::OwnedMutex | BuiltIn::FencedMutex)
+    )
+}
+
+fn is_counter(reading: &Reading) -> bool {
+    let model = reading.model.as_ref();
+    model.is_some_and(|reading| reading.model == BuiltIn::Counter)
+}
+
+/// The roles that an unused field may have, each with whether its name suggests that.
+/// Another key could hide a violation only of a lock.
+fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(&'static str, bool)> {
+    let mut name = path.rsplit('.').next().unwrap_or(path).to_lowercase();
+    name.retain(char::is_alphanumeric);
+    let is = |names: &str| names.split(' ').any(|own| own == name);
+    let model = reading.model.as_ref().map(|reading| reading.model);
+    let is_lock = is_lock(reading);
+    let is_key = is("name lock resource path pk row") || path.ends_with("_id") && is("id");
+    let mut roles = Vec::new();
+    if reading.outcome() == Outcome::Violated {
+        let has_one_key = reading
+            .judged()
+            .is_some_and(|judged| judged.keys().len() == 1);
+        let may_be_key = has_one_key && (is_key || shape.may_be_key) || is_lock && is_key;
+        roles.extend(may_be_key.then_some(("key", is_key)));
+        let named = match model {
+            _ if is("code statuscode httpstatus") => Some("status"),
+            Some(_) if is("fromrevision fromversion") => Some("from"),
+            _ if is("applied matchedcount rowcount rowsaffected") => Some("accepted"),
+            Some(BuiltIn::Counter) if shape.is_asked && !is_key => Some("amount"),
+            _ => None,
+        };
+        roles.extend(named.map(|role| (role, true)));
+    } else {
+        let role = match model {
+            _ if is_lock && is_key => Some(("key", true)),
+            Some(BuiltIn::Counter) => Some(("output", is("new newvalue total sum"))),
+            Some(BuiltIn::Stream) => Some(("offset", is("entryid position"))),
+            _ => None,
+        };
+        roles.extend(role.filter(|(_, is_suggested)| *is_suggested || shape.may_count));
+    }
+    roles
+}
+
+/// The other roles that unused fields may have, first those that their names suggest.
+fn of_names(reading: &Reading, history: &History) -> Vec<Alternative> {
+    let mut all = Vec::new();
+    for path in unused_fields(&reading.remarks) {
+        let flags = |role| {
+            let model = reading.model.as_ref();
+            let model = model.map(|reading| Flag::Model(reading.model));
+            model
+                .into_iter()
+                .chain(format!("{role}={path}").parse().map(Flag::Field))
+                .collect()
+        };
+        let roles = possible_roles(reading, path, FieldShape::of(history, path)).into_iter();
+        all.extend(roles.map(|(role, is_suggested)| Alternative {
+            assumed: flags("ignore"),
+            other: flags(role),
+            needs_evidence: !is_suggested,
+        }));
+    }
+    all.sort_by_key(|alternative| alternative.needs_evidence);
+    all
+}
+
+/// The reading of a valid register in which its writes have found the values that they return.
+fn of_previous_values(
+    arguments: &Arguments,
+    reading: &Reading,
+    history: &History,
+) -> Option<Alternative> {
+    let unused = unused_fields(&reading.remarks);
+    let is_register = arguments.object.is_none() && reading.judged()?.object() == "register";
+    if !is_register || reading.outcome() != Outcome::Valid {
+        return None;
+    }
+    let name = previous_values(history, &unused)?;
+    let expected = Flag::Field(format!("expected={name}").parse().ok()?);
+    let mut alternative = Alternative::new(Flag::Object("register"), expected);
+    // A record that has timed out has an empty field too.
+    let has_events = reading.judgement.source.as_ref()?.format != Format::Records;
+    alternative.other.push(Flag::ExpectsAbsent(has_events));
+    Some(alternative)
+}
+
+/// The other outcomes that the responses to writes may show.
+fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<Alternative> {
+    let (unused, model) = (unused_fields(&reading.remarks), reading.model.as_ref());
+    let has_read_results = model.is_none() && !unused.iter().any(|name| is_result_field(name));
+    let numbers = if has_read_results || is_counter(reading) || unused.contains(&Remark::SUMS) {
+        Numbers::Known
+    } else if arguments.conventions.is_empty() {
+        Numbers::Unknown
+    } else {
+        Numbers::ZeroIsKnown
+    };
+    // A rejected transaction loses its reads too, so that nearly any flag would excuse a violation.
+    let tries_weak_signs = reading.judged().is_some_and(|judged| {
+        judged.outcome() == Outcome::Violated && judged.object() != "transactions"
+    });
+    let doubted = Doubted {
+        unused: &unused,
+        declared: &arguments.outcomes,
+        tries_weak_signs,
+        numbers,
+    };
+    let mut ways = other_outcomes(history, doubted);
+    // A set's rejection says what it holds, which an error does not.
+    if tries_weak_signs && model.is_some_and(|reading| reading.model == BuiltIn::Set) {
+        let as_failures = |way: &Vec<_>| way.iter().map(OutcomeWord::as_failure).collect();
+        // The conventions say what an empty result means.
+        let is_open = |way: &&Vec<OutcomeWord>| {
+            arguments.conventions.is_empty() || !way.iter().any(OutcomeWord::is_empty_result)
+        };
+        ways.extend(
+            ways.iter()
+                .filter(is_open)
+                .map(as_failures)
+                .collect::<Vec<_>>(),
+        );
+    }
+    let alternative = |words: Vec<OutcomeWord>| Alternative {
+        assumed: words
+            .iter()
+            .map(OutcomeWord::as_success)
+            .map(Flag::Outcome)
+            .collect(),
+        other: words.into_iter().map(Flag::Outcome).collect(),
+        needs_evidence: false,
+    };
+    ways.into_iter().map(alternative).collect()
+}
+
+/// The alternatives that unused fields and the results of writes allow: other roles, and then other outcomes.
+pub(super) fn of_fields(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+) -> Vec<Alternative> {
+    // Examining the fields takes time, and without a model means reading the file again.
+    let has_results = reading
+        .model
+        .as_ref()
+        .is_some_and(|model| model.has_results);
+    if unused_fields(&reading.remarks).is_empty() && !has_results {
+        return Vec::new();
+    }
+    let find = |history: &History| {
+        let mut all = of_names(reading, history);
+        all.extend(of_previous_values(arguments, reading, history));
+        if reading.outcome() != Outcome::Unknown {
+            all.extend(of_outcomes(arguments, reading, history));
+        }
+        all
+    };
+    examine(arguments, input, reading, find).unwrap_or_default()
+}
