@@ -601,6 +601,59 @@ fn a_part_of_a_result_does_not_hide_the_rest() {
 }
 
 #[test]
+fn an_error_may_say_that_a_key_is_absent() {
+    for error in ["store: not found", "ItemNotFound"] {
+        let table = format!("op,value,Err,start,end\nget,,{error},1,2\nput,a,,3,4\nget,a,,5,6\n");
+        let lost = format!("{table}get,,{error},7,8\n");
+        let words = error.trim_start_matches("store: ");
+        for model in ["", "--model revisioned"] {
+            verify("absent", &table, model).expect(0, &[]);
+            verify("absent", &lost, model).expect(3, &["--outcome 'missing=err="]);
+            for (outcome, code) in [("missing", 1), ("unknown", 0)] {
+                let flags = format!("{model} --outcome '{outcome}=err={words}'");
+                verify("absent", &lost, &flags).expect(code, &[]);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_field_that_all_refused_writes_have_may_be_their_condition() {
+    let history = |last| {
+        let put = |value, replaces, end| {
+            format!("1 put :value {value} :options {{:replace {replaces}}} > {end};")
+        };
+        let refused = (2..10).map(|value| put(value, false, ":ok :status 412"));
+        let puts = [
+            put(1, false, ":ok"),
+            refused.collect(),
+            put(10, true, ":ok"),
+            put(11, false, last),
+        ];
+        edn(&(puts.concat()
+            + "1 get :key nil > :info; 1 put :value 12 > :ok; 1 get > :ok :value 12"))
+    };
+    let [right, wrong] = [":ok :status 412", ":ok"].map(history);
+    let role = "--field if-absent=options.replace";
+    let inverted = format!("{role} --model revisioned --convention inverts-if-absent");
+    verify("refused", &wrong, "").expect(3, &["options.replace may be a condition"]);
+    verify("refused", &right, &format!("{role} --model revisioned"))
+        .expect(3, &["inverts-if-absent"]);
+    verify("refused", &wrong, "--field ignore=options.replace").expect(0, &[]);
+    verify("refused", &right, &inverted).expect(0, &[]);
+    verify("refused", &wrong, &inverted).expect(1, &[]);
+}
+
+#[test]
+fn a_key_may_be_within_a_request() {
+    let history =
+        "1 put :value 1 :request {:name 1} > :ok; 1 get :request {:name 2} > :ok :value nil";
+    verify("within", &edn(history), "").expect(3, &["--field key=request.name"]);
+    verify("within", &edn(history), "--field key=request.name").expect(0, &[]);
+    verify("within", &edn(history), "--field ignore=request.name").expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);

@@ -3,11 +3,11 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use super::{
-    Fault, ImportError,
+    Fault, ImportError, Remark,
     columns::{Column, Columns, Fields},
     event::{Event, Function, is_nemesis},
     numbering::Numbering,
-    outcome::Source,
+    outcome::{Source, words_of_absence},
     records,
     roles::Layout,
     verbatim,
@@ -40,6 +40,8 @@ pub(super) struct Extras {
     pub(super) columns: Columns,
     /// The names of their other fields.
     pub(super) unknown: BTreeSet<Name>,
+    /// A remark on the first error that may say that a key does not exist.
+    pub(super) absence: Option<Remark>,
     /// How each function is first spelt.
     words: Vec<(Function, Name)>,
 }
@@ -48,6 +50,7 @@ impl Extras {
     pub(super) fn add(&mut self, other: &Self) {
         self.skipped += other.skipped;
         self.tuples |= other.tuples;
+        self.absence = self.absence.take().or_else(|| other.absence.clone());
         for (function, word) in &other.words {
             self.add_word(*function, || word.clone());
         }
@@ -126,7 +129,7 @@ impl Batch {
             {
                 self.fault(fault);
             }
-            return;
+            return self.note_absence(fields);
         } else if self.of_records {
             match records::events(line, fields) {
                 Ok(events) => self.events.extend(events.map(Ok)),
@@ -154,9 +157,24 @@ impl Batch {
         if self.numbering.is_broken_by(fields.get(Column::Index)) {
             fields.ignore(Column::Index);
         }
+        self.note_absence(fields);
         self.extras.columns |= fields.columns();
         for name in fields.unknown() {
             self.extras.add_unknown(name);
+        }
+    }
+
+    /// Notes an error of the last event that may say that a key does not exist. Jepsen's clients decide that themselves.
+    fn note_absence(&mut self, fields: &Fields) {
+        if self.extras.absence.is_none()
+            && !self.is_edn()
+            && let Some(Ok(event)) = self.events.last()
+            && let Some(words) = words_of_absence(fields, event.marks.ending)
+            && let Some(name) = fields.spelling(Column::Error)
+        {
+            let text =
+                format!("an error shows nothing, although it may mean missing={name}={words}");
+            self.extras.absence = Some(Remark::new(Remark::ABSENCE, "assumed", text));
         }
     }
 

@@ -2,10 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
-use super::{event::Function, roles::find};
-use crate::sequential::History;
+use super::{
+    event::Function,
+    roles::{FieldRole, find},
+};
+use crate::sequential::{Exchange, History};
 
 /// The number of operations that are examined.
 const SAMPLE_SIZE: usize = 1_000;
@@ -13,8 +19,15 @@ const SAMPLE_SIZE: usize = 1_000;
 /// The fewest distinct integers that look like a count.
 const MIN_COUNTS: usize = 8;
 
+/// The fewest refusals that show a condition.
+const MIN_REFUSALS: usize = 8;
+
+/// The most paths that stand for one object.
+const MAX_MEMBERS: usize = 8;
+
 /// The roles that the values of a field allow.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct FieldShape {
     /// Some request has it.
     pub is_asked: bool,
@@ -22,6 +35,8 @@ pub struct FieldShape {
     pub may_be_key: bool,
     /// Writes return only integers in it, and many different ones.
     pub may_count: bool,
+    /// Many writes were refused, and all of them have it or the same value in it, as do some but not all others.
+    pub may_be_condition: bool,
 }
 
 impl FieldShape {
@@ -38,7 +53,9 @@ impl FieldShape {
             let function = Raw(&each.request).field("f");
             function.is_some_and(|name| !Function::observes(&name.as_name()))
         });
-        let returned = writes.filter_map(|write| find(Raw(write.response.as_deref()?), path));
+        let returned = writes
+            .clone()
+            .filter_map(|write| find(Raw(write.response.as_deref()?), path));
         let counts = returned.filter(|value| value != "null");
         let counts: Option<BTreeSet<i128>> = counts
             .map(|value| value.trim_matches('"').parse().ok())
@@ -48,6 +65,48 @@ impl FieldShape {
             may_be_key: asked.len() == exchanges.count()
                 && (2..=asked.len() / 2).contains(&distinct),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
+            may_be_condition: sets_refusals_apart(writes, path),
         }
     }
+}
+
+/// See [`FieldShape::may_be_condition`]. A failure may come from one host, so its value does not count.
+fn sets_refusals_apart<'h>(writes: impl Iterator<Item = &'h Exchange>, path: &str) -> bool {
+    let (mut rejected, mut failed, mut others) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for write in writes {
+        let value = find(Raw(&write.request), path).filter(|value| value != "null");
+        match write.ending {
+            Some(Ending::Rejected(Rejection::Condition | Rejection::Version)) => {
+                rejected.push(value);
+            }
+            Some(Ending::Failed) => failed.push(value),
+            Some(Ending::Succeeded) => _ = others.insert(value),
+            _ => {}
+        }
+    }
+    let is_optional = others.len() > 1 && others.contains(&None);
+    let all_have_it =
+        |refused: &[_]| refused.len() >= MIN_REFUSALS && refused.iter().all(Option::is_some);
+    let is_one_value =
+        || rejected.iter().all(|value| *value == rejected[0]) && others.contains(&rejected[0]);
+    all_have_it(&rejected) && (is_optional || others.len() > 1 && is_one_value())
+        || all_have_it(&failed) && is_optional
+}
+
+/// The paths of unused fields. An object in requests gives those of its members instead, unless they have a declared role.
+pub fn unused_paths(history: &History, unused: &[&str], declared: &[FieldRole]) -> Vec<String> {
+    let mut paths = Vec::new();
+    for name in unused {
+        let operations = history.operations.iter().take(SAMPLE_SIZE);
+        let objects = operations.filter_map(|each| Raw(&each.action.request).field(name));
+        let members: BTreeSet<_> = objects
+            .flat_map(Raw::fields)
+            .map(|(member, _)| member)
+            .collect();
+        paths.extend(members.is_empty().then(|| (*name).to_owned()));
+        let members = members.iter().take(MAX_MEMBERS);
+        paths.extend(members.map(|member| format!("{name}.{}", member.trim_start_matches(':'))));
+    }
+    paths.retain(|path| !declared.iter().any(|field| field.is_at(path)));
+    paths
 }

@@ -80,7 +80,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 pub use described::Described;
 pub use encoding::open;
 #[doc(hidden)]
-pub use field_shapes::FieldShape;
+pub use field_shapes::{FieldShape, unused_paths};
 #[doc(hidden)]
 pub use nested_values::{reads_wrap_values, result_beside_values};
 pub use notes::{Note, Remark};
@@ -285,6 +285,9 @@ pub struct Verbatim {
     pub fault: Option<Fault>,
     /// What was assumed.
     pub notes: Vec<Note>,
+    /// What else was assumed.
+    #[doc(hidden)]
+    pub remarks: Vec<Remark>,
 }
 
 /// Imports a file for a [sequential model](crate::sequential). Events keep their fields, and also have `f`, `process`,

@@ -34,6 +34,9 @@ impl Remark {
     #[doc(hidden)]
     pub const NO_READ_VALUES: &str = "no_read_values";
 
+    /// An error was not read, but may say that a key does not exist. The text ends with that outcome.
+    #[doc(hidden)]
+    pub const ABSENCE: &str = "possible_absence";
     /// How the list of ignored fields names the numbers that the additions of a counter return.
     #[doc(hidden)]
     pub const SUMS: &str = "the results of additions";

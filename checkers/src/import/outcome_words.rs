@@ -70,7 +70,8 @@ impl OutcomeWord {
     }
 
     /// The same text as a sign of an unknown outcome.
-    pub(super) fn as_unknown(&self) -> Self {
+    #[must_use]
+    pub fn as_unknown(&self) -> Self {
         Self {
             outcome: OUTCOMES[4],
             ..self.clone()

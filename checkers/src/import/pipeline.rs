@@ -263,6 +263,7 @@ pub(super) fn read(
     let events = paired.extras.skipped;
     notes.extend((events > 0).then_some(Note::Skipped { events }));
     remarks.extend(paired.unused_fields(object));
+    remarks.extend(paired.extras.absence);
     let fault = paired.operations.fault;
     Ok((
         Imported {
@@ -310,6 +311,7 @@ pub(super) fn read_verbatim(
         history,
         fault: operations.fault,
         notes,
+        remarks: Vec::from_iter(extras.absence),
     })
 }
 

@@ -192,7 +192,13 @@ pub(super) fn find<'t>(within: Raw<'t>, path: &str) -> Option<Cow<'t, str>> {
         let field = within
             .fields()
             .find(|(own, _)| own.trim_start_matches(':') == name);
+        // Reports name some fields in small letters.
         field
+            .or_else(|| {
+                within
+                    .fields()
+                    .find(|(own, _)| Column::named(own).is_some() && own.to_lowercase() == name)
+            })
             .map(|(_, value)| value)
             .or_else(|| within.items().nth(name.parse().ok()?))
     };

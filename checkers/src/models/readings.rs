@@ -40,6 +40,8 @@ pub enum Convention {
     Reentrant,
     /// Registers start at 0, although some are read as empty.
     StartsAtZero,
+    /// The flag that the user has named says whether a put may overwrite a value.
+    InvertsIfAbsent,
 }
 
 impl Convention {

@@ -353,8 +353,12 @@ impl Versioned {
             returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
         let expected = named.or(bare);
         let if_absent = event.given(REQUEST, Role::IfAbsent).is_some_and(|flag| {
+            let is_declared = event.schema.declares(Role::IfAbsent);
+            if is_declared && matches!(flag.0, "true" | "false") {
+                return (flag.0 == "true") != event.follows(Convention::InvertsIfAbsent);
+            }
             matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
-                || event.schema.declares(Role::IfAbsent) && !is_false(flag) && flag.0 != "\"\""
+                || is_declared && !is_false(flag) && flag.0 != "\"\""
         }) || event.function() == "setnx";
         let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
         event.reject_if(

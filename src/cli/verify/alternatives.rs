@@ -242,6 +242,15 @@ pub(super) fn of_object(
     all
 }
 
+/// The reading of a valid history in which an error says that a key does not exist.
+pub(super) fn of_absence(reading: &Reading) -> Option<Alternative> {
+    let mut remarks = reading.remarks.iter();
+    let remark = remarks.find(|remark| remark.kind == Remark::ABSENCE)?;
+    let word: OutcomeWord = remark.text[remark.text.find("missing=")?..].parse().ok()?;
+    let assumed = Flag::Outcome(word.as_unknown());
+    (reading.outcome() == Outcome::Valid).then(|| Alternative::new(assumed, Flag::Outcome(word)))
+}
+
 /// Examines all fields of a foreign history, unless the user's own model has read them.
 pub(super) fn examine<T>(
     arguments: &Arguments,

@@ -2,7 +2,9 @@
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{Format, Note, Remark, reads_wrap_values, result_beside_values},
+    import::{
+        FieldShape, Format, Note, Remark, reads_wrap_values, result_beside_values, unused_paths,
+    },
     judged::Conditional,
     models::BuiltIn,
     sequential::History,
@@ -80,8 +82,8 @@ fn is_condition(name: &str) -> bool {
         || name == "overwrite"
 }
 
-/// An unused field of a valid history that may be a condition. Its name says so, or it repeats what responses have returned,
-/// and the model that would check it does not understand the file.
+/// An unused field of a valid history that may be a condition. Its name says so, or only writes that have it are refused.
+/// Or it repeats what responses have returned, and the model that would check it does not understand the file.
 fn condition(
     arguments: &Arguments,
     input: &Input,
@@ -89,8 +91,19 @@ fn condition(
 ) -> Result<Option<String>, Failure> {
     let unused = unused_fields(&reading.remarks);
     let named = unused.iter().find(|name| is_condition(name));
-    if named.is_some() || unused.is_empty() || reading.model.is_some() {
+    if named.is_some() || unused.is_empty() {
         return Ok(named.map(ToString::to_string));
+    }
+    let find = |history: &History| {
+        let mut paths = unused_paths(history, &unused, &arguments.fields).into_iter();
+        paths.find(|path| {
+            path.rsplit('.').next().is_some_and(is_condition)
+                || FieldShape::of(history, path).may_be_condition
+        })
+    };
+    let refused = examine(arguments, input, reading, find).flatten();
+    if refused.is_some() || reading.model.is_some() {
+        return Ok(refused);
     }
     let arguments = arguments.with(&[Flag::Model(BuiltIn::Revisioned)]);
     let misread = attempt(&arguments, input)?.filter(|found| found.outcome() == Outcome::Violated);

@@ -120,6 +120,7 @@ fn judge(
         history,
         fault,
         notes,
+        mut remarks,
         ..
     }: Verbatim,
 ) -> Result<Reading, Failure> {
@@ -128,7 +129,6 @@ fn judge(
             "a model takes null as it is; leave --null out, and record such reads as info",
         ));
     }
-    let mut remarks = Vec::new();
     let mut built_in = None;
     let (name, judged) = match model {
         Choice::BuiltIn(model) => {
@@ -169,6 +169,8 @@ fn judge(
             ));
         }
         Choice::File(path) => {
+            // It reads errors itself.
+            remarks.clear();
             let judged = user_model::check(
                 &adapter(path.clone(), arguments.call_timeout),
                 &input.name,

@@ -4,7 +4,7 @@ use sibcheck_checkers::{
     Outcome,
     import::{
         Doubted, FieldShape, Format, Numbers, OutcomeWord, Remark, is_result_field, other_outcomes,
-        previous_values,
+        previous_values, unused_paths,
     },
     models::BuiltIn,
     sequential::History,
@@ -67,9 +67,10 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(&'st
 }
 
 /// The other roles that unused fields may have, first those that their names suggest.
-fn of_names(reading: &Reading, history: &History) -> Vec<Alternative> {
+fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<Alternative> {
     let mut all = Vec::new();
-    for path in unused_fields(&reading.remarks) {
+    let unused = unused_fields(&reading.remarks);
+    for path in &unused_paths(history, &unused, &arguments.fields) {
         let flags = |role| {
             let model = reading.model.as_ref();
             let model = model.map(|reading| Flag::Model(reading.model));
@@ -172,7 +173,7 @@ pub(super) fn of_fields(
         return Vec::new();
     }
     let find = |history: &History| {
-        let mut all = of_names(reading, history);
+        let mut all = of_names(arguments, reading, history);
         all.extend(of_previous_values(arguments, reading, history));
         if reading.outcome() != Outcome::Unknown {
             all.extend(of_outcomes(arguments, reading, history));
