@@ -693,6 +693,8 @@ fn the_new_value_of_a_counter_is_not_its_amount() {
     verify("sums", &table.replace('X', "5"), "").expect(0, &["newvalue"]);
     verify("sums", &table.replace('X', "5"), "--model counter").expect(0, &[]);
     verify("sums", &table.replace('X', "3"), "--model counter").expect(3, &["output=newValue"]);
+    let only_amount = "op,to,result,start,end\nincr,5,,1,2\nget,,5,5,6\n";
+    verify("sums", only_amount, "--claim quorum").expect(0, &[]);
 }
 
 #[test]

@@ -298,15 +298,15 @@ impl Event {
             (None, _) | (_, None | Some(Function::CompareAndSet)) => {}
             _ => fields.ignore(Column::Expected),
         }
-        let is_amount = function == Some(Function::Add)
+        let adds = matches!(
+            function,
+            Some(Function::Add | Function::Increment | Function::Decrement)
+        );
+        if adds
             && fields
                 .get(Column::Value)
                 .or(fields.get(Column::Amount))
-                .is_none();
-        if matches!(
-            function,
-            Some(Function::Add | Function::Increment | Function::Decrement)
-        ) && !is_amount
+                .is_some()
         {
             fields.ignore(Column::New);
         }
@@ -335,7 +335,7 @@ pub(super) fn asked(fields: &Fields, function: Option<Function>) -> Option<Text>
             .map(|Raw(new)| format_compact!("[{expected},{new}]")),
         (Some(Function::Add | Function::Increment | Function::Decrement), _) => value
             .or(fields.get(Column::Amount))
-            .or(new.filter(|_| function == Some(Function::Add)))
+            .or(new)
             .map(|value| value.0.into()),
         _ => value.or(new).map(|value| value.0.into()),
     }
