@@ -25,6 +25,12 @@ pub struct Explanation {
 }
 
 impl FindingKind {
+    /// Whether a value was read that nobody wrote.
+    #[doc(hidden)]
+    pub fn is_garbage_read(self) -> bool {
+        self == GARBAGE_READ
+    }
+
     /// The kind of findings of an object that has only sentences for them.
     pub(crate) const fn named(name: &'static str) -> Self {
         Self {

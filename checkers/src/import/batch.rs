@@ -172,9 +172,14 @@ impl Batch {
             && let Some(words) = words_of_absence(fields, event.marks.ending)
             && let Some(name) = fields.spelling(Column::Error)
         {
-            let text =
-                format!("an error shows nothing, although it may mean missing={name}={words}");
-            self.extras.absence = Some(Remark::new(Remark::ABSENCE, "assumed", text));
+            let word = super::OutcomeWord::absence(name, words);
+            let text = format!("an error shows nothing, although it may mean {word}");
+            let roles = super::OtherRoles {
+                assumed: vec![word.as_unknown().into()],
+                other: vec![word.into()],
+                is_stricter: true,
+            };
+            self.extras.absence = Some(Remark::assumption("possible_absence", text, roles));
         }
     }
 

@@ -8,8 +8,8 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    event::Function,
     roles::{FieldRole, find},
+    verbatim::write_function,
 };
 use crate::sequential::{Exchange, History};
 
@@ -49,10 +49,9 @@ impl FieldShape {
             .filter_map(|each| find(Raw(&each.request), path));
         let asked: Vec<_> = asked.collect();
         let distinct = asked.iter().collect::<BTreeSet<_>>().len();
-        let writes = exchanges.clone().filter(|each| {
-            let function = Raw(&each.request).field("f");
-            function.is_some_and(|name| !Function::observes(&name.as_name()))
-        });
+        let writes = exchanges
+            .clone()
+            .filter(|each| write_function(each).is_some());
         let returned = writes
             .clone()
             .filter_map(|write| find(Raw(write.response.as_deref()?), path));

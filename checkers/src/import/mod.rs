@@ -97,7 +97,7 @@ pub use signs::{Doubted, Numbers, other_outcomes};
 use columns::{Column, Fields};
 use pipeline::Settings;
 #[doc(hidden)]
-pub use roles::FieldRole;
+pub use roles::{FieldRole, OtherRoles, Role};
 
 use crate::{
     format::AnyHistory,

@@ -5,15 +5,8 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::{event::Function, outcome::is_unknown_word, outcome_words::is_result_field};
-use crate::sequential::{Exchange, History};
-
-/// Whether an operation is a read.
-fn is_read(exchange: &Exchange) -> bool {
-    Raw(&exchange.request)
-        .field("f")
-        .is_some_and(|name| Function::is_read(&name.as_name()))
-}
+use super::{outcome::is_unknown_word, outcome_words::is_result_field, verbatim::is_read};
+use crate::sequential::History;
 
 /// The value of an event, or its items if it is a list.
 fn values(event: &str) -> impl Iterator<Item = Json> {

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::OtherRoles;
 use crate::{history::Name, shown};
 
 /// Something that a report says about a file besides its verdict. It succeeds [`Note`], which cannot grow.
@@ -14,6 +15,12 @@ pub struct Remark {
     pub label: &'static str,
     /// The text.
     pub text: String,
+    /// The fields that it lists as unused.
+    #[doc(hidden)]
+    pub unused: Vec<String>,
+    /// The other reading, if it is about an assumption that roles can replace.
+    #[doc(hidden)]
+    pub other_roles: Option<OtherRoles>,
 }
 
 impl Remark {
@@ -34,9 +41,6 @@ impl Remark {
     #[doc(hidden)]
     pub const NO_READ_VALUES: &str = "no_read_values";
 
-    /// An error was not read, but may say that a key does not exist. The text ends with that outcome.
-    #[doc(hidden)]
-    pub const ABSENCE: &str = "possible_absence";
     /// How the list of ignored fields names the numbers that the additions of a counter return.
     #[doc(hidden)]
     pub const SUMS: &str = "the results of additions";
@@ -45,7 +49,18 @@ impl Remark {
     pub fn unused_fields(names: impl IntoIterator<Item = impl fmt::Display>) -> Option<Self> {
         let names: Vec<_> = names.into_iter().map(|name| name.to_string()).collect();
         let text = format!("these fields were not used: {}", names.join(", "));
-        (!names.is_empty()).then(|| Self::new(Self::UNUSED_FIELDS, "ignored", text))
+        (!names.is_empty()).then(|| Self {
+            unused: names,
+            ..Self::new(Self::UNUSED_FIELDS, "ignored", text)
+        })
+    }
+
+    /// The remark on an assumption, with the reading that could replace it.
+    pub(super) fn assumption(kind: &'static str, text: String, other_roles: OtherRoles) -> Self {
+        Self {
+            other_roles: Some(other_roles),
+            ..Self::new(kind, "assumed", text)
+        }
     }
 
     /// The label of remarks that limit what was checked.
@@ -56,7 +71,13 @@ impl Remark {
 
     /// A remark with these parts.
     pub const fn new(kind: &'static str, label: &'static str, text: String) -> Self {
-        Self { kind, label, text }
+        Self {
+            kind,
+            label,
+            text,
+            unused: Vec::new(),
+            other_roles: None,
+        }
     }
 
     /// True when something could not be checked for this reason.

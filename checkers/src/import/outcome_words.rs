@@ -35,6 +35,14 @@ impl OutcomeWord {
         }
     }
 
+    pub(super) fn absence(path: &str, text: &str) -> Self {
+        Self {
+            outcome: OUTCOMES[2],
+            path: path.to_owned(),
+            text: text.to_owned(),
+        }
+    }
+
     /// The status that a field stands for, if it has the text as whole words. A result may hold the user's data, so there a
     /// number or null must be all of it, and says nothing of a read unless that has found nothing.
     pub(super) fn status(&self, field: Raw<'_>, is_of_read: bool) -> Option<Raw<'static>> {

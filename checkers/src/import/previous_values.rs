@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::{event::Function, outcome::plain};
+use super::{outcome::plain, verbatim::write_function};
 use crate::sequential::History;
 
 /// How many numbers must fit, unless the name of their field says what they are.
@@ -14,9 +14,9 @@ const MIN_NUMBERS: usize = 12;
 pub fn previous_values(history: &History, unused: &[&str]) -> Option<String> {
     let writes = || {
         history.operations.iter().filter_map(|operation| {
-            let request = Raw(&operation.action.request);
-            let is_write = !Function::observes(&request.field("f")?.as_name());
-            is_write.then_some((operation, request.field("value").unwrap_or(Raw::NULL)))
+            write_function(&operation.action)?;
+            let value = Raw(&operation.action.request).field("value");
+            Some((operation, value.unwrap_or(Raw::NULL)))
         })
     };
     let mut first_invoked = BTreeMap::new();

@@ -32,7 +32,9 @@ use crate::outside::Outside;
     VariantNames,
 )]
 #[strum(serialize_all = "kebab-case")]
-pub(crate) enum Role {
+#[doc(hidden)]
+#[non_exhaustive]
+pub enum Role {
     Type,
     Client,
     #[strum(to_string = "function", serialize = "f")]
@@ -110,7 +112,8 @@ impl FieldRole {
     /// The names of all roles.
     pub const ROLES: &[&str] = Role::VARIANTS;
 
-    pub(crate) fn new(role: Role, path: &str) -> Self {
+    /// Gives a role to the field at a path.
+    pub fn new(role: Role, path: &str) -> Self {
         Self {
             role,
             path: path.to_owned(),
@@ -133,6 +136,19 @@ impl FieldRole {
         })
     }
 
+    /// The path of the field, if that is given this role.
+    pub fn path_with(&self, role: Role) -> Option<&str> {
+        (self.meaning.is_none() && self.role == role).then_some(&self.path)
+    }
+
+    /// The outcome, if it declares one.
+    pub const fn outcome(&self) -> Option<&OutcomeWord> {
+        match &self.meaning {
+            Some(Meaning::Outcome(word)) => Some(word),
+            _ => None,
+        }
+    }
+
     /// Whether it is about the field at a path.
     pub(crate) fn is_at(&self, path: &str) -> bool {
         self.meaning.is_none() && self.path == path
@@ -141,11 +157,6 @@ impl FieldRole {
     /// Whether it gives a role to the field of an operation. Where a write has what it expects, a read may have its result.
     fn applies(&self, is_read: bool) -> bool {
         self.meaning.is_none() && !(is_read && self.role == Role::Expected)
-    }
-
-    /// Whether it says what a result of null means.
-    fn is_empty_result(&self) -> bool {
-        matches!(&self.meaning, Some(Meaning::Outcome(word)) if word.is_empty_result())
     }
 
     /// Whether only a built-in model reads it.
@@ -180,6 +191,18 @@ impl fmt::Display for FieldRole {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}={}", self.role, self.path)
     }
+}
+
+/// Other roles for some fields.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OtherRoles {
+    /// The roles that confirm the present reading.
+    pub assumed: Vec<FieldRole>,
+    /// Those that replace it.
+    pub other: Vec<FieldRole>,
+    /// Whether they check something that is not checked now.
+    pub is_stricter: bool,
 }
 
 /// The value at a path of names and positions. A `*` stands for each item of a list, and gives a list.
@@ -222,10 +245,7 @@ fn add_outcome(
 ) {
     let status = found
         .iter()
-        .find_map(|(field, value)| match &field.meaning {
-            Some(Meaning::Outcome(word)) => word.status(*value, is_of_read),
-            _ => None,
-        });
+        .find_map(|(field, value)| field.outcome()?.status(*value, is_of_read));
     let declared_type = found
         .iter()
         .find(|(field, _)| field.role == Role::Type)
@@ -294,7 +314,10 @@ impl Layout {
                 .into_iter()
                 .flatten()
                 .find_map(|object| find(object, &field.path))
-                .or_else(|| (is_record && field.is_empty_result()).then(|| "null".into()))?;
+                .or_else(|| {
+                    let is_about_null = field.outcome()?.is_empty_result();
+                    (is_record && is_about_null).then(|| "null".into())
+                })?;
             is_found.store(true, Ordering::Relaxed);
             Some((field, value))
         });

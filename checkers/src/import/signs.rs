@@ -9,11 +9,11 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     columns::Column,
-    event::Function,
     outcome::{Kind, is_error, is_unknown_word, of_result, plain},
     outcome_words::{OutcomeWord, is_in_result, is_result_field},
+    verbatim::write_function,
 };
-use crate::sequential::{Exchange, History};
+use crate::sequential::History;
 
 /// The most distinct signs of one form in a field of outcomes, and the most such fields.
 const MAX_SIGNS: usize = 4;
@@ -166,16 +166,11 @@ struct Responses<'h> {
 impl<'h> Responses<'h> {
     fn of(history: &'h History, doubted: Doubted<'h>) -> Self {
         let exchanges = || history.operations.iter().map(|operation| &operation.action);
-        let function = |exchange: &'h Exchange| Raw(&exchange.request).field("f");
         let writes = || {
-            exchanges().filter_map(|exchange| {
-                let function = function(exchange).filter(|f| !Function::observes(&f.as_name()))?;
-                let response = Raw(exchange.response.as_deref()?);
-                (exchange.ending == Some(Ending::Succeeded)).then_some((
-                    function.0,
-                    Raw(&exchange.request),
-                    response,
-                ))
+            let succeeded = exchanges().filter(|each| each.ending == Some(Ending::Succeeded));
+            succeeded.filter_map(|each| {
+                let response = Raw(each.response.as_deref()?);
+                Some((write_function(each)?, Raw(&each.request), response))
             })
         };
         let is_start = |name: &str| matches!(Column::named(name), Some((Column::Start, _)));

@@ -23,6 +23,18 @@ use crate::{
     sequential::{Exchange, History},
 };
 
+/// Whether an imported operation is a read.
+pub(super) fn is_read(exchange: &Exchange) -> bool {
+    let function = Raw(&exchange.request).field("f");
+    function.is_some_and(|name| Function::is_read(&name.as_name()))
+}
+
+/// The function of an imported operation as JSON, if it is one that changes something.
+pub(super) fn write_function(exchange: &Exchange) -> Option<&str> {
+    let function = Raw(&exchange.request).field("f")?;
+    (!Function::observes(&function.as_name())).then_some(function.0)
+}
+
 /// A JSON object with the given fields, and then the other ones of two objects.
 fn merged(first: &[(&str, Option<Raw<'_>>)], inner: Option<Raw<'_>>, outer: Raw<'_>) -> String {
     let first = first

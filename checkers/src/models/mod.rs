@@ -27,14 +27,14 @@ use sibcheck_checkers_core::{ending::Ending, interned::NameTable, raw_json::Raw}
 use crate::{
     Judged,
     history::{Operation, Status},
-    import::{FieldRole, Remark, outcome, roles::Role},
+    import::{FieldRole, OtherRoles, Remark, outcome, roles::Role},
     sequential::{Budget, Call, Exchange, History, Model, ModelError, check_calls},
 };
 use event::{Event, REQUEST, RESPONSE};
 #[doc(hidden)]
 pub use explain::explain_fields;
 #[doc(hidden)]
-pub use readings::{Convention, Options, OtherRoles};
+pub use readings::{Convention, Options};
 use schema::{Path, Schema};
 
 /// The most names of unused fields.

@@ -9,7 +9,7 @@ use super::{
     event::{Event, REQUEST, RESPONSE, Version},
     schema::Schema,
 };
-use crate::import::{FieldRole, event::Function, roles::Role};
+use crate::import::{FieldRole, OtherRoles, event::Function, roles::Role};
 
 /// A way in which correct stores differ.
 #[derive(
@@ -59,18 +59,6 @@ pub struct Options {
     pub conventions: Vec<Convention>,
     /// Whether the reading is described.
     pub explains: bool,
-}
-
-/// Other roles for some fields.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct OtherRoles {
-    /// The roles that confirm the present reading.
-    pub assumed: Vec<FieldRole>,
-    /// Those that replace it.
-    pub other: Vec<FieldRole>,
-    /// Whether they check something that is not checked now.
-    pub is_stricter: bool,
 }
 
 /// The number of operations in a [`Sample`], and how many of a key's latest versions a condition is compared with.

@@ -4,13 +4,12 @@ use std::fmt;
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{FieldRole, OutcomeWord, Remark},
+    import::{FieldRole, OtherRoles, OutcomeWord, Remark, Role},
     models::{BuiltIn, Convention},
     outside::Outside,
-    sequential::{Exchange, History},
 };
 
-use super::{Arguments, Choice, Deleted, ModelReading, Reading, YesOrNo, input::Input, models};
+use super::{Arguments, Choice, Deleted, ModelReading, Reading, YesOrNo};
 
 /// The most alternatives of a model whose combinations are tried.
 const MAX_COMBINED: usize = 4;
@@ -29,6 +28,12 @@ pub(super) enum Flag {
     Convention(Convention),
     Field(FieldRole),
     Outcome(OutcomeWord),
+}
+
+impl Flag {
+    pub(super) fn field(role: Role, path: &str) -> Self {
+        Self::Field(FieldRole::new(role, path))
+    }
 }
 
 impl fmt::Display for Flag {
@@ -107,7 +112,7 @@ impl Alternative {
 
     /// Whether it divides the operations among other keys.
     pub(super) fn names_key(&self) -> bool {
-        let is_key = |flag: &Flag| matches!(flag, Flag::Field(field) if field.to_string().starts_with("key="));
+        let is_key = |flag: &Flag| matches!(flag, Flag::Field(field) if field.path_with(Role::Key).is_some());
         self.other.iter().any(is_key)
     }
 
@@ -142,7 +147,6 @@ pub(super) fn of_model(
 ) -> Vec<Alternative> {
     let model = reading.model;
     let is_guess = arguments.model.is_none();
-    let fields = |fields: &[FieldRole]| fields.iter().cloned().map(Flag::Field).collect();
     let mut all = Vec::new();
     // `--model mutex` says that the lock is not reentrant.
     let conventions = reading
@@ -155,15 +159,7 @@ pub(super) fn of_model(
             Flag::Convention(*convention),
         )
     }));
-    let roles = reading
-        .other_roles
-        .iter()
-        .filter(|roles| is_violated || roles.is_stricter);
-    all.extend(roles.map(|roles| Alternative {
-        assumed: fields(&roles.assumed),
-        other: fields(&roles.other),
-        needs_evidence: false,
-    }));
+    all.extend(of_roles(reading.other_roles.iter(), is_violated));
     if reading.has_pairs && arguments.keyed.is_none() {
         all.push(Alternative::new(Flag::Keyed(false), Flag::Keyed(true)));
     }
@@ -242,27 +238,26 @@ pub(super) fn of_object(
     all
 }
 
-/// The reading of a valid history in which an error says that a key does not exist.
-pub(super) fn of_absence(reading: &Reading) -> Option<Alternative> {
-    let mut remarks = reading.remarks.iter();
-    let remark = remarks.find(|remark| remark.kind == Remark::ABSENCE)?;
-    let word: OutcomeWord = remark.text[remark.text.find("missing=")?..].parse().ok()?;
-    let assumed = Flag::Outcome(word.as_unknown());
-    (reading.outcome() == Outcome::Valid).then(|| Alternative::new(assumed, Flag::Outcome(word)))
+/// The alternatives to what the import has assumed.
+pub(super) fn of_remarks(reading: &Reading) -> impl Iterator<Item = Alternative> {
+    let remarks = reading.remarks.iter();
+    let roles = remarks.filter_map(|remark| remark.other_roles.as_ref());
+    of_roles(roles, reading.outcome() == Outcome::Violated)
 }
 
-/// Examines all fields of a foreign history, unless the user's own model has read them.
-pub(super) fn examine<T>(
-    arguments: &Arguments,
-    input: &Input,
-    reading: &Reading,
-    find: impl Fn(&History) -> T,
-) -> Option<T> {
-    match reading.judged()?.of::<Exchange>() {
-        Some(judged) => reading.model.is_some().then(|| find(&judged.history)),
-        None if reading.judgement.source.is_some() => {
-            Some(find(&models::verbatim(arguments, input).ok()?.history))
-        }
-        None => None,
-    }
+/// The alternatives among other roles that could reverse a verdict.
+fn of_roles<'r>(
+    all: impl Iterator<Item = &'r OtherRoles>,
+    is_violated: bool,
+) -> impl Iterator<Item = Alternative> {
+    let flag = |field: &FieldRole| match field.outcome() {
+        Some(word) => Flag::Outcome(word.clone()),
+        None => Flag::Field(field.clone()),
+    };
+    all.filter(move |roles| is_violated || roles.is_stricter)
+        .map(move |roles| Alternative {
+            assumed: roles.assumed.iter().map(flag).collect(),
+            other: roles.other.iter().map(flag).collect(),
+            needs_evidence: false,
+        })
 }

@@ -3,7 +3,8 @@
 use sibcheck_checkers::{
     AnyJudged, Outcome,
     import::{
-        FieldShape, Format, Note, Remark, reads_wrap_values, result_beside_values, unused_paths,
+        FieldShape, Format, Note, Remark, Role, reads_wrap_values, result_beside_values,
+        unused_paths,
     },
     judged::Conditional,
     models::BuiltIn,
@@ -13,64 +14,13 @@ use sibcheck_reports::Found;
 
 use super::{
     Arguments, Reading,
-    alternatives::{Alternative, Flag, examine, typed},
+    alternatives::{Alternative, Flag, typed},
     input::Input,
     reversal::{attempt, reversal},
+    stricter::{Stricter, stricter_model},
     unused_fields,
 };
 use crate::cli::Failure;
-
-/// A model that finds a violation in the fields that a register or a counter has not used, and that violation.
-fn stricter_model(
-    arguments: &Arguments,
-    input: &Input,
-    reading: &Reading,
-) -> Result<Option<(Alternative, String)>, Failure> {
-    let unused = unused_fields(&reading.remarks);
-    let (Some(judged), Some(source)) = (reading.judged(), &reading.judgement.source) else {
-        return Ok(None);
-    };
-    let model = match judged.object() {
-        _ if !arguments.allows_detection() || reading.headline().is_some() => return Ok(None),
-        "register" if !unused.is_empty() => BuiltIn::Revisioned,
-        _ if unused.contains(&Remark::SUMS) => BuiltIn::Counter,
-        _ => return Ok(None),
-    };
-    let mut alternative = Alternative::new(Flag::Object(judged.object()), Flag::Model(model));
-    alternative.other.extend(
-        (arguments.keyed.is_none() && source.notes.contains(&Note::Keyed))
-            .then_some(Flag::Keyed(true)),
-    );
-    // Without these fields the model has to agree, or it has misread something else.
-    let ignored = unused
-        .iter()
-        .filter_map(|name| format!("ignore={name}").parse().ok());
-    let ignored: Vec<_> = ignored.map(Flag::Field).collect();
-    let plain = arguments.with(&alternative.other).with(&ignored);
-    // A convention may remove a violation, and a further field then show another.
-    for is_first in [true, false] {
-        let arguments = arguments.with(&alternative.other);
-        let Some(mut stricter) = attempt(&arguments, input)? else {
-            break;
-        };
-        if is_first
-            && model == BuiltIn::Revisioned
-            && stricter.outcome() != Outcome::Valid
-            && attempt(&plain, input)?.is_none_or(|plain| plain.outcome() != Outcome::Valid)
-        {
-            break;
-        }
-        let violation = stricter.headline();
-        let Some((further, found)) = reversal(&arguments, input, &mut stricter)? else {
-            return Ok(violation.map(|violation| (alternative, violation)));
-        };
-        alternative.other.extend(further.other);
-        if violation.is_none() {
-            return Ok(Some((alternative, found)));
-        }
-    }
-    Ok(None)
-}
 
 /// Whether the name of a field says that it is a condition.
 fn is_condition(name: &str) -> bool {
@@ -82,35 +32,19 @@ fn is_condition(name: &str) -> bool {
         || name == "overwrite"
 }
 
-/// An unused field of a valid history that may be a condition. Its name says so, or only writes that have it are refused.
-/// Or it repeats what responses have returned, and the model that would check it does not understand the file.
-fn condition(
-    arguments: &Arguments,
-    input: &Input,
-    reading: &Reading,
-) -> Result<Option<String>, Failure> {
+/// An unused field of a valid history that may be a condition: its name says so, or only writes that have it are refused.
+fn condition(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<String> {
     let unused = unused_fields(&reading.remarks);
     let named = unused.iter().find(|name| is_condition(name));
     if named.is_some() || unused.is_empty() {
-        return Ok(named.map(ToString::to_string));
+        return named.map(ToString::to_string);
     }
-    let find = |history: &History| {
-        let mut paths = unused_paths(history, &unused, &arguments.fields).into_iter();
-        paths.find(|path| {
-            path.rsplit('.').next().is_some_and(is_condition)
-                || FieldShape::of(history, path).may_be_condition
-        })
-    };
-    let refused = examine(arguments, input, reading, find).flatten();
-    if refused.is_some() || reading.model.is_some() {
-        return Ok(refused);
-    }
-    let arguments = arguments.with(&[Flag::Model(BuiltIn::Revisioned)]);
-    let misread = attempt(&arguments, input)?.filter(|found| found.outcome() == Outcome::Violated);
-    let model = misread.and_then(|reading| reading.model);
-    let roles = model.into_iter().flat_map(|model| model.other_roles);
-    let mut fields = roles.flat_map(|roles| roles.other);
-    Ok(fields.find_map(|field| Some(field.to_string().strip_prefix("condition=")?.to_owned())))
+    let history = reading.all_fields(arguments, input)?;
+    let mut paths = unused_paths(history, &unused, &arguments.fields).into_iter();
+    paths.find(|path| {
+        path.rsplit('.').next().is_some_and(is_condition)
+            || FieldShape::of(history, path).may_be_condition
+    })
 }
 
 /// Why a violation may only show that the values of reads were not found.
@@ -128,26 +62,25 @@ fn unread_values(
     let has_garbage = judged
         .violations()
         .iter()
-        .any(|violation| violation.explanation().kind.name == "Garbage read");
+        .any(|violation| violation.explanation().kind.is_garbage_read());
     let find = |history: &History| {
         if reads_wrap_values(history) {
             return Some("reads return what was written within other fields; name it, as in --field value=records.*.body".to_owned());
         }
-        let name = result_beside_values(history)?;
-        let flag = Flag::Field(format!("status={name}").parse().ok()?);
+        let flag = Flag::field(Role::Status, &result_beside_values(history)?);
         Some(format!(
             "reads have what was written as their value, but a word as their result; if that is an outcome, give {flag}"
         ))
     };
     if (reading.model.is_some() || has_garbage && judged.object() == "register")
-        && let Some(why) = examine(arguments, input, reading, find).flatten()
+        && let Some(why) = reading.all_fields(arguments, input).and_then(find)
     {
         return Ok(Some(why));
     }
     let unused = unused_fields(&reading.remarks)
         .into_iter()
         .filter(|_| reading.has(Remark::NO_READ_VALUES));
-    for flag in unused.flat_map(|name| format!("output={name}").parse().map(Flag::Field)) {
+    for flag in unused.map(|name| Flag::field(Role::Output, name)) {
         let changed = attempt(&arguments.with(std::slice::from_ref(&flag)), input)?;
         if changed.is_some_and(|changed| changed.outcome() == Outcome::Valid) {
             return Ok(Some(format!(
@@ -170,9 +103,13 @@ fn doubt(
     if let Some(why) = unread_values(arguments, input, reading)? {
         return Ok(Some(why));
     }
-    let reversed = match reversal(arguments, input, reading)? {
-        None => stricter_model(arguments, input, reading)?,
-        found => found,
+    let (reversed, unchecked) = match reversal(arguments, input, reading)? {
+        None => match stricter_model(arguments, input, reading)? {
+            Stricter::Agrees => (None, None),
+            Stricter::Violated(alternative, violation) => (Some((alternative, violation)), None),
+            Stricter::Misreads { condition } => (None, condition),
+        },
+        found => (found, None),
     };
     if let Some((Alternative { assumed, other, .. }, violation)) = reversed {
         let [violated, valid] = if reading.headline().is_some() {
@@ -200,7 +137,7 @@ fn doubt(
         return Ok(Some("the conditions of puts were not checked; give --model revisioned for that, or --object register to ignore them".to_owned()));
     } else if reading.outcome() == Outcome::Valid
         && (is_register || has_versions)
-        && let Some(name) = condition(arguments, input, reading)?
+        && let Some(name) = condition(arguments, input, reading).or(unchecked)
     {
         let name = shell_words::quote(&name);
         return Ok(Some(format!(

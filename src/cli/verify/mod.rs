@@ -8,9 +8,11 @@ mod input;
 mod models;
 mod of_fields;
 mod reversal;
+mod stricter;
 mod user_model;
 
 use std::{
+    cell::OnceCell,
     fmt::Display,
     io::BufRead,
     path::{Path, PathBuf},
@@ -22,7 +24,7 @@ use sibcheck_checkers::{
     Claim, History, Judged, Outcome, Promise, calls,
     format::{AnyHistory, FormatError, read_recorded},
     import::{self, Remark, import_with_roles},
-    judge, outside, registers, strongest, transactions,
+    judge, outside, registers, sequential, strongest, transactions,
 };
 use sibcheck_reports::{Found, Judgement, ReportContent, Source, Verified};
 
@@ -144,21 +146,39 @@ struct Reading {
     model: Option<ModelReading>,
     /// The assumed initial value and then other possible ones, as JSON.
     initials: Vec<String>,
+    /// The file with all its fields, once [`Reading::all_fields`] has read it again.
+    verbatim: OnceCell<Option<sequential::History>>,
 }
 
 impl Reading {
+    const fn new(judgement: Judgement, remarks: Vec<Remark>) -> Self {
+        Self {
+            judgement,
+            remarks,
+            model: None,
+            initials: Vec::new(),
+            verbatim: OnceCell::new(),
+        }
+    }
+
+    /// A foreign history with all its fields, unless the user's own model has read them.
+    fn all_fields(&self, arguments: &Arguments, input: &Input) -> Option<&sequential::History> {
+        if let Some(judged) = self.judged()?.of::<sequential::Exchange>() {
+            return self.model.is_some().then_some(&*judged.history);
+        }
+        self.judgement.source.as_ref()?;
+        let read = || Some(models::verbatim(arguments, input).ok()?.history);
+        self.verbatim.get_or_init(read).as_ref()
+    }
+
     fn of(arguments: &Arguments, input: &Input) -> Result<Self, Failure> {
         if let Some(model) = &arguments.model {
             return models::check(arguments, input, model);
         }
         let (text, is_foreign) = input.open()?;
         if !is_foreign && arguments.fields.is_empty() {
-            return Ok(Self {
-                judgement: verify_own(arguments, text, &input.name)?,
-                remarks: Vec::new(),
-                model: None,
-                initials: Vec::new(),
-            });
+            let judgement = verify_own(arguments, text, &input.name)?;
+            return Ok(Self::new(judgement, Vec::new()));
         }
         let mut choices = import::Choices::default();
         [choices.expects_absent, choices.revisions] =
@@ -225,21 +245,16 @@ impl Reading {
             }),
         };
         Ok(Self {
-            judgement,
-            remarks,
             initials,
-            model: None,
+            ..Self::new(judgement, remarks)
         })
     }
 }
 
 /// The names of the fields that a reading has not used.
 fn unused_fields(remarks: &[Remark]) -> Vec<&str> {
-    let lists = remarks
-        .iter()
-        .filter(|remark| remark.kind == Remark::UNUSED_FIELDS)
-        .filter_map(|remark| remark.text.split_once(": "));
-    lists.flat_map(|(_, names)| names.split(", ")).collect()
+    let names = remarks.iter().flat_map(|remark| &remark.unused);
+    names.map(String::as_str).collect()
 }
 
 /// Whether the name of a field suggests a version or a condition.
@@ -403,14 +418,10 @@ fn calls(arguments: &Arguments, history: calls::History) -> Result<Found, String
     if !known.contains(&promise.claim) {
         let (claim, object) = (promise.claim, history.tables.model);
         let model = match object {
+            _ if claim != Claim::Linearizable => "",
             calls::Model::GCounter | calls::Model::PnCounter => ", or give --model counter",
             calls::Model::GSet => ", or give --model set",
             _ => "",
-        };
-        let model = if claim == Claim::Linearizable {
-            model
-        } else {
-            ""
         };
         return Err(format!(
             "{claim} does not apply to {object}, whose claims are {}; correct --claim{model}",

@@ -6,8 +6,8 @@ use sibcheck_checkers::{
     Claim,
     format::{AnyHistory, read_recorded},
     history::Status,
-    import::{self, Remark, Verbatim, import_verbatim, import_verbatim_with_roles},
-    models::{BuiltIn, Convention, OtherRoles},
+    import::{self, OtherRoles, Remark, Verbatim, import_verbatim, import_verbatim_with_roles},
+    models::{BuiltIn, Convention},
     outside::{self, Outside},
 };
 use sibcheck_reports::{Found, Judgement, Source};
@@ -190,9 +190,7 @@ fn judge(
         }),
     };
     Ok(Reading {
-        judgement,
-        remarks,
         model: built_in,
-        initials: Vec::new(),
+        ..Reading::new(judgement, remarks)
     })
 }

@@ -3,8 +3,8 @@
 use sibcheck_checkers::{
     Outcome,
     import::{
-        Doubted, FieldShape, Format, Numbers, OutcomeWord, Remark, is_result_field, other_outcomes,
-        previous_values, unused_paths,
+        Doubted, FieldShape, Format, Numbers, OutcomeWord, Remark, Role, is_result_field,
+        other_outcomes, previous_values, unused_paths,
     },
     models::BuiltIn,
     sequential::History,
@@ -12,7 +12,7 @@ use sibcheck_checkers::{
 
 use super::{
     Arguments, Reading,
-    alternatives::{Alternative, Flag, examine},
+    alternatives::{Alternative, Flag},
     input::Input,
     unused_fields,
 };
@@ -32,7 +32,7 @@ fn is_counter(reading: &Reading) -> bool {
 
 /// The roles that an unused field may have, each with whether its name suggests that.
 /// Another key could hide a violation only of a lock.
-fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(&'static str, bool)> {
+fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role, bool)> {
     let mut name = path.rsplit('.').next().unwrap_or(path).to_lowercase();
     name.retain(char::is_alphanumeric);
     let is = |names: &str| names.split(' ').any(|own| own == name);
@@ -45,20 +45,20 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(&'st
             .judged()
             .is_some_and(|judged| judged.keys().len() == 1);
         let may_be_key = has_one_key && (is_key || shape.may_be_key) || is_lock && is_key;
-        roles.extend(may_be_key.then_some(("key", is_key)));
+        roles.extend(may_be_key.then_some((Role::Key, is_key)));
         let named = match model {
-            _ if is("code statuscode httpstatus") => Some("status"),
-            Some(_) if is("fromrevision fromversion") => Some("from"),
-            _ if is("applied matchedcount rowcount rowsaffected") => Some("accepted"),
-            Some(BuiltIn::Counter) if shape.is_asked && !is_key => Some("amount"),
+            _ if is("code statuscode httpstatus") => Some(Role::Status),
+            Some(_) if is("fromrevision fromversion") => Some(Role::From),
+            _ if is("applied matchedcount rowcount rowsaffected") => Some(Role::Accepted),
+            Some(BuiltIn::Counter) if shape.is_asked && !is_key => Some(Role::Amount),
             _ => None,
         };
         roles.extend(named.map(|role| (role, true)));
     } else {
         let role = match model {
-            _ if is_lock && is_key => Some(("key", true)),
-            Some(BuiltIn::Counter) => Some(("output", is("new newvalue total sum"))),
-            Some(BuiltIn::Stream) => Some(("offset", is("entryid position"))),
+            _ if is_lock && is_key => Some((Role::Key, true)),
+            Some(BuiltIn::Counter) => Some((Role::Output, is("new newvalue total sum"))),
+            Some(BuiltIn::Stream) => Some((Role::Offset, is("entryid position"))),
             _ => None,
         };
         roles.extend(role.filter(|(_, is_suggested)| *is_suggested || shape.may_count));
@@ -74,14 +74,11 @@ fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<
         let flags = |role| {
             let model = reading.model.as_ref();
             let model = model.map(|reading| Flag::Model(reading.model));
-            model
-                .into_iter()
-                .chain(format!("{role}={path}").parse().map(Flag::Field))
-                .collect()
+            model.into_iter().chain([Flag::field(role, path)]).collect()
         };
         let roles = possible_roles(reading, path, FieldShape::of(history, path)).into_iter();
         all.extend(roles.map(|(role, is_suggested)| Alternative {
-            assumed: flags("ignore"),
+            assumed: flags(Role::Ignore),
             other: flags(role),
             needs_evidence: !is_suggested,
         }));
@@ -102,7 +99,7 @@ fn of_previous_values(
         return None;
     }
     let name = previous_values(history, &unused)?;
-    let expected = Flag::Field(format!("expected={name}").parse().ok()?);
+    let expected = Flag::field(Role::Expected, &name);
     let mut alternative = Alternative::new(Flag::Object("register"), expected);
     // A record that has timed out has an empty field too.
     let has_events = reading.judgement.source.as_ref()?.format != Format::Records;
@@ -172,13 +169,13 @@ pub(super) fn of_fields(
     if unused_fields(&reading.remarks).is_empty() && !has_results {
         return Vec::new();
     }
-    let find = |history: &History| {
-        let mut all = of_names(arguments, reading, history);
-        all.extend(of_previous_values(arguments, reading, history));
-        if reading.outcome() != Outcome::Unknown {
-            all.extend(of_outcomes(arguments, reading, history));
-        }
-        all
+    let Some(history) = reading.all_fields(arguments, input) else {
+        return Vec::new();
     };
-    examine(arguments, input, reading, find).unwrap_or_default()
+    let mut all = of_names(arguments, reading, history);
+    all.extend(of_previous_values(arguments, reading, history));
+    if reading.outcome() != Outcome::Unknown {
+        all.extend(of_outcomes(arguments, reading, history));
+    }
+    all
 }

@@ -6,7 +6,7 @@ use sibcheck_checkers::{AnyJudged, Outcome, history::OpId, import::Remark, seque
 
 use super::{
     Arguments, Reading,
-    alternatives::{Alternative, of_absence, of_model, of_object, typed},
+    alternatives::{Alternative, of_model, of_object, of_remarks, typed},
     input::Input,
     of_fields::{is_lock, of_fields},
 };
@@ -37,7 +37,7 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
         (None, Some(judged)) => of_object(arguments, reading, judged),
         (None, None) => Vec::new(),
     };
-    all.extend(of_absence(reading));
+    all.extend(of_remarks(reading));
     all.extend(of_fields(arguments, input, reading));
     // If keys are mixed up, no other alternative helps by itself.
     let (keys, others): (Vec<_>, Vec<_>) = all.iter().partition(|each| each.names_key());

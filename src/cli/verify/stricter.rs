@@ -1,0 +1,91 @@
+//! Checks a register or a counter again with the built-in model that would read its unused fields.
+
+use sibcheck_checkers::{
+    Outcome,
+    import::{Note, Remark, Role},
+    models::BuiltIn,
+};
+
+use super::{
+    Arguments, Reading,
+    alternatives::{Alternative, Flag},
+    input::Input,
+    reversal::{attempt, reversal},
+    unused_fields,
+};
+use crate::cli::Failure;
+
+/// What a stricter model says of a history without a violation.
+pub(super) enum Stricter {
+    /// It finds none either, or does not apply.
+    Agrees,
+    /// It finds this violation under these flags.
+    Violated(Alternative, String),
+    /// It does not understand the file, in which it may have found a field that repeats what responses have returned.
+    Misreads { condition: Option<String> },
+}
+
+/// The first unused field that a model would take for a condition.
+fn possible_condition(reading: &Reading) -> Option<String> {
+    let other_roles = &reading.model.as_ref()?.other_roles;
+    let mut fields = other_roles.iter().flat_map(|roles| &roles.other);
+    let path = fields.find_map(|field| field.path_with(Role::Condition))?;
+    Some(path.to_owned())
+}
+
+/// Asks the model that reads more of a file than `reading` has.
+pub(super) fn stricter_model(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+) -> Result<Stricter, Failure> {
+    let unused = unused_fields(&reading.remarks);
+    let (Some(judged), Some(source)) = (reading.judged(), &reading.judgement.source) else {
+        return Ok(Stricter::Agrees);
+    };
+    let model = match judged.object() {
+        _ if !arguments.allows_detection() || reading.headline().is_some() => {
+            return Ok(Stricter::Agrees);
+        }
+        "register" if !unused.is_empty() => BuiltIn::Revisioned,
+        _ if unused.contains(&Remark::SUMS) => BuiltIn::Counter,
+        _ => return Ok(Stricter::Agrees),
+    };
+    let mut alternative = Alternative::new(Flag::Object(judged.object()), Flag::Model(model));
+    alternative.other.extend(
+        (arguments.keyed.is_none() && source.notes.contains(&Note::Keyed))
+            .then_some(Flag::Keyed(true)),
+    );
+    // Without these fields the model has to agree, or it has misread something else.
+    let ignored = unused.iter().map(|name| Flag::field(Role::Ignore, name));
+    let ignored: Vec<_> = ignored.collect();
+    let plain = arguments.with(&alternative.other).with(&ignored);
+    // A convention may remove a violation, and a further field then show another.
+    for is_first in [true, false] {
+        let arguments = arguments.with(&alternative.other);
+        let Some(mut stricter) = attempt(&arguments, input)? else {
+            break;
+        };
+        if is_first
+            && model == BuiltIn::Revisioned
+            && stricter.outcome() != Outcome::Valid
+            && attempt(&plain, input)?.is_none_or(|plain| plain.outcome() != Outcome::Valid)
+        {
+            let condition = possible_condition(&stricter);
+            return Ok(Stricter::Misreads { condition });
+        }
+        match (
+            stricter.headline(),
+            reversal(&arguments, input, &mut stricter)?,
+        ) {
+            (None, None) => break,
+            (Some(violation), None) => return Ok(Stricter::Violated(alternative, violation)),
+            (None, Some((further, violation))) => {
+                alternative.other.extend(further.other);
+                return Ok(Stricter::Violated(alternative, violation));
+            }
+            (Some(_), Some((further, _))) => alternative.other.extend(further.other),
+        }
+    }
+    Ok(Stricter::Agrees)
+}
