@@ -618,6 +618,24 @@ fn an_error_may_say_that_a_key_is_absent() {
 }
 
 #[test]
+fn an_error_in_any_words_may_mean_absence_if_it_comes_before_the_first_write() {
+    let table = |first: &str, last: &str| {
+        format!(
+            "op,value,err,start,end\nget,,{first},1,2\nput,a,,3,4\nget,a,,5,6\nget,{last},7,8\n"
+        )
+    };
+    for model in ["", "--model revisioned"] {
+        let verify = |first, last| verify("early", &table(first, last), model);
+        verify("db: no rows", "a,").expect(0, &[]);
+        verify("db: no rows", ",db: no rows").expect(3, &["--outcome 'missing=err=db: no rows'"]);
+        verify("", ",cache miss").expect(3, &["--outcome 'missing=err=miss'"]);
+        // Another read shows how this store says that it has found nothing.
+        verify("", ",db: no rows").expect(0, &[]);
+        verify("i/o timeout", ",i/o timeout").expect(0, &[]);
+    }
+}
+
+#[test]
 fn a_field_that_all_refused_writes_have_may_be_their_condition() {
     let history = |last| {
         let put = |value, replaces, end| {

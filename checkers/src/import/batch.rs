@@ -3,11 +3,12 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use super::{
-    Fault, ImportError, Remark,
+    Fault, ImportError,
+    absence::OpenErrors,
     columns::{Column, Columns, Fields},
     event::{Event, Function, is_nemesis},
     numbering::Numbering,
-    outcome::{Source, words_of_absence},
+    outcome::Source,
     records,
     roles::Layout,
     verbatim,
@@ -40,8 +41,7 @@ pub(super) struct Extras {
     pub(super) columns: Columns,
     /// The names of their other fields.
     pub(super) unknown: BTreeSet<Name>,
-    /// A remark on the first error that may say that a key does not exist.
-    pub(super) absence: Option<Remark>,
+    pub(super) errors: OpenErrors,
     /// How each function is first spelt.
     words: Vec<(Function, Name)>,
 }
@@ -50,7 +50,7 @@ impl Extras {
     pub(super) fn add(&mut self, other: &Self) {
         self.skipped += other.skipped;
         self.tuples |= other.tuples;
-        self.absence = self.absence.take().or_else(|| other.absence.clone());
+        self.errors.add(&other.errors);
         for (function, word) in &other.words {
             self.add_word(*function, || word.clone());
         }
@@ -129,7 +129,7 @@ impl Batch {
             {
                 self.fault(fault);
             }
-            return self.note_absence(fields);
+            return self.note_error(fields);
         } else if self.of_records {
             match records::events(line, fields) {
                 Ok(events) => self.events.extend(events.map(Ok)),
@@ -157,29 +157,20 @@ impl Batch {
         if self.numbering.is_broken_by(fields.get(Column::Index)) {
             fields.ignore(Column::Index);
         }
-        self.note_absence(fields);
+        self.note_error(fields);
         self.extras.columns |= fields.columns();
         for name in fields.unknown() {
             self.extras.add_unknown(name);
         }
     }
 
-    /// Notes an error of the last event that may say that a key does not exist. Jepsen's clients decide that themselves.
-    fn note_absence(&mut self, fields: &Fields) {
-        if self.extras.absence.is_none()
-            && !self.is_edn()
+    /// Notes the error of the last event. Jepsen's clients decide themselves what one has shown.
+    fn note_error(&mut self, fields: &Fields) {
+        if !self.is_edn()
             && let Some(Ok(event)) = self.events.last()
-            && let Some(words) = words_of_absence(fields, event.marks.ending)
-            && let Some(name) = fields.spelling(Column::Error)
         {
-            let word = super::OutcomeWord::absence(name, words);
-            let text = format!("an error shows nothing, although it may mean {word}");
-            let roles = super::OtherRoles {
-                assumed: vec![word.as_unknown().into()],
-                other: vec![word.into()],
-                is_stricter: true,
-            };
-            self.extras.absence = Some(Remark::assumption("possible_absence", text, roles));
+            let errors = &mut self.extras.errors;
+            errors.note(event.line, fields, event.marks.ending);
         }
     }
 

@@ -25,6 +25,7 @@
     )
 )]
 
+mod absence;
 mod batch;
 mod call_list;
 mod calls;

@@ -126,24 +126,6 @@ pub(super) fn is_not_found(said: Raw<'_>) -> bool {
     specific(said) == Some(Ending::Rejected(Rejection::Missing))
 }
 
-/// The words with which an error that was not understood may say that a key does not exist. It may also mean a host or a table.
-pub(super) fn words_of_absence(fields: &Fields, ending: Ending) -> Option<&str> {
-    let is_declared = [Column::Type, Column::Status]
-        .iter()
-        .any(|column| matches!(fields.get(*column), Some(Raw("\"info\""))));
-    let is_open = matches!(ending, Ending::Unknown | Ending::Failed) && !is_declared;
-    let error = fields.given(Column::Error).filter(|_| is_open)?.0;
-    let phrases = ["not found", "Not Found", "not exist", "no such"];
-    let mut words = error.split(|c: char| !c.is_alphanumeric() && c != '_');
-    let is_name = |word: &&str| {
-        ["notfound", "notexist", "nosuch"]
-            .iter()
-            .any(|part| plain(word).contains(part))
-    };
-    let phrase = phrases.into_iter().find(|phrase| error.contains(phrase));
-    phrase.or_else(|| words.find(is_name))
-}
-
 /// Whether an error is one: some recorders always have the field.
 pub(super) fn is_error(error: Raw<'_>) -> bool {
     let none = [

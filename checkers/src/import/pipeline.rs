@@ -219,6 +219,7 @@ pub(super) fn read(
         .map_err(|error| paired.extras.in_own_words(error))?;
     let mut notes = order(operations, format)?;
     let mut remarks = Vec::from_iter(records::no_read_values(operations));
+    remarks.extend(paired.extras.errors.remark(operations));
     let (history, is_empty) = match object {
         Object::Registers => {
             if records::settle_results(operations) {
@@ -263,7 +264,6 @@ pub(super) fn read(
     let events = paired.extras.skipped;
     notes.extend((events > 0).then_some(Note::Skipped { events }));
     remarks.extend(paired.unused_fields(object));
-    remarks.extend(paired.extras.absence);
     let fault = paired.operations.fault;
     Ok((
         Imported {
@@ -299,6 +299,7 @@ pub(super) fn read_verbatim(
         ..
     } = paired;
     let mut notes = order(&mut operations, format)?;
+    let remarks = Vec::from_iter(extras.errors.remark(&operations));
     let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
     notes.extend(are_pairs.then_some(Note::Keyed));
@@ -311,7 +312,7 @@ pub(super) fn read_verbatim(
         history,
         fault: operations.fault,
         notes,
-        remarks: Vec::from_iter(extras.absence),
+        remarks,
     })
 }
 

@@ -1,0 +1,153 @@
+//! Finds an error that may be a store's way to say that a key does not exist. Such a read could show a lost write, while one
+//! that has timed out shows nothing.
+
+use std::collections::BTreeMap;
+
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+
+use super::{
+    OtherRoles, OutcomeWord, Remark,
+    columns::{Column, Fields},
+    event::Function,
+    outcome::{is_error, plain},
+    pairing::{Operation, Operations},
+};
+
+/// The most errors that are kept. Keys are absent at the beginning of a history.
+const MAX_ERRORS: usize = 64;
+
+/// Parts of errors that say that no response has come.
+const OF_TRANSPORT: [&str; 5] = ["timeout", "timedout", "deadline", "connect", "unavailable"];
+
+/// The errors of a file whose meaning is not known.
+#[derive(Debug, Default)]
+pub(super) struct OpenErrors {
+    /// The first that has words for absence. They may also be about a host or a table.
+    worded: Option<OutcomeWord>,
+    /// The first others, by their lines.
+    others: BTreeMap<u64, OutcomeWord>,
+}
+
+/// The words of an error that speak of absence.
+fn words_of_absence(error: &str) -> Option<&str> {
+    let phrases = ["not found", "Not Found", "not exist", "no such"];
+    let mut words = error.split(|c: char| !c.is_alphanumeric() && c != '_');
+    let is_name = |word: &&str| {
+        let word = plain(word);
+        matches!(&*word, "miss" | "absent")
+            || ["notfound", "notexist", "nosuch", "cachemiss"]
+                .iter()
+                .any(|part| word.contains(part))
+    };
+    let phrase = phrases.into_iter().find(|phrase| error.contains(phrase));
+    phrase.or_else(|| words.find(is_name))
+}
+
+impl OpenErrors {
+    /// Notes the error of a completion, unless its meaning was declared or understood.
+    pub(super) fn note(&mut self, line: u64, fields: &Fields, ending: Ending) {
+        if self.worded.is_some() || !matches!(ending, Ending::Unknown | Ending::Failed) {
+            return;
+        }
+        let is_declared = [Column::Type, Column::Status]
+            .iter()
+            .any(|column| matches!(fields.get(*column), Some(Raw("\"info\""))));
+        let error = fields.get(Column::Error);
+        let error = error.filter(|error| !is_declared && is_error(*error));
+        let Some((name, error)) = fields.spelling(Column::Error).zip(error) else {
+            return;
+        };
+        let is_of_transport = || {
+            OF_TRANSPORT
+                .iter()
+                .any(|part| plain(error.0).contains(part))
+        };
+        if let Some(words) = words_of_absence(error.0) {
+            self.worded = Some(OutcomeWord::absence(name, words));
+        } else if self.others.len() < MAX_ERRORS && !is_of_transport() {
+            let word = OutcomeWord::absence(name, &error.as_name());
+            self.others.insert(line, word);
+        }
+    }
+
+    /// Adds those of a later part of the file.
+    pub(super) fn add(&mut self, later: &Self) {
+        self.worded = self.worded.take().or_else(|| later.worded.clone());
+        let room = MAX_ERRORS - self.others.len();
+        let others = later.others.iter().take(room);
+        self.others
+            .extend(others.map(|(line, word)| (*line, word.clone())));
+    }
+
+    /// The error of a read that has ended before any write of its key began, unless other reads say that they found nothing.
+    fn before_any_write(&self, operations: &Operations) -> Option<&OutcomeWord> {
+        self.others.first_key_value()?;
+        let (mut first_writes, mut failed_reads) = (BTreeMap::new(), Vec::new());
+        for operation in &operations.list {
+            let Access {
+                is_read,
+                key,
+                found,
+            } = Access::of(operations, operation);
+            if !is_read {
+                let invoked = operations.time(operation.invoked);
+                let first = first_writes.entry(key).or_insert(invoked);
+                *first = invoked.min(*first);
+            } else if let Some(word) = self.others.get(&operations.line(operation.completed)) {
+                failed_reads.push((key, operations.time(operation.completed), word));
+            } else if found == Some(Raw::NULL) {
+                return None;
+            }
+        }
+        failed_reads.into_iter().find_map(|(key, completed, word)| {
+            let first_write = first_writes.get(&key);
+            first_write
+                .is_none_or(|invoked| completed < *invoked)
+                .then_some(word)
+        })
+    }
+
+    /// The remark on an error that may say that a key does not exist.
+    pub(super) fn remark(&self, operations: &Operations) -> Option<Remark> {
+        let word = self.worded.as_ref();
+        let word = word.or_else(|| self.before_any_write(operations))?;
+        let text = format!("an error shows nothing, although it may mean {word}");
+        let roles = OtherRoles {
+            assumed: vec![word.as_unknown().into()],
+            other: vec![word.clone().into()],
+            is_stricter: true,
+        };
+        Some(Remark::assumption("possible_absence", text, roles))
+    }
+}
+
+/// An operation on a key, whether it was imported for an object or for a model.
+struct Access<'o> {
+    is_read: bool,
+    key: Option<&'o str>,
+    /// The value in its response, if it has observed something.
+    found: Option<Raw<'o>>,
+}
+
+impl<'o> Access<'o> {
+    fn of(operations: &'o Operations, operation: &'o Operation) -> Self {
+        let has_observed = matches!(
+            operation.marks.ending,
+            Ending::Succeeded | Ending::Rejected(_)
+        );
+        let response = operation.answered().filter(|_| has_observed);
+        if operation.function != Function::Operation {
+            return Self {
+                is_read: operation.function == Function::Read,
+                key: operation.key.map(|key| operations.label(key).0),
+                found: response,
+            };
+        }
+        let asked = |name| operation.asked()?.field(name);
+        Self {
+            is_read: asked("f").is_some_and(|name| Function::is_read(&name.as_name())),
+            key: asked("key").map(|key| key.0),
+            found: response.map(|response| response.field("value").unwrap_or(Raw::NULL)),
+        }
+    }
+}
