@@ -576,16 +576,32 @@ fn the_value_that_a_write_has_replaced_is_checked() {
     let table =
         "op,value,result,start,end\nput,v1,,1,2\nput,v2,v1,3,4\nput,v3,vX,5,6\nget,,v3,7,8\n";
     for (text, option) in [
-        (&*events, "--field expected=prev"),
-        (table, "--field expected=result"),
+        (&*events, "--field replaced-value=prev"),
+        (table, "--field replaced-value=result"),
+        (
+            "op,value,prev,start,end\nput,v1,,1,2\nput,v2,v1,3,4\nput,v4,,3,\nput,v3,vX,5,6\nget,v3,,7,8\n",
+            "--field replaced-value=prev",
+        ),
+        (
+            &edn(
+                "1 put :value 1 > :ok; 1 put :value 2 > :ok; 1 put :value 3 > :ok :expected X; 1 get > :ok :value 3",
+            ),
+            "--field replaced-value=expected",
+        ),
     ] {
         let [right, wrong] = ["2", "1"].map(|value| text.replace('X', value));
         verify("replaced", &right, "").expect(0, &[]);
         verify("replaced", &right, option).expect(0, &[]);
         verify("replaced", &wrong, "").expect(3, &[option]);
         verify("replaced", &wrong, option).expect(1, &[]);
-        verify("replaced", &wrong, "--object register").expect(0, &[]);
     }
+    let lost = "op,value,prev,start,end\nput,a,,1,2\nput,b,,3,4\nput,c,b,5,6\nget,c,,7,8\n";
+    let role = "--field replaced-value=prev";
+    verify("replaced", lost, "").expect(3, &[role]);
+    verify("replaced", lost, role).expect(1, &[]);
+    verify("replaced", lost, "--object register").expect(0, &[]);
+    verify("replaced", lost, &format!("{role} --model revisioned"))
+        .expect(2, &["only for registers"]);
 }
 
 #[test]

@@ -29,6 +29,8 @@ pub(super) enum Column {
     Output,
     Expected,
     New,
+    /// The value that a write has replaced.
+    Replaced,
     /// What an addition to a counter adds, if it has no value.
     Amount,
     Start,
@@ -64,7 +66,7 @@ pub(super) enum Column {
 
 /// The spellings of each column, in small letters and without anything but letters and digits. If an object uses
 /// several spellings of one column, the first one here counts.
-const SPELLINGS: [(Column, &str); 29] = [
+const SPELLINGS: [(Column, &str); 30] = [
     (Column::Type, "type event eventtype"),
     (
         Column::Client,
@@ -88,6 +90,7 @@ const SPELLINGS: [(Column, &str); 29] = [
         "expected expect from old oldvalue compare",
     ),
     (Column::New, "new newvalue to swap"),
+    (Column::Replaced, "replacedvalue"),
     (Column::Amount, "amount delta"),
     (
         Column::Start,

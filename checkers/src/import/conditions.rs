@@ -1,20 +1,66 @@
-//! Turns puts and deletes that have an `expected` value into compare-and-sets.
+//! Turns puts and deletes that expect a value, or return the one that they have replaced, into compare-and-sets.
 
 use std::collections::BTreeSet;
 
 use compact_str::format_compact;
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
-    Remark,
+    FieldRole, OtherRoles, Remark, Role,
     event::Function,
     pairing::{Operation, Operations},
 };
 
-/// The value that an operation has expected. A response may give it instead, as the value that was replaced.
+/// The sides of [`Operation::versions`].
+const REQUEST: usize = 0;
+const RESPONSE: usize = 1;
+
+/// A field of an operation's request or of its response.
+fn field<'o>(operation: &'o Operation, side: usize, name: &str) -> Option<Raw<'o>> {
+    Raw(operation.versions.as_ref()?[side].as_deref()?).field(name)
+}
+
+/// The value that an operation has expected.
 fn condition(operation: &Operation) -> Option<Raw<'_>> {
-    let mut sides = operation.versions.as_ref()?.iter().flatten();
-    sides.find_map(|side| Raw(side).field("expected"))
+    field(operation, REQUEST, "expected")
+}
+
+/// Lets each successful write that returns what it has replaced expect that value.
+pub(super) fn apply_replaced(Operations { list, .. }: &mut Operations) {
+    let empty = Raw("\"\"");
+    let reads_empty = list.iter().any(|each| each.answered() == Some(empty));
+    for operation in list {
+        let replaced = field(operation, RESPONSE, "replaced");
+        let Some(replaced) = replaced.filter(|_| operation.marks.ending == Ending::Succeeded)
+        else {
+            continue;
+        };
+        let new = match (operation.function, operation.asked()) {
+            (Function::Write, Some(new)) => new,
+            (Function::Delete, _) => Raw::NULL,
+            _ => continue,
+        };
+        let is_absent = replaced == empty && !reads_empty;
+        let old = if is_absent { Raw::NULL } else { replaced };
+        operation.asked = Some(format_compact!("[{},{}]", old.0, new.0));
+        operation.function = Function::CompareAndSet;
+    }
+}
+
+/// A remark if the response to a write has an expected value that its request has not.
+pub(super) fn late_conditions(operations: &Operations) -> Option<Remark> {
+    let mut late = operations
+        .list
+        .iter()
+        .filter(|each| condition(each).is_none());
+    late.find_map(|each| field(each, RESPONSE, "expected").filter(|value| !value.is_null()))?;
+    let text = "an expected value that only a completion has is no condition".to_owned();
+    let roles = OtherRoles {
+        assumed: vec![FieldRole::new(Role::Ignore, "expected")],
+        other: vec![FieldRole::new(Role::ReplacedValue, "expected")],
+        is_stricter: true,
+    };
+    Some(Remark::assumption("late_conditions", text, roles))
 }
 
 /// Applies the conditions, and returns a remark on what was assumed or ignored.

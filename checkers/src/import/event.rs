@@ -169,7 +169,7 @@ pub(super) struct Event {
     /// the value that it found.
     pub(super) value: Option<Text>,
     pub(super) marks: Marks,
-    /// An object with the fields that only siblings have, or with the condition of a put, if there are any.
+    /// An object with the fields that only siblings have, or with what a put expects or has replaced, if there are any.
     pub(super) versions: Option<Box<str>>,
 }
 
@@ -297,6 +297,11 @@ impl Event {
             }
             (None, _) | (_, None | Some(Function::CompareAndSet)) => {}
             _ => fields.ignore(Column::Expected),
+        }
+        if let Some(Raw(replaced)) = fields.get(Column::Replaced) {
+            let others = versions.as_deref().map(|object| &object[1..]);
+            let rest = others.map_or("}".to_owned(), |others| format!(",{others}"));
+            versions = Some(format!("{{\"replaced\":{replaced}{rest}").into());
         }
         let adds = matches!(
             function,

@@ -69,7 +69,7 @@ impl Object {
     pub(super) fn uses(self, column: Column) -> bool {
         match column {
             Column::Key => !matches!(self, Self::Calls(model) if !model.is_keyed()),
-            Column::Expected | Column::Swapped => self == Self::Registers,
+            Column::Expected | Column::Replaced | Column::Swapped => self == Self::Registers,
             Column::Final => {
                 self.has(Function::Read) && !matches!(self, Self::Registers | Self::Bank)
             }

@@ -228,7 +228,9 @@ pub(super) fn read(
                     .unknown
                     .retain(|name| !is_result_field(name.as_str()));
             }
+            remarks.extend(conditions::late_conditions(operations));
             remarks.extend(conditions::apply(operations, choices.expects_absent));
+            conditions::apply_replaced(operations);
             let (history, more) = registers::interpret(operations, &settings, &mut remarks)?;
             notes.extend(more);
             let is_empty = history.operations.is_empty();

@@ -44,6 +44,7 @@ pub enum Role {
     #[strum(to_string = "output", serialize = "result")]
     Output,
     Expected,
+    ReplacedValue,
     Start,
     End,
     Time,
@@ -154,9 +155,10 @@ impl FieldRole {
         self.meaning.is_none() && self.path == path
     }
 
-    /// Whether it gives a role to the field of an operation. Where a write has what it expects, a read may have its result.
+    /// Whether it gives a role to the field of an operation. Where a write has a value that it has found, a read may have its result.
     fn applies(&self, is_read: bool) -> bool {
-        self.meaning.is_none() && !(is_read && self.role == Role::Expected)
+        self.meaning.is_none()
+            && !(is_read && matches!(self.role, Role::Expected | Role::ReplacedValue))
     }
 
     /// Whether only a built-in model reads it.

@@ -135,7 +135,8 @@ impl Table {
                 }
             })?;
         reader.seek(first_row).map_err(io)?;
-        let expected = place(Column::Expected).map(|at| columns[at]);
+        let nullable =
+            [Column::Expected, Column::Replaced].map(|column| Some((column, place(column)?)));
         let (mut batch, mut row, mut of_records) = (Batch::default(), layout.fields(), None);
         for record in reader.records() {
             let record = record.map_err(io)?;
@@ -160,12 +161,14 @@ impl Table {
                     Raw(&self.value(time.as_deref().unwrap_or(cell)).to_string()),
                 );
             }
-            // An empty condition is null, unless the value is the pair of the old and the new one.
-            if let Some((name, column)) = expected
-                && !row.columns().has(Column::Expected)
-                && row.get(Column::Value).and_then(Raw::tuple::<2>).is_none()
-            {
-                row.add_as(name, column, Raw::NULL);
+            // An empty old value is null, unless the value is the pair of the old and the new one.
+            for (column, at) in nullable.into_iter().flatten() {
+                if !row.columns().has(column)
+                    && row.get(Column::Value).and_then(Raw::tuple::<2>).is_none()
+                {
+                    let (name, spelled) = columns[at];
+                    row.add_as(name, spelled, Raw::NULL);
+                }
             }
             batch.of_records = *of_records.get_or_insert_with(|| !records::is_event(&row));
             batch.layout = Arc::clone(layout);

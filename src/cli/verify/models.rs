@@ -6,7 +6,9 @@ use sibcheck_checkers::{
     Claim,
     format::{AnyHistory, read_recorded},
     history::Status,
-    import::{self, OtherRoles, Remark, Verbatim, import_verbatim, import_verbatim_with_roles},
+    import::{
+        self, OtherRoles, Remark, Role, Verbatim, import_verbatim, import_verbatim_with_roles,
+    },
     models::{BuiltIn, Convention},
     outside::{self, Outside},
 };
@@ -127,6 +129,12 @@ fn judge(
     if arguments.known().null_is_unknown {
         return Err(Failure::usage(
             "a model takes null as it is; leave --null out, and record such reads as info",
+        ));
+    }
+    let mut fields = arguments.fields.iter();
+    if fields.any(|field| field.path_with(Role::ReplacedValue).is_some()) {
+        return Err(Failure::usage(
+            "replaced values are checked only for registers; leave that role out, or --model",
         ));
     }
     let mut built_in = None;

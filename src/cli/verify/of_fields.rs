@@ -3,8 +3,8 @@
 use sibcheck_checkers::{
     Outcome,
     import::{
-        Doubted, FieldShape, Format, Numbers, OutcomeWord, Remark, Role, is_result_field,
-        other_outcomes, previous_values, unused_paths,
+        Doubted, FieldShape, Numbers, OutcomeWord, Remark, Role, is_result_field, other_outcomes,
+        previous_values, unused_paths,
     },
     models::BuiltIn,
     sequential::History,
@@ -99,12 +99,8 @@ fn of_previous_values(
         return None;
     }
     let name = previous_values(history, &unused)?;
-    let expected = Flag::field(Role::Expected, &name);
-    let mut alternative = Alternative::new(Flag::Object("register"), expected);
-    // A record that has timed out has an empty field too.
-    let has_events = reading.judgement.source.as_ref()?.format != Format::Records;
-    alternative.other.push(Flag::ExpectsAbsent(has_events));
-    Some(alternative)
+    let replaced = Flag::field(Role::ReplacedValue, &name);
+    Some(Alternative::new(Flag::Object("register"), replaced))
 }
 
 /// The other outcomes that the responses to writes may show.
