@@ -729,6 +729,12 @@ fn the_new_value_of_a_counter_is_not_its_amount() {
     verify("sums", &table.replace('X', "3"), "--model counter").expect(3, &["output=newValue"]);
     let only_amount = "op,to,result,start,end\nincr,5,,1,2\nget,,5,5,6\n";
     verify("sums", only_amount, "--claim quorum").expect(0, &[]);
+    let only_sums = "op,new_value,result,start,end\nincr,1,,1,2\nincr,2,,3,4\nget,,X,5,6\n";
+    let [sums, amounts] = ["--field output=newvalue", "--field value=newvalue"];
+    verify("sums", &only_sums.replace('X', "2"), "").expect(3, &[sums, amounts]);
+    verify("sums", &only_sums.replace('X', "2"), amounts).expect(1, &[]);
+    verify("sums", &only_sums.replace('X', "2"), sums).expect(0, &[]);
+    verify("sums", &only_sums.replace('X', "1"), "").expect(1, &[]);
 }
 
 #[test]

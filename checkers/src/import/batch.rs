@@ -6,7 +6,7 @@ use super::{
     Fault, ImportError,
     absence::OpenErrors,
     columns::{Column, Columns, Fields},
-    event::{Event, Function, is_nemesis},
+    event::{Event, Function, Kind, has_amount, is_nemesis},
     numbering::Numbering,
     outcome::Source,
     records,
@@ -42,6 +42,8 @@ pub(super) struct Extras {
     /// The names of their other fields.
     pub(super) unknown: BTreeSet<Name>,
     pub(super) errors: OpenErrors,
+    /// The field for new values, if an addition has no other amount.
+    pub(super) new_as_amount: Option<&'static str>,
     /// How each function is first spelt.
     words: Vec<(Function, Name)>,
 }
@@ -51,6 +53,7 @@ impl Extras {
         self.skipped += other.skipped;
         self.tuples |= other.tuples;
         self.errors.add(&other.errors);
+        self.new_as_amount = self.new_as_amount.or(other.new_as_amount);
         for (function, word) in &other.words {
             self.add_word(*function, || word.clone());
         }
@@ -146,6 +149,7 @@ impl Batch {
         if let (
             Some(Ok(Event {
                 function: Some(function),
+                kind,
                 ..
             })),
             Some(word),
@@ -153,6 +157,11 @@ impl Batch {
         {
             self.extras
                 .add_word(*function, || Name::from(&*word.as_name()));
+            if function.adds() && !has_amount(fields) && (self.of_records || *kind == Kind::Invoke)
+            {
+                self.extras.new_as_amount =
+                    self.extras.new_as_amount.or(fields.spelling(Column::New));
+            }
         }
         if self.numbering.is_broken_by(fields.get(Column::Index)) {
             fields.ignore(Column::Index);

@@ -123,6 +123,11 @@ impl Function {
         self.into()
     }
 
+    /// Whether it may change a counter.
+    pub(super) const fn adds(self) -> bool {
+        matches!(self, Self::Add | Self::Increment | Self::Decrement)
+    }
+
     /// Whether the value of its completion tells nothing that the invocation did not.
     pub(super) const fn returns_nothing(self) -> bool {
         use Function::{Add, Append, Broadcast, Decrement, Delete, Enqueue, Increment, Write};
@@ -303,16 +308,7 @@ impl Event {
             let rest = others.map_or("}".to_owned(), |others| format!(",{others}"));
             versions = Some(format!("{{\"replaced\":{replaced}{rest}").into());
         }
-        let adds = matches!(
-            function,
-            Some(Function::Add | Function::Increment | Function::Decrement)
-        );
-        if adds
-            && fields
-                .get(Column::Value)
-                .or(fields.get(Column::Amount))
-                .is_some()
-        {
+        if function.is_some_and(Function::adds) && (kind != Kind::Invoke || has_amount(fields)) {
             fields.ignore(Column::New);
         }
         let text = |column| fields.given(column).map(|value| value.0.into());
@@ -331,6 +327,11 @@ impl Event {
     }
 }
 
+/// Whether an addition has its amount in a field for that, and not only a new value.
+pub(super) const fn has_amount(fields: &Fields) -> bool {
+    fields.columns().has(Column::Value) || fields.columns().has(Column::Amount)
+}
+
 /// What an operation asks for: its value, or what a compare-and-set expects and writes.
 pub(super) fn asked(fields: &Fields, function: Option<Function>) -> Option<Text> {
     let [value, new] = [Column::Value, Column::New].map(|column| fields.get(column));
@@ -338,7 +339,7 @@ pub(super) fn asked(fields: &Fields, function: Option<Function>) -> Option<Text>
         (Some(Function::CompareAndSet), Some(Raw(expected))) => new
             .or(value)
             .map(|Raw(new)| format_compact!("[{expected},{new}]")),
-        (Some(Function::Add | Function::Increment | Function::Decrement), _) => value
+        (Some(function), _) if function.adds() => value
             .or(fields.get(Column::Amount))
             .or(new)
             .map(|value| value.0.into()),

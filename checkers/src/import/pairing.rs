@@ -281,10 +281,8 @@ impl Operations {
         if operation.status == Status::Ok
             || is_verbatim && matches!(marks.ending, Ending::Rejected(_) | Ending::Executed)
         {
-            self.has_sums |= matches!(
-                operation.function,
-                Function::Add | Function::Increment | Function::Decrement
-            ) && event.value != operation.asked
+            self.has_sums |= operation.function.adds()
+                && event.value != operation.asked
                 && event
                     .value
                     .as_deref()

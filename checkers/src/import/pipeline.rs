@@ -244,6 +244,7 @@ pub(super) fn read(
             (AnyHistory::Siblings(history), is_empty)
         }
         Object::Calls(model) => {
+            remarks.extend(paired.extras.new_as_amount.map(calls::amount_remark));
             let (history, more) = calls::interpret(operations, model, &settings, &mut remarks)?;
             notes.extend(more);
             (AnyHistory::Calls(history), operations.list.is_empty())

@@ -14,7 +14,7 @@ use super::{
     ImportError,
     columns::{Column, Fields, without_colons},
     event::Function,
-    outcome::Kind,
+    outcome::{Kind, plain},
     outcome_words::{OutcomeWord, is_in_result, is_result_field},
 };
 use crate::outside::Outside;
@@ -152,7 +152,7 @@ impl FieldRole {
 
     /// Whether it is about the field at a path.
     pub(crate) fn is_at(&self, path: &str) -> bool {
-        self.meaning.is_none() && self.path == path
+        self.meaning.is_none() && names(&self.path, path)
     }
 
     /// Whether it gives a role to the field of an operation. Where a write has a value that it has found, a read may have its result.
@@ -207,6 +207,11 @@ pub struct OtherRoles {
     pub is_stricter: bool,
 }
 
+/// Whether the user's word is the name of a field. Reports name known fields in small letters, without separators.
+fn names(word: &str, field: &str) -> bool {
+    word == field || plain(field) == word && Column::named(field).is_some()
+}
+
 /// The value at a path of names and positions. A `*` stands for each item of a list, and gives a list.
 pub(super) fn find<'t>(within: Raw<'t>, path: &str) -> Option<Cow<'t, str>> {
     if let Some(rest) = path.strip_prefix("*.").filter(|_| within.is_array()) {
@@ -217,13 +222,8 @@ pub(super) fn find<'t>(within: Raw<'t>, path: &str) -> Option<Cow<'t, str>> {
         let field = within
             .fields()
             .find(|(own, _)| own.trim_start_matches(':') == name);
-        // Reports name some fields in small letters.
         field
-            .or_else(|| {
-                within
-                    .fields()
-                    .find(|(own, _)| Column::named(own).is_some() && own.to_lowercase() == name)
-            })
+            .or_else(|| within.fields().find(|(own, _)| names(name, own)))
             .map(|(_, value)| value)
             .or_else(|| within.items().nth(name.parse().ok()?))
     };
