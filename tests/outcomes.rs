@@ -688,6 +688,32 @@ fn a_key_may_be_within_a_request() {
 }
 
 #[test]
+fn a_key_may_have_several_parts() {
+    let table = "op,bucket,NAME,value,start,end\nput,a,x,1,1,2\nput,a,y,2,3,4\nput,b,x,3,5,6\n\
+                 get,a,x,1,7,8\nget,a,y,2,9,10\nget,b,x,X,11,12\n";
+    let events = edn(
+        r#"1 put :bucket "a/b" :NAME "c" :value 1 > :ok :NAME "c"; 1 put :bucket "a/b" :NAME "b/c" :value 2 > :ok;
+        1 put :bucket "a" :NAME "b/c" :value 3 > :ok; 1 get :bucket "a/b" :NAME "c" > :ok :value 1;
+        1 get :bucket "a/b" :NAME "b/c" > :ok :value 2; 1 get :bucket "a" :NAME "b/c" > :ok :value X"#,
+    );
+    for (name, options) in [
+        ("key", "--field key-part=bucket"),
+        ("shelf", "--field key=bucket --field key-part=shelf"),
+    ] {
+        for text in [table, &events] {
+            let [right, wrong] =
+                ["3", "1"].map(|value| text.replace("NAME", name).replace('X', value));
+            for model in ["", "--model revisioned"] {
+                let declared = format!("{model} {options}");
+                verify("parts", &right, model).expect(3, &[options]);
+                verify("parts", &right, &declared).expect(0, &[]);
+                verify("parts", &wrong, &declared).expect(1, &[]);
+            }
+        }
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);
@@ -750,7 +776,9 @@ fn a_role_that_no_name_suggests_is_tried_if_many_operations_fit_it() {
         }
     };
     verify("evidence", &operations(16, &two_registers), "").expect(3, &["--field key=shelf"]);
-    verify("evidence", &operations(4, &two_registers), "").expect(1, &[]);
+    verify("evidence", &operations(4, &two_registers), "").expect(3, &["--field key=shelf"]);
+    let two_hosts = operations(16, &two_registers).replace("shelf", "host_id");
+    verify("evidence", &two_hosts, "").expect(1, &[]);
     let appends = |slot: fn(usize) -> usize| {
         operations(16, &|at| match at {
             15 => format!("1 read > :ok :value {:?}", (0..15).collect::<Vec<_>>()),

@@ -8,6 +8,7 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
+    outcome::plain,
     roles::{FieldRole, find},
     verbatim::write_function,
 };
@@ -25,13 +26,27 @@ const MIN_REFUSALS: usize = 8;
 /// The most paths that stand for one object.
 const MAX_MEMBERS: usize = 8;
 
+/// Names for where an operation ran, how often and how long.
+const CIRCUMSTANCES: &str = "addr address attempt attempts az coordinator datacenter dc duration elapsed endpoint host \
+    latency leader node peer region replica retries servedby server term took zone";
+
+/// Whether the name of a field says that it is neither a key nor an outcome. Violations often follow the host, so any such
+/// role would explain them away.
+pub(super) fn is_circumstance(path: &str) -> bool {
+    let name = plain(path.rsplit('.').next().unwrap_or(path));
+    let mut endings = CIRCUMSTANCES
+        .split(' ')
+        .filter_map(|own| name.strip_prefix(own));
+    endings.any(|ending| matches!(ending, "" | "id" | "name" | "s" | "ms" | "us" | "ns"))
+}
+
 /// The roles that the values of a field allow.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct FieldShape {
     /// Some request has it.
     pub is_asked: bool,
-    /// Every request has it, with one of several values that repeat.
+    /// Every request has it, and it has several values, of which some repeat. Its name does not rule that out.
     pub may_be_key: bool,
     /// Writes return only integers in it, and many different ones.
     pub may_count: bool,
@@ -62,7 +77,8 @@ impl FieldShape {
         Self {
             is_asked: !asked.is_empty(),
             may_be_key: asked.len() == exchanges.count()
-                && (2..=asked.len() / 2).contains(&distinct),
+                && (2..asked.len()).contains(&distinct)
+                && !is_circumstance(path),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
             may_be_condition: sets_refusals_apart(writes, path),
         }

@@ -40,6 +40,7 @@ pub enum Role {
     #[strum(to_string = "function", serialize = "f")]
     Function,
     Key,
+    KeyPart,
     Value,
     #[strum(to_string = "output", serialize = "result")]
     Output,
@@ -163,7 +164,7 @@ impl FieldRole {
 
     /// Whether only a built-in model reads it.
     pub fn needs_model(&self) -> bool {
-        self.role != Role::Ignore && self.role.column().is_none()
+        !matches!(self.role, Role::Ignore | Role::KeyPart) && self.role.column().is_none()
     }
 }
 
@@ -238,6 +239,28 @@ fn object_of(fields: &Fields) -> Option<String> {
     Some(format!("{{{}}}", fields.verbatim.as_deref()?.get(1..)?))
 }
 
+/// The first of the declared fields of an event that has a role.
+fn declared_as<'t>(role: Role, found: &[(&FieldRole, Raw<'t>)]) -> Option<Raw<'t>> {
+    let mut found = found.iter();
+    found.find_map(|(field, value)| field.path_with(role).and(Some(*value)))
+}
+
+/// The type of an event; `None` for a record.
+fn kind_of(given: &Fields, found: &[(&FieldRole, Raw<'_>)]) -> Option<Kind> {
+    let kind = declared_as(Role::Type, found).or(given.get(Column::Type));
+    kind.and_then(Kind::of)
+}
+
+/// The key of a request after its declared parts, as one JSON string.
+fn whole_key(key: Option<Raw<'_>>, found: &[(&FieldRole, Raw<'_>)]) -> String {
+    let parts = found
+        .iter()
+        .filter(|(field, _)| field.role == Role::KeyPart);
+    let parts = parts.map(|(_, part)| *part).chain(key);
+    let escaped = |part: Raw<'_>| part.as_name().replace('%', "%25").replace('/', "%2F");
+    serde_json::json!(parts.map(escaped).collect::<Vec<_>>().join("/")).to_string()
+}
+
 /// Gives a completion the status of the first declared outcome that one of its fields has.
 fn add_outcome(
     fields: &mut Fields,
@@ -248,11 +271,7 @@ fn add_outcome(
     let status = found
         .iter()
         .find_map(|(field, value)| field.outcome()?.status(*value, is_of_read));
-    let declared_type = found
-        .iter()
-        .find(|(field, _)| field.role == Role::Type)
-        .map(|(_, value)| *value);
-    let kind = declared_type.or(given.get(Column::Type)).and_then(Kind::of);
+    let kind = kind_of(given, found);
     if let Some(status) = status.filter(|_| kind != Some(Kind::Invoke)) {
         fields.add("status", status);
         if kind.is_some() {
@@ -330,6 +349,24 @@ impl Layout {
             .collect();
         let is_read = self.is_read(given, &found);
         add_outcome(&mut fields, given, &found, is_read);
+        if self
+            .declared
+            .iter()
+            .any(|(field, _)| field.role == Role::KeyPart)
+        {
+            let inner = input.map(Fields::of);
+            let key =
+                declared_as(Role::Key, &found).or(inner.as_ref().unwrap_or(given).get(Column::Key));
+            let key = whole_key(key, &found);
+            // A completion may repeat only some parts.
+            let is_request = is_record || kind_of(given, &found) == Some(Kind::Invoke);
+            let target = if input.is_some() {
+                &mut request
+            } else {
+                &mut fields
+            };
+            target.add("key", if is_request { Raw(&key) } else { Raw::NULL });
+        }
         for &(field, value) in found.iter().filter(|(field, _)| field.applies(is_read)) {
             let is_of_input = input.is_some()
                 && !is_in_result(&field.path)
@@ -346,7 +383,7 @@ impl Layout {
                 Some((column, _)) if !target.columns().has(column) => {
                     self.add(target, role.into(), value);
                 }
-                None if field.role != Role::Ignore => _ = target.add_as(&field.path, None, value),
+                None if field.needs_model() => _ = target.add_as(&field.path, None, value),
                 _ => {}
             }
         }
@@ -385,12 +422,7 @@ impl Layout {
 
     /// Whether an event names its function, and that is a read.
     fn is_read(&self, given: &Fields, found: &[(&FieldRole, Raw<'_>)]) -> bool {
-        let declared = found
-            .iter()
-            .find(|(field, _)| field.role == Role::Function && field.meaning.is_none());
-        let name = declared
-            .map(|(_, name)| *name)
-            .or(given.get(Column::Function));
+        let name = declared_as(Role::Function, found).or(given.get(Column::Function));
         name.is_some_and(|name| Function::is_read(self.function(name).unwrap_or(&name.as_name())))
     }
 

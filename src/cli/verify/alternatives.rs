@@ -34,6 +34,13 @@ impl Flag {
     pub(super) fn field(role: Role, path: &str) -> Self {
         Self::Field(FieldRole::new(role, path))
     }
+
+    fn path_with(&self, role: Role) -> Option<&str> {
+        match self {
+            Self::Field(field) => field.path_with(role),
+            _ => None,
+        }
+    }
 }
 
 impl fmt::Display for Flag {
@@ -97,7 +104,7 @@ pub(super) struct Alternative {
     pub(super) assumed: Vec<Flag>,
     /// Those that replace it.
     pub(super) other: Vec<Flag>,
-    /// Whether nothing suggests it, so that it counts only if many operations fit it.
+    /// Whether nothing suggests it, so that it counts only if it explains a violation, or many operations fit it.
     pub(super) needs_evidence: bool,
 }
 
@@ -112,8 +119,30 @@ impl Alternative {
 
     /// Whether it divides the operations among other keys.
     pub(super) fn names_key(&self) -> bool {
-        let is_key = |flag: &Flag| matches!(flag, Flag::Field(field) if field.path_with(Role::Key).is_some());
-        self.other.iter().any(is_key)
+        let mut flags = self.other.iter();
+        flags.any(|flag| {
+            flag.path_with(Role::Key)
+                .or(flag.path_with(Role::KeyPart))
+                .is_some()
+        })
+    }
+
+    /// Whether it gives each key an initial value of its own.
+    pub(super) fn preloads(&self) -> bool {
+        self.other
+            .iter()
+            .any(|flag| matches!(flag, Flag::Preloaded))
+    }
+
+    /// The same with its key as a further part of another.
+    pub(super) fn as_key_part(&self) -> Self {
+        let mut part = self.clone();
+        for flag in &mut part.other {
+            if let Some(path) = flag.path_with(Role::Key) {
+                *flag = Flag::field(Role::KeyPart, path);
+            }
+        }
+        part
     }
 
     /// Both alternatives at once.

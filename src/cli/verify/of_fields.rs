@@ -41,11 +41,13 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
     let is_key = is("name lock resource path pk row") || path.ends_with("_id") && is("id");
     let mut roles = Vec::new();
     if reading.outcome() == Outcome::Violated {
-        let has_one_key = reading
-            .judged()
-            .is_some_and(|judged| judged.keys().len() == 1);
-        let may_be_key = has_one_key && (is_key || shape.may_be_key) || is_lock && is_key;
-        roles.extend(may_be_key.then_some((Role::Key, is_key)));
+        let key = match reading.judged() {
+            _ if !is_key && !shape.may_be_key => None,
+            Some(judged) if judged.keys().len() == 1 || is_lock && is_key => Some(Role::Key),
+            Some(judged) if judged.object() != "transactions" => Some(Role::KeyPart),
+            _ => None,
+        };
+        roles.extend(key.map(|role| (role, is_key && role == Role::Key)));
         let named = match model {
             _ if is("code statuscode httpstatus") => Some(Role::Status),
             Some(_) if is("fromrevision fromversion") => Some(Role::From),

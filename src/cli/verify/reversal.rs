@@ -12,7 +12,7 @@ use super::{
 };
 use crate::cli::{Exit, Failure};
 
-/// How many operations must fit a reading that nothing else suggests.
+/// How many operations must fit a reading that nothing else suggests, unless all do.
 const MIN_EVIDENCE: usize = 12;
 
 /// The most fields that are tried as the key together with another alternative.
@@ -41,9 +41,21 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
     all.extend(of_fields(arguments, input, reading));
     // If keys are mixed up, no other alternative helps by itself.
     let (keys, others): (Vec<_>, Vec<_>) = all.iter().partition(|each| each.names_key());
-    let keys = keys.iter().filter(|_| is_violated).take(MAX_KEYS);
-    let with_key = keys.flat_map(|key| others.iter().map(|other| key.and(other)));
-    all.extend(with_key.collect::<Vec<_>>());
+    let mut combined = Vec::new();
+    let keys = &keys[..keys.len().min(if is_violated { MAX_KEYS } else { 0 })];
+    for (at, key) in keys.iter().enumerate() {
+        combined.extend(
+            keys[at + 1..]
+                .iter()
+                .map(|next| key.and(&next.as_key_part())),
+        );
+        // Keys with values of their own and few operations each would explain any read.
+        let fitting = others
+            .iter()
+            .filter(|other| !(key.needs_evidence && other.preloads()));
+        combined.extend(fitting.map(|other| key.and(other)));
+    }
+    all.extend(combined);
     all
 }
 
@@ -188,8 +200,11 @@ impl Reading {
                     .any(|(_, state)| *state != each.finding.state)
             })
         };
-        explained >= MIN_EVIDENCE
-            && (base.outcome() == Outcome::Violated || has_moved())
-            && (!is_lock(self) || clients_share_keys(judged))
+        let fits = if base.outcome() == Outcome::Violated {
+            self.outcome() == Outcome::Valid || explained >= MIN_EVIDENCE
+        } else {
+            explained >= MIN_EVIDENCE && has_moved()
+        };
+        fits && (!is_lock(self) || clients_share_keys(judged))
     }
 }
