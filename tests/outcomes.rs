@@ -331,6 +331,8 @@ fn a_valid_verdict_rests_on_no_unknown_word() {
         ("NEW", "CHANGED", 0),
         ("PUT_DONE", "PUT_DONE", 0),
         ("EXISTS", "EXISTS", 3),
+        ("TAKEN", "TAKEN", 3),
+        ("Ack", "Ack", 0),
     ] {
         verify("doubted", &table(second).replace("STORED", first), "").expect(code, &[]);
     }
@@ -402,6 +404,15 @@ fn a_sign_of_a_refusal_is_tried_for_every_object_and_format() {
         (["", r#""conflict":true"#], "conflict=true", true),
         ([r#""result":1"#, r#""result":0"#], "result=0", true),
         ([r#""busy":false"#, r#""busy":true"#], "busy=true", false),
+        (
+            [r#""phase":"kept""#, r#""phase":"dropped""#],
+            "phase=dropped",
+            false,
+        ),
+        ([r#""affected":1"#, r#""affected":0"#], "affected=0", false),
+        ([r#""ret":0"#, r#""ret":7"#], "ret=7", false),
+        ([r#""lease":81"#, r#""lease":null"#], "lease=null", false),
+        (["", r#""why":"slot 17 is in use""#], "why=slot", false),
     ] {
         for (function, flags, [unseen, seen]) in [
             ("put", "", ["2", "3"]),
@@ -450,7 +461,7 @@ fn a_field_that_holds_no_outcomes_excuses_no_violation() {
     for signs in [
         [r#""region":"east""#, r#""region":"west""#],
         [r#""attempt":1"#, r#""attempt":2"#],
-        [r#""result":"a1""#, r#""result":"b2""#],
+        [r#""served_by":"n1""#, r#""served_by":"n2""#],
     ] {
         for (read, code) in [("2", 1), ("3", 0)] {
             for text in three_writes("put", signs, read) {
@@ -458,6 +469,29 @@ fn a_field_that_holds_no_outcomes_excuses_no_violation() {
             }
         }
     }
+}
+
+#[test]
+fn a_violation_stands_if_no_value_of_a_field_explains_it() {
+    let versions = "1 put :value 1 > :ok :gen 5; 1 put :value 2 > :ok :gen 6; 1 get > :ok :value 1";
+    verify("unexplained", &edn(versions), "").expect(1, &[]);
+    let colours = r#"1 put :value 1 > :ok :colour "red"; 1 get > :ok :value 1;
+        1 put :value 2 > :ok :colour "blue"; 1 get > :ok :value 2;
+        1 put :value 3 > :ok :colour "red"; 1 get > :ok :value 2"#;
+    verify("unexplained", &edn(colours), "").expect(1, &[]);
+}
+
+#[test]
+fn refusals_that_differ_only_in_their_details_are_one_sign() {
+    let refused =
+        (2..10).map(|at| format!(r#"1 put :value {at} > :ok :note "held by owner {at}";"#));
+    let history = format!(
+        "1 put :value 1 > :ok; {} 1 get > :ok :value 1",
+        refused.collect::<String>()
+    );
+    let option = "--outcome 'rejected=note=held by owner'";
+    verify("details", &edn(&history), "").expect(3, &[option]);
+    verify("details", &edn(&history), option).expect(0, &[]);
 }
 
 #[test]

@@ -62,6 +62,7 @@ pub(crate) mod roles;
 mod scan;
 mod sessions;
 mod siblings;
+mod sign_words;
 mod signs;
 mod spelling;
 mod table;
@@ -93,7 +94,9 @@ pub use previous_values::previous_values;
 #[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 #[doc(hidden)]
-pub use signs::{Doubted, Numbers, other_outcomes};
+pub use sign_words::{Doubted, Numbers};
+#[doc(hidden)]
+pub use signs::other_outcomes;
 
 use columns::{Column, Fields};
 use pipeline::Settings;

@@ -27,11 +27,11 @@ pub struct OutcomeWord {
 }
 
 impl OutcomeWord {
-    pub(super) fn rejection(path: &str, value: Raw<'_>) -> Self {
+    pub(super) fn rejection(path: &str, text: &str) -> Self {
         Self {
             outcome: OUTCOMES[1],
             path: path.to_owned(),
-            text: value.as_name().into_owned(),
+            text: text.to_owned(),
         }
     }
 

@@ -1,16 +1,24 @@
 //! Finds signs that a write which was read as a success may have had another outcome. `verify` tries each such reading.
 //!
-//! A sign is a value in the response to a write, either in its result or in a field that no check has used. It counts only if
-//! it sets some writes apart from others, or is a result that names a refusal. Nothing here decides an outcome.
+//! A sign is a value in the response to a write, either in its result or in a field that no check has used. Nothing here
+//! decides an outcome, and the two verdicts need different signs to be doubted:
+//!
+//! - A violation could be explained by any of a field's few values that sets some writes apart from others.
+//! - In a valid history the writes have taken effect, which suggests that their values mean success. So a value counts only
+//!   if it is a result that is not understood, or if a name or a word shows that its field holds outcomes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     columns::Column,
-    outcome::{Kind, is_error, is_unknown_word, of_result, plain},
-    outcome_words::{OutcomeWord, is_in_result, is_result_field},
+    field_shapes::is_circumstance,
+    outcome_words::{OutcomeWord, is_result_field},
+    sign_words::{Doubted, Sign, acknowledges, is_success, sign, stem},
     verbatim::write_function,
 };
 use crate::sequential::History;
@@ -19,135 +27,99 @@ use crate::sequential::History;
 const MAX_SIGNS: usize = 4;
 const MAX_FIELDS: usize = 4;
 
+/// How many writes with a weak sign must have been read to show that it is no rejection. Fewer may be the violation.
+const MIN_REFUTATIONS: usize = 3;
+
 /// The most paths that are examined, and the most names in one.
 const MAX_PATHS: usize = 100;
 const MAX_DEPTH: usize = 4;
 
-/// Words that say that something was done.
-const SUCCESSES: &str = "accepted acquired added appended applied changed created deleted \
-    inserted modified new released removed replaced saved stored updated written";
-
-/// Parts of words that say that it was not.
-const REFUSALS: &str =
-    "abort conflict denied duplicate error exception exists fail invalid mismatch refus reject";
-
-/// What is known about the reading that is doubted.
-#[derive(Clone, Copy, Debug)]
-pub struct Doubted<'a> {
-    /// The fields that it has not used.
-    pub unused: &'a [&'a str],
-    /// The outcomes that the user has declared.
-    pub declared: &'a [OutcomeWord],
-    /// Whether values always count that successes often have too: any flag, null, 0, or a negative number.
-    pub tries_weak_signs: bool,
-    /// The meaning of the numbers that writes return.
-    pub numbers: Numbers,
-}
-
-/// What the numbers in the results of writes mean.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Numbers {
-    /// Any may be an outcome.
-    Unknown,
-    /// The user has said what 0 means.
-    ZeroIsKnown,
-    /// They were read, as the values of a counter or as statuses.
-    Known,
-}
-
-/// The form of a sign.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Sign {
-    /// A value that successes often have too.
-    Weak,
-    /// A result of null.
-    Empty,
-    /// A count of 0, or a flag whose name says that nothing was done.
-    NoEffect,
-    /// A value in a field for errors.
-    Error,
-    /// A word for a refusal.
-    Refusal,
-    /// Another word without digits.
-    Word,
-    /// A word with digits: the code of an error, or a tag.
-    Code,
-    /// A number that may be an error of HTTP.
-    Status,
-}
-
-fn says_success(word: &str) -> bool {
-    let word = plain(word);
-    SUCCESSES.split(' ').any(|success| word == success)
-}
-
-fn says_refusal(word: &str) -> bool {
-    let word = plain(word);
-    word.strip_prefix("not").is_some_and(says_success)
-        || word.starts_with("err")
-        || REFUSALS.split(' ').any(|part| word.contains(part))
-}
-
-/// The form of the sign that a value is, if it is no success.
-fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<Sign> {
-    let name = plain(path.rsplit('.').next()?);
-    if name.starts_with("err") || name.ends_with("code") || name == "rc" || name == "exception" {
-        return (is_error(value) && Kind::of(value) != Some(Kind::Ok)).then_some(Sign::Error);
-    }
-    let is_count =
-        name == "n" || name.contains("rows") || name.contains("count") && !name.contains("account");
-    let (is_result, is_in_result) = (is_result_field(path), is_in_result(path));
-    match value.0 {
-        // A model may have read this flag.
-        "false" if is_result => doubted.unused.contains(&path).then_some(Sign::Weak),
-        "true" if is_result => None,
-        "true" if says_refusal(&name) && !name.starts_with("if") => Some(Sign::NoEffect),
-        "false" if says_success(&name) => Some(Sign::NoEffect),
-        "true" | "false" => Some(Sign::Weak),
-        "0" if is_count => Some(Sign::NoEffect),
-        word if is_unknown_word(value) && !says_refusal(word) => {
-            let has_digit = word.contains(|c: char| c.is_ascii_digit());
-            Some(if has_digit { Sign::Code } else { Sign::Word })
-        }
-        _ if is_unknown_word(value) || of_result(value).is_some() => Some(Sign::Refusal),
-        "null" => is_result.then_some(Sign::Empty),
-        _ if is_in_result && doubted.numbers == Numbers::Known => None,
-        "0" => (is_in_result && doubted.numbers == Numbers::Unknown).then_some(Sign::Weak),
-        _ if is_in_result && matches!(value.as_u64(), Some(400..=599)) => Some(Sign::Status),
-        number => number.starts_with('-').then_some(Sign::Weak),
-    }
-}
-
 /// A number of responses for each function.
 type Counts<'h> = BTreeMap<&'h str, usize>;
+
+/// A successful write.
+#[derive(Clone, Copy)]
+struct Write<'h> {
+    function: &'h str,
+    /// Whether a read has returned its value, which no other write has.
+    was_read: bool,
+}
+
+/// The responses that have one sign.
+struct Marked<'h> {
+    form: Sign,
+    responses: Counts<'h>,
+    /// How many of their writes were read.
+    refutations: usize,
+    /// Whether it is also a key or a value, which a write may return.
+    is_data: bool,
+}
 
 /// The values of one field in the responses to successful writes.
 #[derive(Default)]
 struct Field<'h> {
     /// Whether one is a word for a success, which shows that the field holds outcomes.
     has_success: bool,
-    /// The first signs of each form, with the responses that have them.
-    signs: BTreeMap<&'h str, (Sign, Counts<'h>)>,
+    /// The first signs of each form.
+    signs: BTreeMap<Cow<'h, str>, Marked<'h>>,
     /// The first two values that are no signs.
     others: BTreeSet<&'h str>,
-    /// The responses that have any sign but an empty result.
-    marked: Counts<'h>,
+    /// The responses that have a word or a code.
+    worded: Counts<'h>,
 }
 
 impl<'h> Field<'h> {
     fn count(&self, form: Sign) -> usize {
-        self.signs.values().filter(|(own, _)| *own == form).count()
+        self.signs.values().filter(|own| own.form == form).count()
     }
 
-    fn add(&mut self, function: &'h str, value: Raw<'h>, form: Sign) {
-        if form != Sign::Empty {
-            *self.marked.entry(function).or_default() += 1;
+    fn add(&mut self, write: Write<'h>, value: Raw<'h>, form: Sign, data: &BTreeSet<&str>) {
+        if !matches!(form, Sign::Empty | Sign::Other) {
+            *self.worded.entry(write.function).or_default() += 1;
         }
-        if self.signs.contains_key(value.0) || self.count(form) <= MAX_SIGNS {
-            let (_, counts) = self.signs.entry(value.0).or_insert((form, Counts::new()));
-            *counts.entry(function).or_default() += 1;
+        let text = stem(value);
+        if self.signs.contains_key(&text) || self.count(form) <= MAX_SIGNS {
+            let marked = self.signs.entry(text).or_insert_with(|| Marked {
+                form,
+                responses: Counts::new(),
+                refutations: 0,
+                is_data: data.contains(value.0),
+            });
+            *marked.responses.entry(write.function).or_default() += 1;
+            marked.refutations += usize::from(write.was_read);
         }
     }
+
+    /// Whether its numbers or codes may be outcomes. Versions and ids are neither 0 nor repeated.
+    fn has_codes(&self) -> bool {
+        self.signs.iter().any(|(text, marked)| {
+            matches!(&**text, "0" | "null") || marked.responses.values().any(|count| *count > 1)
+        })
+    }
+}
+
+/// The values that one operation has written, and a read has returned.
+fn values_read(history: &History) -> BTreeSet<&str> {
+    let (mut writers, mut read) = (BTreeMap::new(), BTreeSet::new());
+    let exchanges = || history.operations.iter().map(|operation| &operation.action);
+    for write in exchanges().filter(|each| write_function(each).is_some()) {
+        if let Some(value) = Raw(&write.request).field("value") {
+            *writers.entry(value.0).or_insert(0) += 1;
+        }
+    }
+    let reads = exchanges().filter(|each| write_function(each).is_none());
+    for value in reads.filter_map(|each| Raw(each.response.as_deref()?).field("value")) {
+        let values = value
+            .items()
+            .chain([value])
+            .filter(|value| !value.is_null());
+        read.extend(
+            values
+                .map(|value| value.0)
+                .filter(|value| writers.get(value) == Some(&1)),
+        );
+    }
+    read
 }
 
 /// The responses to the successful writes of a history.
@@ -159,8 +131,8 @@ struct Responses<'h> {
     result: Option<String>,
     writes: Counts<'h>,
     fields: BTreeMap<String, Field<'h>>,
-    /// The values that were written. A write may return the one that it has replaced.
-    written: BTreeSet<&'h str>,
+    /// The keys and values of requests.
+    data: BTreeSet<&'h str>,
 }
 
 impl<'h> Responses<'h> {
@@ -178,50 +150,56 @@ impl<'h> Responses<'h> {
             .next()
             .is_some_and(|(_, request, _)| request.fields().any(|(name, _)| is_start(&name)));
         let mut names = writes().flat_map(|(.., response)| response.fields().map(|(name, _)| name));
-        let values = exchanges().filter_map(|exchange| Raw(&exchange.request).field("value"));
+        let asked = exchanges().flat_map(|exchange| Raw(&exchange.request).fields());
+        let data =
+            asked.filter(|(name, value)| name == "value" || name == "key" && value.is_string());
         let mut responses = Self {
             doubted,
             are_records,
             result: names.find(|name| is_result_field(name)).map(Into::into),
             writes: Counts::new(),
             fields: BTreeMap::new(),
-            written: values.map(|value| value.0).collect(),
+            data: data.map(|(_, value)| value.0).collect(),
         };
+        let read = doubted.tries_weak_signs.then(|| values_read(history));
         for (function, request, response) in writes() {
-            responses.add(function, request, response);
+            let was_read = read.as_ref().is_some_and(|read| {
+                request
+                    .field("value")
+                    .is_some_and(|value| read.contains(value.0))
+            });
+            responses.add(Write { function, was_read }, request, response);
         }
         responses
     }
 
-    fn add(&mut self, function: &'h str, request: Raw<'h>, response: Raw<'h>) {
-        *self.writes.entry(function).or_default() += 1;
+    fn add(&mut self, write: Write<'h>, request: Raw<'h>, response: Raw<'h>) {
+        *self.writes.entry(write.function).or_default() += 1;
         let unused = self.doubted.unused;
         for (name, value) in response.fields().filter(|(name, _)| name != "value") {
             let is_within = |path: &&str| *path == name || path.split('.').next() == Some(&*name);
             let is_echo = || !self.are_records && request.field(&name) == Some(value);
             if is_result_field(&name) || unused.iter().any(is_within) && !is_echo() {
-                self.add_value(function, &name, value);
+                self.add_value(write, &name, value);
             }
         }
         // A table has no empty cells.
         let missing = self.result.as_ref();
         let missing = missing.filter(|name| self.are_records && response.field(name).is_none());
         if let Some(name) = missing.cloned() {
-            self.add_value(function, &name, Raw::NULL);
+            self.add_value(write, &name, Raw::NULL);
         }
     }
 
-    fn add_value(&mut self, function: &'h str, path: &str, value: Raw<'h>) {
+    fn add_value(&mut self, write: Write<'h>, path: &str, value: Raw<'h>) {
         if value.is_object() && path.split('.').count() < MAX_DEPTH {
             for (name, inner) in value.fields() {
                 let path = format!("{path}.{}", name.trim_start_matches(':'));
-                self.add_value(function, &path, inner);
+                self.add_value(write, &path, inner);
             }
             return;
         }
-        let is_success = value.is_string() && says_success(value.0)
-            || of_result(value) == Some(Ending::Succeeded)
-            || is_in_result(path) && matches!(value.0, "200" | "201" | "202" | "204");
+        let is_success = is_success(path, value);
         let mut declared = self.doubted.declared.iter();
         let is_settled = is_success || declared.any(|word| word.explains(path, value));
         let form = sign(path, value, &self.doubted).filter(|_| !is_settled);
@@ -231,7 +209,7 @@ impl<'h> Responses<'h> {
         if let Some(field) = self.fields.get_mut(path) {
             field.has_success |= is_success;
             match form {
-                Some(form) => field.add(function, value, form),
+                Some(form) => field.add(write, value, form, &self.data),
                 None if field.others.len() < 2 => _ = field.others.insert(value.0),
                 None => {}
             }
@@ -244,43 +222,79 @@ impl<'h> Responses<'h> {
         counts.any(|(function, count)| self.writes.get(function) > Some(count))
     }
 
-    /// The signs of a field that count, if there are any.
-    fn signs<'s>(&self, path: &'s str, field: &Field<'s>) -> Option<Signs<'s>> {
-        let is_declared = self.doubted.declared.iter().any(|word| word.path == path);
-        let has_outcomes = field.has_success || is_declared;
+    /// The form with which a sign counts, if it does.
+    fn weigh(
+        &self,
+        path: &str,
+        field: &Field<'_>,
+        text: &str,
+        marked: &Marked<'_>,
+    ) -> Option<Sign> {
+        let has_outcomes = self.has_outcomes(path, field);
         let is_result = is_result_field(path);
+        let sets_apart = self.has_others(&marked.responses);
         // A result that has two values, such as 1 and 0, says yes or no.
         let is_answer = is_result
             && field.signs.len() + field.others.len() == 2
-            && !field.signs.keys().any(|value| self.written.contains(value));
-        let tries_weak = self.doubted.tries_weak_signs || is_answer;
-        let counts = |form, responses: &Counts<'_>| {
-            let sets_apart = self.has_others(responses);
-            match form {
-                Sign::Weak => sets_apart && tries_weak,
-                Sign::Empty => sets_apart && (has_outcomes || self.doubted.tries_weak_signs),
-                Sign::NoEffect | Sign::Error => sets_apart,
-                Sign::Refusal => sets_apart || is_result,
-                Sign::Word => has_outcomes || is_result && sets_apart,
-                // A store that returns tags does so for each success.
-                Sign::Code => has_outcomes || is_result && self.has_others(&field.marked),
-                Sign::Status => has_outcomes,
-            }
+            && !field
+                .signs
+                .values()
+                .any(|marked| marked.is_data && marked.form != Sign::Other);
+        let is_understood = || {
+            marked
+                .responses
+                .keys()
+                .all(|function| acknowledges(text, function))
         };
-        let (mut all, mut marked) = (Vec::new(), Counts::new());
-        for (value, (form, responses)) in &field.signs {
-            if counts(*form, responses)
-                && field.count(*form) <= MAX_SIGNS
-                && !(Raw(value).is_string() && self.written.contains(value))
+        let is_strong = match marked.form {
+            Sign::Weak => sets_apart && is_answer,
+            Sign::Empty => sets_apart && has_outcomes,
+            Sign::NoEffect | Sign::Error => sets_apart,
+            Sign::Refusal => sets_apart || is_result,
+            // If the user has named the refusals, what all other writes say is the success.
+            Sign::Word
+                if !sets_apart && !field.has_success && self.doubted.names_only_refusals(path) =>
             {
-                all.push((Raw(value), *form));
-                for (function, count) in responses {
-                    *marked.entry(function).or_default() += count;
+                false
+            }
+            Sign::Word => has_outcomes || is_result && (sets_apart || !is_understood()),
+            // A store that returns tags does so for each success.
+            Sign::Code => has_outcomes || is_result && self.has_others(&field.worded),
+            Sign::Status => has_outcomes,
+            Sign::Other => false,
+        };
+        let is_weak = match marked.form {
+            Sign::Weak | Sign::Empty => true,
+            _ if is_circumstance(path) || !is_result && !self.doubted.has_ignored(path) => false,
+            Sign::Word => true,
+            _ => field.has_codes() || marked.form == Sign::Code && self.has_others(&field.worded),
+        };
+        let is_text = matches!(marked.form, Sign::Refusal | Sign::Word | Sign::Code);
+        if field.count(marked.form) > MAX_SIGNS || is_text && marked.is_data {
+            None
+        } else if is_strong {
+            Some(marked.form)
+        } else {
+            let may_explain =
+                self.doubted.tries_weak_signs && sets_apart && marked.refutations < MIN_REFUTATIONS;
+            (is_weak && may_explain).then_some(Sign::Weak)
+        }
+    }
+
+    /// The signs of a field that count, if there are any.
+    fn signs<'s>(&self, path: &'s str, field: &'s Field<'_>) -> Option<Signs<'s>> {
+        let (mut all, mut responses) = (Vec::new(), Counts::new());
+        for (text, marked) in &field.signs {
+            if let Some(form) = self.weigh(path, field, text, marked) {
+                all.push((&**text, form));
+                for (function, count) in &marked.responses {
+                    *responses.entry(function).or_default() += count;
                 }
             }
         }
-        let may_all_refuse = has_outcomes
-            || self.has_others(&marked)
+        let may_all_refuse = self.has_outcomes(path, field)
+            || self.has_others(&responses)
+            || all.len() == 1
             || all.iter().all(|(_, form)| *form == Sign::Refusal);
         (!all.is_empty()).then_some(Signs {
             path,
@@ -288,28 +302,35 @@ impl<'h> Responses<'h> {
             may_all_refuse,
         })
     }
+
+    /// Whether a word or the user has shown that a field holds outcomes.
+    fn has_outcomes(&self, path: &str, field: &Field<'_>) -> bool {
+        field.has_success || self.doubted.declared.iter().any(|word| word.path == path)
+    }
 }
 
 /// The signs of one field.
 struct Signs<'s> {
     path: &'s str,
-    all: Vec<(Raw<'s>, Sign)>,
+    all: Vec<(&'s str, Sign)>,
     /// Whether they may all be refusals. Otherwise one of them is how the store reports a success.
     may_all_refuse: bool,
 }
 
 impl Signs<'_> {
-    fn rejections(&self, keep: impl Fn(Raw<'_>, Sign) -> bool) -> Vec<OutcomeWord> {
-        let kept = self.all.iter().filter(|(value, form)| keep(*value, *form));
-        kept.map(|(value, _)| OutcomeWord::rejection(self.path, *value))
+    fn rejections(&self, keep: impl Fn(&str, Sign) -> bool) -> Vec<OutcomeWord> {
+        let kept = self.all.iter().filter(|(text, form)| keep(text, *form));
+        kept.map(|(text, _)| OutcomeWord::rejection(self.path, text))
             .collect()
     }
 
-    /// The sets of signs that may be the rejections: all, or all but one.
+    /// The sets of signs that may be the rejections: all, all but one, or one.
     fn choices(&self) -> impl Iterator<Item = Vec<OutcomeWord>> {
         let all = self.may_all_refuse.then(|| self.rejections(|_, _| true));
-        let others = |(success, _): &(Raw<'_>, _)| self.rejections(|value, _| value != *success);
-        all.into_iter().chain(self.all.iter().map(others))
+        let texts = || self.all.iter().map(|(text, _)| *text);
+        let but_one = texts().map(|success| self.rejections(|text, _| text != success));
+        let one = texts().map(|refusal| self.rejections(|text, _| text == refusal));
+        all.into_iter().chain(but_one).chain(one)
     }
 }
 

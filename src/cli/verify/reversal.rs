@@ -39,23 +39,32 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
     };
     all.extend(of_remarks(reading));
     all.extend(of_fields(arguments, input, reading));
-    // If keys are mixed up, no other alternative helps by itself.
-    let (keys, others): (Vec<_>, Vec<_>) = all.iter().partition(|each| each.names_key());
-    let mut combined = Vec::new();
-    let keys = &keys[..keys.len().min(if is_violated { MAX_KEYS } else { 0 })];
+    if is_violated { with_keys(all) } else { all }
+}
+
+/// Adds the combinations of a key with another alternative. If keys are mixed up, no other helps by itself.
+fn with_keys(mut all: Vec<Alternative>) -> Vec<Alternative> {
+    let (mut keys, others): (Vec<_>, Vec<_>) = all.iter().partition(|each| each.names_key());
+    keys.truncate(MAX_KEYS);
+    let (mut likely, mut unlikely) = (Vec::new(), Vec::new());
     for (at, key) in keys.iter().enumerate() {
-        combined.extend(
-            keys[at + 1..]
-                .iter()
-                .map(|next| key.and(&next.as_key_part())),
-        );
+        let later = keys[at + 1..].iter();
+        likely.extend(later.map(|next| key.and(&next.as_key_part())));
         // Keys with values of their own and few operations each would explain any read.
-        let fitting = others
-            .iter()
-            .filter(|other| !(key.needs_evidence && other.preloads()));
-        combined.extend(fitting.map(|other| key.and(other)));
+        let fits = |other: &&&Alternative| !(key.needs_evidence && other.preloads());
+        let combined = if key.needs_evidence {
+            &mut unlikely
+        } else {
+            &mut likely
+        };
+        combined.extend(others.iter().filter(fits).map(|other| key.and(other)));
     }
-    all.extend(combined);
+    let after_keys = all
+        .iter()
+        .rposition(Alternative::names_key)
+        .map_or(0, |at| at + 1);
+    all.splice(after_keys..after_keys, likely);
+    all.extend(unlikely);
     all
 }
 
