@@ -237,7 +237,7 @@ impl BuiltIn {
         let has_errors = schema.paths.iter().any(|path| path.name == "err");
         let mut conventions = reader.possible.into_inner();
         conventions
-            .retain(|convention| options.conventions.is_empty() && model.allows(*convention));
+            .retain(|convention| options.leaves_open(*convention) && model.allows(*convention));
         Ok(Checked {
             judged: check_calls(history, &calls, &mut model, budget)?,
             unused: unused

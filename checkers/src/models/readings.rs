@@ -61,6 +61,17 @@ pub struct Options {
     pub explains: bool,
 }
 
+impl Options {
+    /// Whether the user has not said if a convention holds. A list of the store's says nothing about the sense of a flag.
+    pub(super) fn leaves_open(&self, convention: Convention) -> bool {
+        let settles = |given: &Convention| {
+            convention != Convention::InvertsIfAbsent
+                || [convention, Convention::Usual].contains(given)
+        };
+        !self.conventions.iter().any(settles)
+    }
+}
+
 /// The number of operations in a [`Sample`], and how many of a key's latest versions a condition is compared with.
 const SAMPLE_SIZE: usize = 500;
 const RECENT: usize = 16;
