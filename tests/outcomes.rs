@@ -639,6 +639,20 @@ fn the_value_that_a_write_has_replaced_is_checked() {
 }
 
 #[test]
+fn numbers_are_replaced_values_only_if_they_vary() {
+    let history = |returned: fn(usize) -> usize| {
+        let puts = (2..20).map(|at| format!("1 put :value {at} > :ok :n {};", returned(at)));
+        edn(&format!(
+            "1 put :value 1 > :ok; {} 1 get > :ok :value 19",
+            puts.collect::<String>()
+        ))
+    };
+    verify("varying", &history(|_| 1), "").expect(0, &[]);
+    verify("varying", &history(|at| at - 1), "").expect(0, &[]);
+    verify("varying", &history(|at| (at - 1).min(17)), "").expect(3, &["replaced-value=n"]);
+}
+
+#[test]
 fn a_part_of_a_result_does_not_hide_the_rest() {
     let records = r#"{"op":"put","request":{"text":1},"start":1,"end":2,"response":{"text":{"size":1}}}
         {"op":"get","start":3,"end":4,"response":{"text":1,"sum":"a"}}
@@ -707,6 +721,9 @@ fn a_field_that_all_refused_writes_have_may_be_their_condition() {
     verify("refused", &wrong, "").expect(3, &["options.replace may be a condition"]);
     verify("refused", &right, &format!("{role} --model revisioned"))
         .expect(3, &["inverts-if-absent"]);
+    let other = format!("{role} --model revisioned --convention versions-restart");
+    verify("refused", &right, &other).expect(3, &["inverts-if-absent"]);
+    verify("refused", &right, &format!("{other},usual")).expect(1, &[]);
     verify("refused", &wrong, "--field ignore=options.replace").expect(0, &[]);
     verify("refused", &right, &inverted).expect(0, &[]);
     verify("refused", &wrong, &inverted).expect(1, &[]);

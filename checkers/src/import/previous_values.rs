@@ -7,7 +7,8 @@ use sibcheck_checkers_core::raw_json::Raw;
 use super::{outcome::plain, verbatim::write_function};
 use crate::sequential::History;
 
-/// How many numbers must fit, unless the name of their field says what they are.
+/// How many numbers must fit, unless the name of their field says what they are. They must differ, as far as the written
+/// values do.
 const MIN_NUMBERS: usize = 12;
 
 /// The first of the `unused` fields in which writes return nothing but values of other writes that may have come before.
@@ -24,7 +25,7 @@ pub fn previous_values(history: &History, unused: &[&str]) -> Option<String> {
         first_invoked.entry(value.0).or_insert(write.invoked);
     }
     let unused: BTreeSet<_> = unused.iter().map(|name| plain(name)).collect();
-    // For each field, the evidence for it; `None` once it has had another value.
+    // For each field, the values that it has had; `None` once one does not fit.
     let mut fields = BTreeMap::new();
     for (write, own) in writes() {
         let returned = Raw(write.action.response.as_deref().unwrap_or("{}")).fields();
@@ -36,14 +37,24 @@ pub fn previous_values(history: &History, unused: &[&str]) -> Option<String> {
             let is_earlier = first_invoked
                 .get(value.0)
                 .is_some_and(|at| Some(*at) <= write.completed);
-            let is_clear = value.is_string() || key.starts_with("prev") || key.starts_with("old");
-            let weight = if is_clear { MIN_NUMBERS } else { 1 };
-            let evidence = fields.entry(name).or_insert(Some(0));
-            *evidence = evidence.filter(|_| is_earlier).map(|sum| sum + weight);
+            let values = fields.entry(name).or_insert(Some(Vec::new()));
+            match values {
+                Some(values) if is_earlier => values.push(value),
+                _ => *values = None,
+            }
         }
     }
-    let (name, _) = fields
+    let has_evidence = |name: &str, values: &[Raw<'_>]| {
+        let name = plain(name);
+        let distinct: BTreeSet<_> = values.iter().map(|value| value.0).collect();
+        name.starts_with("prev")
+            || name.starts_with("old")
+            || values.iter().any(|value| value.is_string())
+            || values.len() >= MIN_NUMBERS && distinct.len() >= MIN_NUMBERS.min(first_invoked.len())
+    };
+    let mut fitting = fields
         .into_iter()
-        .find(|(_, evidence)| *evidence >= Some(MIN_NUMBERS))?;
+        .filter_map(|(name, values)| Some((name, values?)));
+    let (name, _) = fitting.find(|(name, values)| has_evidence(name, values))?;
     Some(name.into())
 }
