@@ -765,6 +765,19 @@ fn a_key_may_have_several_parts() {
 }
 
 #[test]
+fn an_attempt_on_a_lock_may_fail_by_returning_nothing() {
+    let history = "1 try-lock > :ok :value {:version 1}; 2 try-lock > :ok :value X; \
+                   1 unlock > :ok :value nil; 2 try-lock > :ok :value {:version 3}";
+    let [right, wrong] = ["nil", "{:version 2}"].map(|value| edn(&history.replace('X', value)));
+    for flags in ["--model mutex", "--field token=value.version"] {
+        let declared = format!("{flags} --convention null-is-false");
+        verify("nothing", &right, flags).expect(3, &["null-is-false"]);
+        verify("nothing", &right, &declared).expect(0, &[]);
+        verify("nothing", &wrong, &declared).expect(1, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);

@@ -4,19 +4,21 @@
 //! before it, whether its response shows that, its release, or nothing. A token that is no number only names its holder. An
 //! attempt may fail although the lock is free.
 
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     BuiltIn, Convention, Decode,
     event::{Event, REQUEST, RESPONSE, Value, Version, unknown, value},
 };
 use crate::{
-    import::{outcome::is_false, roles::Role},
+    import::{is_result_field, outcome::is_false, roles::Role},
     sequential::{Call, Model, Step},
 };
 
 pub(super) struct Mutex {
     kind: BuiltIn,
+    /// Whether some acquisition has returned something.
+    has_answers: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -43,9 +45,20 @@ fn differ<T: PartialEq>(one: Option<&T>, other: Option<&T>) -> bool {
     one.zip(other).is_some_and(|(one, other)| one != other)
 }
 
+/// Whether a response has a value or a result, or a part of one.
+fn has_result(event: &Event<'_>) -> bool {
+    event.fields(RESPONSE).any(|(path, value)| {
+        let outermost = path.text.split('.').next().unwrap_or_default();
+        !value.is_null() && (outermost == "value" || is_result_field(outermost))
+    })
+}
+
 impl Mutex {
     pub(super) const fn new(kind: BuiltIn) -> Self {
-        Self { kind }
+        Self {
+            kind,
+            has_answers: false,
+        }
     }
 }
 
@@ -148,6 +161,13 @@ impl Decode for Mutex {
         event.reject_if(
             acquires && token == Some(Raw("0")) && event.follows(Convention::ZeroIsFalse),
         );
+        if acquires && event.ending.get() == Ending::Succeeded {
+            let has_answer = token.is_some() || has_result(event);
+            self.has_answers |= has_answer;
+            let mut roles = [Role::Value, Role::Output, Role::Token].into_iter();
+            let is_null = !has_answer && roles.any(|role| event.peek(RESPONSE, role).is_some());
+            event.reject_if(is_null && event.follows(Convention::NullIsFalse));
+        }
         let request = Request {
             acquires,
             is_reentrant,
@@ -155,5 +175,9 @@ impl Decode for Mutex {
             token: token.map(Version::of),
         };
         Ok((!event.is_rejected()).then_some((request, event.response())))
+    }
+
+    fn allows(&self, convention: Convention) -> bool {
+        convention != Convention::NullIsFalse || self.has_answers
     }
 }

@@ -36,6 +36,8 @@ pub enum Convention {
     ReturnsNoValue,
     /// An attempt on a lock that returns 0 has failed.
     ZeroIsFalse,
+    /// An attempt on a lock that returns null has failed.
+    NullIsFalse,
     /// The holder of a lock may acquire it again.
     Reentrant,
     /// Registers start at 0, although some are read as empty.
