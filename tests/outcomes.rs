@@ -778,6 +778,27 @@ fn an_attempt_on_a_lock_may_fail_by_returning_nothing() {
 }
 
 #[test]
+fn a_put_if_absent_may_return_the_value_that_it_has_found() {
+    let history = |[found, replaced]: [&str; 2]| {
+        edn(&format!(
+            r#"1 setnx :value "a" > :ok :result nil; 2 setnx :value "b" > :ok :result {found};
+            1 put :value "c" > :ok :result "a"; 1 put :value "d" > :ok :result {replaced}"#
+        ))
+    };
+    let option = "--convention returns-old-value";
+    let (a, c) = (r#""a""#, r#""c""#);
+    verify("found", &history([a, c]), "").expect(3, &[option]);
+    for (results, code) in [([a, c], 0), (["nil", c], 1), ([c, c], 1), ([a, a], 1)] {
+        verify("found", &history(results), option).expect(code, &[]);
+    }
+    let stale = edn(
+        r#"1 put :value "a" > :ok; 1 put :value "b" > :ok :result "a"; 1 put :value "c" > :ok :result "a";
+        1 get > :ok :value "c""#,
+    );
+    verify("found", &stale, "--model revisioned").expect(3, &[option]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);

@@ -101,7 +101,7 @@ pub use signs::other_outcomes;
 use columns::{Column, Fields};
 use pipeline::Settings;
 #[doc(hidden)]
-pub use roles::{FieldRole, OtherRoles, Role};
+pub use roles::{FieldRole, OtherRoles, Role, names_field};
 
 use crate::{
     format::AnyHistory,

@@ -236,7 +236,7 @@ pub(super) fn found_nothing(ending: Ending, fields: &Fields) -> bool {
 }
 
 /// How a write ended that returned this word, and of which nothing else tells it. A number may also be a version.
-pub(super) fn of_result(word: Raw<'_>) -> Option<Ending> {
+pub(crate) fn of_result(word: Raw<'_>) -> Option<Ending> {
     let word =
         Some(word).filter(|word| word.is_string() && word.0.contains(char::is_alphabetic))?;
     specific(word).or(Kind::of(word)

@@ -11,8 +11,8 @@ use crate::sequential::History;
 /// values do.
 const MIN_NUMBERS: usize = 12;
 
-/// The first of the `unused` fields in which writes return nothing but values of other writes that may have come before.
-pub fn previous_values(history: &History, unused: &[&str]) -> Option<String> {
+/// The first unused field in which writes return nothing but values of other writes that may have come before.
+pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Option<String> {
     let writes = || {
         history.operations.iter().filter_map(|operation| {
             write_function(&operation.action)?;
@@ -24,14 +24,12 @@ pub fn previous_values(history: &History, unused: &[&str]) -> Option<String> {
     for (write, value) in writes() {
         first_invoked.entry(value.0).or_insert(write.invoked);
     }
-    let unused: BTreeSet<_> = unused.iter().map(|name| plain(name)).collect();
     // For each field, the values that it has had; `None` once one does not fit.
     let mut fields = BTreeMap::new();
     for (write, own) in writes() {
         let returned = Raw(write.action.response.as_deref().unwrap_or("{}")).fields();
         for (name, value) in returned.filter(|(_, value)| !value.is_null() && *value != own) {
-            let key = plain(&name);
-            if name == "value" || !unused.contains(&key) {
+            if name == "value" || !is_unused(&name) {
                 continue;
             }
             let is_earlier = first_invoked

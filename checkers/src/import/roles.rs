@@ -153,7 +153,7 @@ impl FieldRole {
 
     /// Whether it is about the field at a path.
     pub(crate) fn is_at(&self, path: &str) -> bool {
-        self.meaning.is_none() && names(&self.path, path)
+        self.meaning.is_none() && names_field(&self.path, path)
     }
 
     /// Whether it gives a role to the field of an operation. Where a write has a value that it has found, a read may have its result.
@@ -209,7 +209,7 @@ pub struct OtherRoles {
 }
 
 /// Whether the user's word is the name of a field. Reports name known fields in small letters, without separators.
-fn names(word: &str, field: &str) -> bool {
+pub fn names_field(word: &str, field: &str) -> bool {
     word == field || plain(field) == word && Column::named(field).is_some()
 }
 
@@ -224,7 +224,7 @@ pub(super) fn find<'t>(within: Raw<'t>, path: &str) -> Option<Cow<'t, str>> {
             .fields()
             .find(|(own, _)| own.trim_start_matches(':') == name);
         field
-            .or_else(|| within.fields().find(|(own, _)| names(name, own)))
+            .or_else(|| within.fields().find(|(own, _)| names_field(name, own)))
             .map(|(_, value)| value)
             .or_else(|| within.items().nth(name.parse().ok()?))
     };

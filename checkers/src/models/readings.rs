@@ -30,7 +30,7 @@ pub enum Convention {
     StoreRevision,
     /// The response to a conditional write leaves out a flag that is false.
     OmitsFalse,
-    /// An addition returns the value before it.
+    /// An addition or a write returns the value before it.
     ReturnsOldValue,
     /// The result of an addition is not the counter's value; that of a change does not say whether a set has changed.
     ReturnsNoValue,

@@ -16,7 +16,10 @@ use super::{
 };
 use crate::{
     history::TimeNs,
-    import::{outcome::is_false, roles::Role},
+    import::{
+        outcome::{is_false, of_result},
+        roles::Role,
+    },
     sequential::{Call, Model, Step},
 };
 
@@ -281,6 +284,28 @@ impl Model for Versioned {
     }
 }
 
+/// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
+fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
+    let is_data =
+        |result: &Raw<'_>| !matches!(result.0, "true" | "false") && of_result(*result).is_none();
+    let result = event.result().filter(is_data)?;
+    // Only the outcome of a put if absent depends on it.
+    let returns_old = if if_absent {
+        event.follows(Convention::ReturnsOldValue)
+    } else {
+        event
+            .options
+            .conventions
+            .contains(&Convention::ReturnsOldValue)
+    };
+    if !returns_old || event.ending.get() != Ending::Succeeded {
+        return None;
+    }
+    // The import has copied the result there.
+    event.get(RESPONSE, Role::Value);
+    Some(value(result))
+}
+
 impl Versioned {
     /// The version with a role, unless it stands for any.
     fn version(&mut self, event: &Event<'_>, side: usize, role: Role) -> Option<Version> {
@@ -361,13 +386,14 @@ impl Versioned {
                 || is_declared && !is_false(flag) && flag.0 != "\"\""
         }) || event.function() == "setnx";
         let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
-        event.reject_if(
-            event.flag() == Some(false)
-                || if_absent
-                    && event
-                        .result()
-                        .is_some_and(|result| result.is_null() || is_false(result)),
-        );
+        let old = old_value(event, if_absent);
+        let has_found_one = match &old {
+            Some(old) => *old != NULL,
+            None => event
+                .result()
+                .is_some_and(|result| result.is_null() || is_false(result)),
+        };
+        event.reject_if(event.flag() == Some(false) || if_absent && has_found_one);
         if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
             let is_yes = |(path, flag): (&Path, Raw<'_>)| {
                 matches!(
@@ -409,6 +435,7 @@ impl Versioned {
                 ..request
             };
         }
+        request.value = request.value.or(old);
         request
     }
 }

@@ -134,7 +134,7 @@ fn judge(
     let mut fields = arguments.fields.iter();
     if fields.any(|field| field.path_with(Role::ReplacedValue).is_some()) {
         return Err(Failure::usage(
-            "replaced values are checked only for registers; leave that role out, or --model",
+            "the role replaced-value is only for registers; for a model, name it as the output, with --convention returns-old-value",
         ));
     }
     let mut built_in = None;

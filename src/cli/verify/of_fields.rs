@@ -3,10 +3,10 @@
 use sibcheck_checkers::{
     Outcome,
     import::{
-        Doubted, FieldShape, Numbers, OutcomeWord, Remark, Role, is_result_field, other_outcomes,
-        previous_values, unused_paths,
+        Doubted, FieldShape, Numbers, OutcomeWord, Remark, Role, is_result_field, names_field,
+        other_outcomes, previous_values, unused_paths,
     },
-    models::BuiltIn,
+    models::{BuiltIn, Convention},
     sequential::History,
 };
 
@@ -95,12 +95,22 @@ fn of_previous_values(
     reading: &Reading,
     history: &History,
 ) -> Option<Alternative> {
-    let unused = unused_fields(&reading.remarks);
-    let is_register = arguments.object.is_none() && reading.judged()?.object() == "register";
-    if !is_register || reading.outcome() != Outcome::Valid {
+    if reading.outcome() != Outcome::Valid {
         return None;
     }
-    let name = previous_values(history, &unused)?;
+    if let Some(model) = &reading.model {
+        let is_open = model.model == BuiltIn::Revisioned && arguments.conventions.is_empty();
+        is_open.then(|| previous_values(history, is_result_field))??;
+        let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
+        return Some(Alternative::new(usual, other));
+    }
+    if arguments.object.is_some() || reading.judged()?.object() != "register" {
+        return None;
+    }
+    let unused = unused_fields(&reading.remarks);
+    let name = previous_values(history, |name| {
+        unused.iter().any(|word| names_field(word, name))
+    })?;
     let replaced = Flag::field(Role::ReplacedValue, &name);
     Some(Alternative::new(Flag::Object("register"), replaced))
 }
