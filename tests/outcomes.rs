@@ -799,6 +799,14 @@ fn a_put_if_absent_may_return_the_value_that_it_has_found() {
 }
 
 #[test]
+fn the_tag_that_reads_return_for_an_absent_key_means_absent() {
+    let history = r#"1 get > :ok :value nil :etag "none"; 1 put :value 1 :if-match "none" > :ok :etag "a";
+        2 put :value 2 :if-match "none" > :ok X"#;
+    verify("tag", &edn(&history.replace('X', ":status 412")), "").expect(0, &[]);
+    verify("tag", &edn(&history.replace('X', ":status 200")), "").expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);

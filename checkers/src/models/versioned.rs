@@ -45,6 +45,8 @@ pub(super) struct Versioned {
     has_flags: bool,
     has_keys: bool,
     written: Written<(u32, Value)>,
+    /// The first two tags that reads have returned without a value. If there is only one, it means absent.
+    tags_of_absence: Vec<Version>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -336,6 +338,13 @@ impl Versioned {
         } else {
             value(event.value(RESPONSE)?)
         };
+        if let Some(tag @ Version::Tag(_)) = &returned
+            && found == NULL
+            && self.tags_of_absence.len() < 2
+            && !self.tags_of_absence.contains(tag)
+        {
+            self.tags_of_absence.push(tag.clone());
+        }
         let mut request = Request {
             version: returned.filter(|_| found != NULL),
             ..Request::default()
@@ -479,6 +488,14 @@ impl Decode for Versioned {
     }
 
     fn refine(&mut self, call: &mut Option<Call<Self>>) {
+        if let (Some((request, _)), [tag]) = (&mut *call, &self.tags_of_absence[..])
+            && !self.keeps_tombstones
+        {
+            let conditions = [&mut request.version, &mut request.other_than];
+            for condition in conditions.into_iter().flatten().filter(|own| *own == tag) {
+                *condition = ABSENT;
+            }
+        }
         if let Some((
             Request {
                 key,
