@@ -807,6 +807,17 @@ fn the_tag_that_reads_return_for_an_absent_key_means_absent() {
 }
 
 #[test]
+fn the_version_that_reads_of_records_return_is_no_condition() {
+    let gets = (0..5).map(|at| format!("get,a,,r1,{},{}\n", 3 + 2 * at, 4 + 2 * at));
+    let table = format!(
+        "op,value,base,rev,start,end\nput,a,,r1,1,2\n{}put,b,r1,r2,20,21\nput,c,X,r3,22,23\nget,c,,r3,24,25\n",
+        gets.collect::<String>()
+    );
+    verify("returned", &table.replace('X', "r2"), "").expect(0, &[]);
+    verify("returned", &table.replace('X', "r1"), "").expect(3, &["condition=base"]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);

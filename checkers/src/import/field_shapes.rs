@@ -108,7 +108,7 @@ fn sets_refusals_apart<'h>(writes: impl Iterator<Item = &'h Exchange>, path: &st
         || all_have_it(&failed) && is_optional
 }
 
-/// The paths of unused fields. An object in requests gives those of its members instead, unless they have a declared role.
+/// The paths of unused fields, the outer ones first. An object in requests gives those of its members instead, unless they have a declared role.
 pub fn unused_paths(history: &History, unused: &[&str], declared: &[FieldRole]) -> Vec<String> {
     let mut paths = Vec::new();
     for name in unused {
@@ -123,5 +123,6 @@ pub fn unused_paths(history: &History, unused: &[&str], declared: &[FieldRole]) 
         paths.extend(members.map(|member| format!("{name}.{}", member.trim_start_matches(':'))));
     }
     paths.retain(|path| !declared.iter().any(|field| field.is_at(path)));
+    paths.sort_by_key(|path| path.contains('.'));
     paths
 }

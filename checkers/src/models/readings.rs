@@ -129,10 +129,10 @@ impl Sample {
         // A record has each field on both sides.
         let is_record = event.peek(REQUEST, Role::Start).is_some();
         let returned = self.returned.entry(event.key).or_default();
-        for (path, version) in versions(REQUEST) {
+        for (path, version) in versions(REQUEST).filter(|_| !(is_read && is_record)) {
             let usage = self.usage.entry(path).or_default();
             usage.requests += 1;
-            usage.is_of_reads |= is_read && !is_record;
+            usage.is_of_reads |= is_read;
             for (source, _) in returned
                 .iter()
                 .filter(|(_, recent)| recent.contains(&version))
