@@ -818,6 +818,15 @@ fn the_version_that_reads_of_records_return_is_no_condition() {
 }
 
 #[test]
+fn a_value_within_a_list_is_no_garbage() {
+    let history = edn("1 put :value 1 > :ok; 1 put :value 2 > :ok; 1 get > :ok :result [X]");
+    let flags = "--model revisioned --field output=result.0";
+    verify("row", &history.replace('X', "2"), "--model revisioned").expect(3, &["within a list"]);
+    verify("row", &history.replace('X', "2"), flags).expect(0, &[]);
+    verify("row", &history.replace('X', "1"), flags).expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);

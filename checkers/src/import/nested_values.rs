@@ -43,6 +43,29 @@ pub fn reads_wrap_values(history: &History) -> bool {
         && read().any(|value| value.as_object().is_some_and(contains_one))
 }
 
+/// Whether every read that finds something returns a list, although no list was written, and some have a written value in it.
+pub fn reads_list_values(history: &History) -> bool {
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    let (reads, writes): (Vec<_>, Vec<_>) = exchanges.partition(|exchange| is_read(exchange));
+    let written = writes
+        .iter()
+        .filter_map(|write| Raw(&write.request).field("value"));
+    let written: BTreeSet<_> = written.map(|value| value.0).collect();
+    let found = || {
+        let responses = reads.iter().filter_map(|read| read.response.as_deref());
+        responses.filter_map(|response| {
+            Raw(response)
+                .field("value")
+                .filter(|value| !value.is_null())
+        })
+    };
+    !written.iter().any(|value| Raw(value).is_array())
+        && found().all(Raw::is_array)
+        && found()
+            .flat_map(Raw::items)
+            .any(|item| written.contains(item.0))
+}
+
 /// The result field of records, if no read has a written value there, but some have one in their field for values.
 pub fn result_beside_values(history: &History) -> Option<String> {
     let exchanges = history.operations.iter().map(|operation| &operation.action);

@@ -3,8 +3,8 @@
 use sibcheck_checkers::{
     AnyJudged, Outcome,
     import::{
-        FieldShape, Format, Note, Remark, Role, reads_wrap_values, result_beside_values,
-        unused_paths,
+        FieldShape, Format, Note, Remark, Role, reads_list_values, reads_wrap_values,
+        result_beside_values, unused_paths,
     },
     judged::Conditional,
     models::BuiltIn,
@@ -63,8 +63,12 @@ fn unread_values(
         .violations()
         .iter()
         .any(|violation| violation.explanation().kind.is_garbage_read());
+    let model = reading.model.as_ref().map(|reading| reading.model);
+    let has_one_value = matches!(model, Some(BuiltIn::Versioned | BuiltIn::Revisioned));
     let find = |history: &History| {
-        if reads_wrap_values(history) {
+        if has_one_value && reads_list_values(history) {
+            return Some("reads return what was written within a list; name its place, as in --field output=result.0".to_owned());
+        } else if reads_wrap_values(history) {
             return Some("reads return what was written within other fields; name it, as in --field value=records.*.body".to_owned());
         }
         let flag = Flag::field(Role::Status, &result_beside_values(history)?);
