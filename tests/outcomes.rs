@@ -399,6 +399,11 @@ fn a_sign_of_a_refusal_is_tried_for_every_object_and_format() {
             "result.n=0",
             true,
         ),
+        (
+            [r#""resp_status":200"#, r#""resp_status":423"#],
+            "resp_status=423",
+            true,
+        ),
         ([r#""rc":0"#, r#""rc":-103"#], "rc=-103", true),
         (["", r#""exception":"Late""#], "exception=Late", true),
         (["", r#""conflict":true"#], "conflict=true", true),
@@ -824,6 +829,22 @@ fn a_value_within_a_list_is_no_garbage() {
     verify("row", &history.replace('X', "2"), "--model revisioned").expect(3, &["within a list"]);
     verify("row", &history.replace('X', "2"), flags).expect(0, &[]);
     verify("row", &history.replace('X', "1"), flags).expect(1, &[]);
+}
+
+#[test]
+fn a_write_may_have_its_result_as_the_value_of_its_completion() {
+    for [yes, no] in [["OK", "TAKEN"], ["kept", "dropped"]] {
+        let history = edn(&format!(
+            r#"1 put :value 1 > :ok :value "{yes}"; 1 put :value 2 > :ok :value "{no}"; 1 get > :ok :value X"#
+        ));
+        let option = format!("--outcome 'rejected=value={no}'");
+        for model in ["", "--model revisioned"] {
+            let declared = format!("{model} {option}");
+            verify("own", &history.replace('X', "1"), model).expect(3, &[&option]);
+            verify("own", &history.replace('X', "1"), &declared).expect(0, &[]);
+            verify("own", &history.replace('X', "2"), &declared).expect(1, &[]);
+        }
+    }
 }
 
 #[test]

@@ -26,9 +26,10 @@ const MIN_REFUSALS: usize = 8;
 /// The most paths that stand for one object.
 const MAX_MEMBERS: usize = 8;
 
-/// Names for where an operation ran, how often and how long.
-const CIRCUMSTANCES: &str = "addr address attempt attempts az coordinator datacenter dc duration elapsed endpoint host \
-    latency leader node peer region replica retries servedby server term took zone";
+/// Names for where an operation ran, for whom, how often and how long.
+const CIRCUMSTANCES: &str = "addr address attempt az conn connection coordinator datacenter dc duration elapsed \
+    endpoint fiber goroutine host latency leader node peer pid region replica retries servedby server session term tid \
+    took zone";
 
 /// Whether the name of a field says that it is neither a key nor an outcome. Violations often follow the host, so any such
 /// role would explain them away.

@@ -44,6 +44,8 @@ impl Remark {
     /// How the list of ignored fields names the numbers that the additions of a counter return.
     #[doc(hidden)]
     pub const SUMS: &str = "the results of additions";
+    /// How it names other values than their own in the completions of writes.
+    pub(super) const WRITE_VALUES: &str = "the values that writes return";
 
     /// The remark on ignored fields, if there are any.
     pub fn unused_fields(names: impl IntoIterator<Item = impl fmt::Display>) -> Option<Self> {

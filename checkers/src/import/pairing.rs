@@ -114,6 +114,7 @@ struct Client {
 
 /// The operations of a file.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Operations {
     pub(super) list: Vec<Operation>,
     pub(super) clients: NameTable,
@@ -129,6 +130,8 @@ pub(super) struct Operations {
     pub(super) has_keywords: bool,
     /// Whether additions return numbers of their own, which only a model checks.
     pub(super) has_sums: bool,
+    /// Whether the completion of a write has a value other than its own.
+    pub(super) has_other_values: bool,
     states: Vec<Client>,
     /// The line of each event.
     lines: Vec<u64>,
@@ -287,6 +290,10 @@ impl Operations {
                     .value
                     .as_deref()
                     .is_some_and(|sum| Raw(sum).as_i64().is_some());
+            self.has_other_values |= operation.function == Function::Write
+                && event.value.as_deref().is_some_and(|value| value != "null")
+                && event.value != operation.asked
+                && event.marks.said.is_none();
             operation.answered = event
                 .value
                 .filter(|_| !operation.function.returns_nothing());

@@ -163,6 +163,10 @@ impl Paired {
         let has_sums = self.operations.has_sums
             && matches!(object, Object::Calls(Model::GCounter | Model::PnCounter));
         names.extend(has_sums.then(|| Remark::SUMS.to_owned()));
+        let has_other_values = self.operations.has_other_values
+            && object == Object::Registers
+            && !self.extras.columns.has(Column::Output);
+        names.extend(has_other_values.then(|| Remark::WRITE_VALUES.to_owned()));
         let has_empty_results = records::has_empty_results(&self.operations);
         names.extend(has_empty_results.then(|| "the empty results of writes".to_owned()));
         Remark::unused_fields(names)

@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
+    Remark,
     outcome::{Kind, is_error, is_unknown_word, of_result, plain},
     outcome_words::{OutcomeWord, is_in_result, is_result_field},
 };
@@ -35,7 +36,9 @@ impl Doubted<'_> {
     /// Whether it has not used a field, or the object that has it.
     pub(super) fn has_ignored(&self, path: &str) -> bool {
         let outermost = path.split('.').next().unwrap_or(path);
-        self.unused.contains(&path) || self.unused.contains(&outermost)
+        self.unused.contains(&path)
+            || self.unused.contains(&outermost)
+            || outermost == "value" && self.unused.contains(&Remark::WRITE_VALUES)
     }
 
     /// Whether the user has declared some outcomes of a field, but no success.
@@ -91,6 +94,11 @@ fn says_refusal(word: &str) -> bool {
         || REFUSALS.split(' ').any(|part| word.contains(part))
 }
 
+/// Whether the numbers of a field may be statuses of HTTP.
+fn may_be_status(path: &str) -> bool {
+    is_in_result(path) || plain(path).contains("status")
+}
+
 /// The form of the sign that a value is, if it is no success.
 pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<Sign> {
     let name = plain(path.rsplit('.').next()?);
@@ -116,7 +124,7 @@ pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<
         "null" if is_result => Some(Sign::Empty),
         _ if is_in_result && doubted.numbers == Numbers::Known => None,
         "0" if is_in_result => (doubted.numbers == Numbers::Unknown).then_some(Sign::Weak),
-        _ if is_in_result && matches!(value.as_u64(), Some(400..=599)) => Some(Sign::Status),
+        _ if may_be_status(path) && matches!(value.as_u64(), Some(400..=599)) => Some(Sign::Status),
         number if number.starts_with('-') => Some(Sign::Weak),
         _ if is_result && doubted.numbers == Numbers::ZeroIsKnown => None,
         _ => (value.is_null() || value.as_u64().is_some()).then_some(Sign::Other),
@@ -127,7 +135,7 @@ pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<
 pub(super) fn is_success(path: &str, value: Raw<'_>) -> bool {
     value.is_string() && says_success(value.0)
         || of_result(value) == Some(Ending::Succeeded)
-        || is_in_result(path) && matches!(value.0, "200" | "201" | "202" | "204")
+        || may_be_status(path) && matches!(value.0, "200" | "201" | "202" | "204")
 }
 
 /// Whether a word only acknowledges a function, as `locked` or `PUT_OK` do. Beside other words, `locked` may be a refusal.

@@ -183,6 +183,18 @@ impl<'h> Responses<'h> {
                 self.add_value(write, &name, value);
             }
         }
+        // An event may have its result in the place of its value. Models read flags and numbers there.
+        let own = response.field("value").filter(|value| {
+            !self.are_records
+                && self.result.is_none()
+                && !value.is_null()
+                && !self.data.contains(value.0)
+        });
+        if let Some(value) =
+            own.filter(|value| value.is_string() || self.doubted.has_ignored("value"))
+        {
+            self.add_value(write, "value", value);
+        }
         // A table has no empty cells.
         let missing = self.result.as_ref();
         let missing = missing.filter(|name| self.are_records && response.field(name).is_none());
@@ -265,7 +277,11 @@ impl<'h> Responses<'h> {
         };
         let is_weak = match marked.form {
             Sign::Weak | Sign::Empty => true,
-            _ if is_circumstance(path) || !is_result && !self.doubted.has_ignored(path) => false,
+            _ if is_circumstance(path)
+                || !is_result && path != "value" && !self.doubted.has_ignored(path) =>
+            {
+                false
+            }
             Sign::Word => true,
             _ => field.has_codes() || marked.form == Sign::Code && self.has_others(&field.worded),
         };

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     history::TimeNs,
-    import::{outcome::plain, roles::Role},
+    import::{event::Function, outcome::plain, roles::Role},
     shown,
 };
 
@@ -159,6 +159,13 @@ impl<'a> Event<'a> {
             [REQUEST, RESPONSE].map(|side| self.peek(side, Role::Value).map(|(_, value)| value));
         self.get(RESPONSE, Role::Output)
             .or(returned.filter(|value| returned != asked && !value.is_null()))
+    }
+
+    /// Whether it is a write that has returned a text other than its value.
+    pub(super) fn is_write_with_word(&self) -> bool {
+        let value = |side| self.peek(side, Role::Value).map(|(_, value)| value);
+        value(RESPONSE).is_some_and(|word| word.is_string() && Some(word) != value(REQUEST))
+            && !Function::observes(&self.function())
     }
 
     /// Its result, if that is true or false.

@@ -101,7 +101,7 @@ pub struct Checked {
     /// Whether every request's value is a pair, whose first item may be a key.
     #[doc(hidden)]
     pub has_pairs: bool,
-    /// Whether events have a field for their result.
+    /// Whether events have a field for their result, or writes return words as their value.
     #[doc(hidden)]
     pub has_results: bool,
     /// The description of the reading, if one was asked for.
@@ -194,7 +194,7 @@ impl BuiltIn {
         let mut keys = Vec::with_capacity(calls.capacity());
         let mut sample = readings::Sample::default();
         let mut examples = explain::Examples::default();
-        let mut has_pairs = true;
+        let (mut has_pairs, mut has_words) = (true, false);
         let error = reader.each(&history, |operation, event| {
             keys.push(event.key);
             if event.ending.get() == Ending::Failed {
@@ -208,6 +208,7 @@ impl BuiltIn {
                     event.note_skipped();
                 }
                 sample.add(event);
+                has_words = has_words || event.is_write_with_word();
                 has_pairs = has_pairs
                     && event
                         .peek(REQUEST, Role::Value)
@@ -247,10 +248,11 @@ impl BuiltIn {
             conventions,
             other_roles: sample.other_roles(self, &schema),
             has_pairs,
-            has_results: schema
-                .paths
-                .iter()
-                .any(|path| path.role == Some(Role::Output)),
+            has_results: has_words
+                || schema
+                    .paths
+                    .iter()
+                    .any(|path| path.role == Some(Role::Output)),
             bare_condition: bare
                 .filter(|_| !has_errors)
                 .map(|path| FieldRole::new(Role::Condition, &path.text)),

@@ -55,7 +55,7 @@ pub(super) struct ModelReading {
     pub(super) bare_condition: Option<import::FieldRole>,
     /// Whether values may be pairs of a key and a value.
     pub(super) has_pairs: bool,
-    /// Whether events have a field for their result.
+    /// Whether writes may have results.
     pub(super) has_results: bool,
     /// Whether another initial state could explain its violations.
     pub(super) fails_at_once: bool,
