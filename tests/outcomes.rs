@@ -848,6 +848,17 @@ fn a_write_may_have_its_result_as_the_value_of_its_completion() {
 }
 
 #[test]
+fn events_may_be_requests_and_responses() {
+    let table = "event,client,op,value,status\nrequest,1,put,a,\nresponse,1,put,a,200\ncall,1,put,b,\n\
+                 return,1,put,b,412\nrequest,1,get,,\nresponse,1,get,X,200\n";
+    let records = "type,op,value,start,end\nrequest,put,a,1,2\nrequest,get,X,3,4\n";
+    for (text, model) in [(table, ""), (table, "--model revisioned"), (records, "")] {
+        verify("types", &text.replace('X', "a"), model).expect(0, &[]);
+        verify("types", &text.replace('X', "b"), model).expect(1, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);

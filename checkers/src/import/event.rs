@@ -213,7 +213,9 @@ impl Event {
     /// A [`Fault`] when a field is missing or has the wrong form, and another error when no object has its function.
     pub(super) fn of(line: u64, fields: &mut Fields, is_edn: bool) -> Result<Self, ImportError> {
         let wrong = |problem: &str| malformed(line, problem);
-        let kind = fields.get(Column::Type).and_then(Kind::of);
+        let kind = fields
+            .get(Column::Type)
+            .and_then(|said| Kind::of_event(said, fields));
         let kind = kind.ok_or_else(|| wrong("expected a \"type\" of invoke, ok, fail or info"))?;
         // Elle's histories may lack the function and the client.
         let client = fields

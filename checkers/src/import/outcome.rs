@@ -29,6 +29,16 @@ pub(super) enum Kind {
 }
 
 impl Kind {
+    /// The type of an event with these fields, given its field for that. A record may be a `request` too.
+    pub(super) fn of_event(said: Raw<'_>, fields: &Fields) -> Option<Self> {
+        Self::of(said).or_else(|| match &*plain(said.0) {
+            _ if fields.columns().has(Column::Start) => None,
+            "request" | "call" => Some(Self::Invoke),
+            "response" | "return" => Some(Self::Ok),
+            _ => None,
+        })
+    }
+
     /// The type of an event, or how an operation ended, in the words and signs that people use. An error may leave the
     /// outcome open.
     pub(super) fn of(said: Raw<'_>) -> Option<Self> {

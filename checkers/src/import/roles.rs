@@ -247,8 +247,8 @@ fn declared_as<'t>(role: Role, found: &[(&FieldRole, Raw<'t>)]) -> Option<Raw<'t
 
 /// The type of an event; `None` for a record.
 fn kind_of(given: &Fields, found: &[(&FieldRole, Raw<'_>)]) -> Option<Kind> {
-    let kind = declared_as(Role::Type, found).or(given.get(Column::Type));
-    kind.and_then(Kind::of)
+    let said = declared_as(Role::Type, found).or(given.get(Column::Type))?;
+    Kind::of_event(said, given)
 }
 
 /// The key of a request after its declared parts, as one JSON string.

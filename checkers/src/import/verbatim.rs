@@ -184,7 +184,7 @@ pub(super) fn events(
         let kind = fields
             .get(Column::Client)
             .and(fields.get(Column::Type))
-            .and_then(Kind::of);
+            .and_then(|said| Kind::of_event(said, fields));
         let kind = kind.ok_or_else(|| {
             malformed(
                 line,

@@ -481,7 +481,7 @@ impl Decode for Versioned {
                 }
                 request
             }
-            _ => return unknown("get, put, setnx (a put if absent) and delete"),
+            _ => return unknown("get, put, cas, setnx (a put if absent) and delete"),
         };
         let response = event.response().or(request.may_be_rejected.then_some(()));
         Ok((request != Request::default()).then_some((request, response)))
