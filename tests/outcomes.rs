@@ -585,6 +585,9 @@ fn a_register_may_need_two_alternatives() {
     let options = ["--initial 7", "--outcome 'rejected=reply=BUSY'"];
     verify("two", &edn(history), "").expect(3, &options);
     verify("two", &edn(history), &options.join(" ")).expect(0, &[]);
+    let flags = "1 put :value 1 > :ok :late false :full false; 1 put :value 2 > :ok :late true :full false; \
+                 1 get > :ok :value 1; 1 put :value 3 > :ok :late false :full true; 1 get > :ok :value 1";
+    verify("two", &edn(flags), "").expect(3, &["rejected=late=true", "rejected=full=true"]);
 }
 
 #[test]
@@ -856,6 +859,15 @@ fn events_may_be_requests_and_responses() {
         verify("types", &text.replace('X', "a"), model).expect(0, &[]);
         verify("types", &text.replace('X', "b"), model).expect(1, &[]);
     }
+}
+
+#[test]
+fn the_values_of_a_key_are_not_suggested_as_refusals() {
+    let table = "client,op,door,state,start,end\n1,lock,front,acquired,1,2\n2,lock,back,acquired,3,4\n\
+                 3,lock,back,busy,5,6\n2,unlock,back,released,7,8\n3,lock,back,acquired,9,10\n";
+    let options = "--field key=door --outcome 'rejected=state=busy'";
+    verify("door", table, "--model mutex").expect(3, &[options]);
+    verify("door", table, &format!("--model mutex {options}")).expect(0, &[]);
 }
 
 #[test]

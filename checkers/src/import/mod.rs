@@ -96,7 +96,7 @@ pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 #[doc(hidden)]
 pub use sign_words::{Doubted, Numbers};
 #[doc(hidden)]
-pub use signs::other_outcomes;
+pub use signs::{OtherOutcomes, other_outcomes};
 
 use columns::{Column, Fields};
 use pipeline::Settings;

@@ -312,8 +312,10 @@ impl<'h> Responses<'h> {
             || self.has_others(&responses)
             || all.len() == 1
             || all.iter().all(|(_, form)| *form == Sign::Refusal);
-        (!all.is_empty()).then_some(Signs {
+        let frequency = |text: &&str| field.signs[*text].responses.values().sum::<usize>();
+        Some(Signs {
             path,
+            rarest: all.iter().map(|(text, _)| *text).min_by_key(frequency)?,
             all,
             may_all_refuse,
         })
@@ -329,6 +331,7 @@ impl<'h> Responses<'h> {
 struct Signs<'s> {
     path: &'s str,
     all: Vec<(&'s str, Sign)>,
+    rarest: &'s str,
     /// Whether they may all be refusals. Otherwise one of them is how the store reports a success.
     may_all_refuse: bool,
 }
@@ -350,8 +353,18 @@ impl Signs<'_> {
     }
 }
 
+/// Other outcomes for some writes.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct OtherOutcomes {
+    /// The texts that show them.
+    pub words: Vec<OutcomeWord>,
+    /// Whether nothing suggests that some of these texts are outcomes.
+    pub is_guess: bool,
+}
+
 /// The sets of other outcomes that the successful writes of a history may have had, the smallest changes first.
-pub fn other_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<Vec<OutcomeWord>> {
+pub fn other_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<OtherOutcomes> {
     let responses = Responses::of(history, doubted);
     let fields = responses.fields.iter();
     let mut fields: Vec<_> = fields
@@ -375,11 +388,26 @@ pub fn other_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<Vec<Outcom
     // After an error such as a timeout, some writes have taken effect and others have not.
     let errors = of_all_fields(|form| !matches!(form, Sign::Weak | Sign::Empty | Sign::NoEffect));
     let unknown = errors.iter().map(OutcomeWord::as_unknown).collect();
+    // Each kind of refusal may have a flag of its own.
+    let rarest = fields
+        .iter()
+        .map(|signs| OutcomeWord::rejection(signs.path, signs.rarest));
     let mut sets = Vec::new();
-    for set in single().chain(with_strong).chain([unknown]) {
+    for set in single()
+        .chain(with_strong)
+        .chain([unknown, rarest.collect()])
+    {
         if !set.is_empty() && !sets.contains(&set) {
             sets.push(set);
         }
     }
-    sets
+    let guesses = fields
+        .iter()
+        .flat_map(|signs| signs.rejections(|_, form| form == Sign::Weak));
+    let guesses: Vec<_> = guesses.collect();
+    let weighed = sets.into_iter().map(|words| OtherOutcomes {
+        is_guess: doubted.tries_weak_signs && words.iter().any(|word| guesses.contains(word)),
+        words,
+    });
+    weighed.collect()
 }

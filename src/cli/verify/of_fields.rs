@@ -3,8 +3,8 @@
 use sibcheck_checkers::{
     Outcome,
     import::{
-        Doubted, FieldShape, Numbers, OutcomeWord, Remark, Role, is_result_field, names_field,
-        other_outcomes, previous_values, unused_paths,
+        Doubted, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role, is_result_field,
+        names_field, other_outcomes, previous_values, unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -136,31 +136,28 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
         tries_weak_signs,
         numbers,
     };
-    let mut ways = other_outcomes(history, doubted);
+    let ways = other_outcomes(history, doubted);
+    let alternative = |way: &OtherOutcomes, outcome: fn(&OutcomeWord) -> OutcomeWord| {
+        let flags = |outcome| way.words.iter().map(outcome).map(Flag::Outcome).collect();
+        Alternative {
+            assumed: flags(OutcomeWord::as_success as fn(&_) -> _),
+            other: flags(outcome),
+            needs_evidence: way.is_guess,
+        }
+    };
+    let mut all: Vec<_> = ways
+        .iter()
+        .map(|way| alternative(way, Clone::clone))
+        .collect();
     // A set's rejection says what it holds, which an error does not.
     if tries_weak_signs && model.is_some_and(|reading| reading.model == BuiltIn::Set) {
-        let as_failures = |way: &Vec<_>| way.iter().map(OutcomeWord::as_failure).collect();
         // The conventions say what an empty result means.
-        let is_open = |way: &&Vec<OutcomeWord>| {
-            arguments.conventions.is_empty() || !way.iter().any(OutcomeWord::is_empty_result)
-        };
-        ways.extend(
-            ways.iter()
-                .filter(is_open)
-                .map(as_failures)
-                .collect::<Vec<_>>(),
-        );
+        let open = ways.iter().filter(|way| {
+            arguments.conventions.is_empty() || !way.words.iter().any(OutcomeWord::is_empty_result)
+        });
+        all.extend(open.map(|way| alternative(way, OutcomeWord::as_failure)));
     }
-    let alternative = |words: Vec<OutcomeWord>| Alternative {
-        assumed: words
-            .iter()
-            .map(OutcomeWord::as_success)
-            .map(Flag::Outcome)
-            .collect(),
-        other: words.into_iter().map(Flag::Outcome).collect(),
-        needs_evidence: false,
-    };
-    ways.into_iter().map(alternative).collect()
+    all
 }
 
 /// The alternatives that unused fields and the results of writes allow: other roles, and then other outcomes.

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::cli::{Exit, Failure};
 
-/// How many operations must fit a reading that nothing else suggests, unless all do.
+/// How many operations must fit a violated reading that nothing else suggests.
 const MIN_EVIDENCE: usize = 12;
 
 /// The most fields that are tried as the key together with another alternative.
@@ -42,29 +42,24 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
     if is_violated { with_keys(all) } else { all }
 }
 
-/// Adds the combinations of a key with another alternative. If keys are mixed up, no other helps by itself.
-fn with_keys(mut all: Vec<Alternative>) -> Vec<Alternative> {
-    let (mut keys, others): (Vec<_>, Vec<_>) = all.iter().partition(|each| each.names_key());
+/// Adds the combinations of a key with another alternative: if keys are mixed up, no other helps by itself. Outcomes that
+/// nothing suggests come last, since the values of a key would do as such.
+fn with_keys(all: Vec<Alternative>) -> Vec<Alternative> {
+    let is_guess = |each: &Alternative| each.needs_evidence && !each.names_key();
+    let (guesses, mut all): (Vec<_>, Vec<_>) = all.into_iter().partition(is_guess);
+    let (mut keys, others): (Vec<_>, Vec<_>) =
+        all.iter().cloned().partition(Alternative::names_key);
     keys.truncate(MAX_KEYS);
-    let (mut likely, mut unlikely) = (Vec::new(), Vec::new());
     for (at, key) in keys.iter().enumerate() {
         let later = keys[at + 1..].iter();
-        likely.extend(later.map(|next| key.and(&next.as_key_part())));
-        // Keys with values of their own and few operations each would explain any read.
-        let fits = |other: &&&Alternative| !(key.needs_evidence && other.preloads());
-        let combined = if key.needs_evidence {
-            &mut unlikely
-        } else {
-            &mut likely
-        };
-        combined.extend(others.iter().filter(fits).map(|other| key.and(other)));
+        all.extend(later.map(|next| key.and(&next.as_key_part())));
+        all.extend(others.iter().map(|other| key.and(other)));
     }
-    let after_keys = all
-        .iter()
-        .rposition(Alternative::names_key)
-        .map_or(0, |at| at + 1);
-    all.splice(after_keys..after_keys, likely);
-    all.extend(unlikely);
+    all.extend_from_slice(&guesses);
+    all.extend(
+        keys.iter()
+            .flat_map(|key| guesses.iter().map(|guess| key.and(guess))),
+    );
     all
 }
 
@@ -84,11 +79,15 @@ fn round(
     (taken, base): (&Alternative, &Reading),
     violation: Option<&str>,
 ) -> Result<Round, Failure> {
-    let (mut result, mut progress) = (Round::Unchanged, base.progress());
+    let (mut result, mut best) = (Round::Unchanged, None);
     // For each assumption, a replacement that is violated too, but later. The report then shows that one.
     let mut rivals = BTreeMap::new();
     for next in &alternatives(&arguments.with(&taken.other), input, base) {
         let mut alternative = taken.and(next);
+        // Keys with values of their own and few operations each would explain any read.
+        if alternative.needs_evidence && alternative.names_key() && alternative.preloads() {
+            continue;
+        }
         let changed = attempt(&arguments.with(&alternative.other), input)?;
         let Some(changed) = changed.filter(|changed| {
             changed.last_line() >= base.last_line() && changed.supports(next, base)
@@ -105,9 +104,12 @@ fn round(
                 return Ok(Round::Reversed(alternative, found));
             }
             (Some(_), Some(found)) if changed.progress() > base.progress() => {
-                rivals.insert(question, (alternative.other.clone(), found));
-                if changed.progress() > progress {
-                    progress = changed.progress();
+                let is_plausible = changed.is_plausible(&alternative);
+                if is_plausible {
+                    rivals.insert(question, (alternative.other.clone(), found));
+                }
+                if Some((is_plausible, changed.progress())) > best {
+                    best = Some((is_plausible, changed.progress()));
                     result = Round::Further(alternative, Box::new(changed));
                 }
             }
@@ -137,7 +139,7 @@ pub(super) fn reversal(
             Round::Unchanged => break,
         }
     }
-    if let Some((alternative, changed)) = best {
+    if let Some((alternative, changed)) = best.filter(|(taken, found)| found.is_plausible(taken)) {
         let flags = typed(&alternative.other);
         let text = if reading.model.is_some() {
             *reading = changed;
@@ -189,14 +191,19 @@ impl Reading {
         (!lengths.is_empty()).then(|| (Reverse(lengths.len()), lengths.iter().sum()))
     }
 
-    /// Whether it is plausible enough, as the reading under an alternative to `base`.
+    /// Whether something suggests an alternative, or many operations fit this reading under it.
+    fn is_plausible(&self, alternative: &Alternative) -> bool {
+        let explained = match self.progress() {
+            Some((Reverse(violations), length)) => length / violations,
+            None => self.judged().map_or(0, AnyJudged::operations),
+        };
+        !alternative.needs_evidence || explained >= MIN_EVIDENCE
+    }
+
+    /// Whether it counts, as the reading under an alternative to `base`.
     fn supports(&self, alternative: &Alternative, base: &Self) -> bool {
         let Some(judged) = self.judged().filter(|_| alternative.needs_evidence) else {
             return !alternative.needs_evidence;
-        };
-        let explained = match self.progress() {
-            Some((Reverse(violations), length)) => length / violations,
-            None => judged.operations(),
         };
         // Reads of the first state fit any results of writes.
         let has_moved = || {
@@ -209,11 +216,8 @@ impl Reading {
                     .any(|(_, state)| *state != each.finding.state)
             })
         };
-        let fits = if base.outcome() == Outcome::Violated {
-            self.outcome() == Outcome::Valid || explained >= MIN_EVIDENCE
-        } else {
-            explained >= MIN_EVIDENCE && has_moved()
-        };
-        fits && (!is_lock(self) || clients_share_keys(judged))
+        let fits =
+            base.outcome() == Outcome::Violated || self.is_plausible(alternative) && has_moved();
+        fits && (!is_lock(self) || !alternative.names_key() || clients_share_keys(judged))
     }
 }
