@@ -637,6 +637,10 @@ fn the_value_that_a_write_has_replaced_is_checked() {
         verify("replaced", &wrong, "").expect(3, &[option]);
         verify("replaced", &wrong, option).expect(1, &[]);
     }
+    let late = events
+        .replace('X', "1")
+        .replace(":f :put :type  :ok", ":type :ok");
+    verify("replaced", &late, "--field expected=prev").expect(3, &["replaced-value=prev"]);
     let lost = "op,value,prev,start,end\nput,a,,1,2\nput,b,,3,4\nput,c,b,5,6\nget,c,,7,8\n";
     let role = "--field replaced-value=prev";
     verify("replaced", lost, "").expect(3, &[role]);

@@ -48,16 +48,19 @@ pub(super) fn apply_replaced(Operations { list, .. }: &mut Operations) {
 }
 
 /// A remark if the response to a write has an expected value that its request has not.
-pub(super) fn late_conditions(operations: &Operations) -> Option<Remark> {
-    let mut late = operations
-        .list
-        .iter()
-        .filter(|each| condition(each).is_none());
+pub(super) fn late_conditions(operations: &Operations, declared: &[FieldRole]) -> Option<Remark> {
+    let mut late = operations.list.iter().filter(|each| {
+        matches!(each.function, Function::Write | Function::Delete) && condition(each).is_none()
+    });
     late.find_map(|each| field(each, RESPONSE, "expected").filter(|value| !value.is_null()))?;
     let text = "an expected value that only a completion has is no condition".to_owned();
+    let path = declared
+        .iter()
+        .find_map(|field| field.path_with(Role::Expected));
+    let path = path.unwrap_or("expected");
     let roles = OtherRoles {
-        assumed: vec![FieldRole::new(Role::Ignore, "expected")],
-        other: vec![FieldRole::new(Role::ReplacedValue, "expected")],
+        assumed: vec![FieldRole::new(Role::Ignore, path)],
+        other: vec![FieldRole::new(Role::ReplacedValue, path)],
         is_stricter: true,
     };
     Some(Remark::assumption("late_conditions", text, roles))

@@ -295,9 +295,10 @@ impl Event {
         let function = function.or_else(|| has_steps(fields).then_some(Function::Txn));
         let mut versions = fields.object_of(&Column::OF_VERSIONS);
         match (fields.spelling(Column::Expected), function) {
-            (Some("expected" | "expect" | "compare"), Some(Function::Write | Function::Delete))
-                if versions.is_none() =>
-            {
+            (
+                Some("expected" | "expect" | "compare"),
+                None | Some(Function::Write | Function::Delete),
+            ) if versions.is_none() => {
                 versions = fields
                     .get(Column::Expected)
                     .map(|Raw(expected)| format!("{{\"expected\":{expected}}}").into());

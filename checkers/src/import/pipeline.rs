@@ -232,7 +232,7 @@ pub(super) fn read(
                     .unknown
                     .retain(|name| !is_result_field(name.as_str()));
             }
-            remarks.extend(conditions::late_conditions(operations));
+            remarks.extend(conditions::late_conditions(operations, declared));
             remarks.extend(conditions::apply(operations, choices.expects_absent));
             conditions::apply_replaced(operations);
             let (history, more) = registers::interpret(operations, &settings, &mut remarks)?;
