@@ -875,6 +875,16 @@ fn the_values_of_a_key_are_not_suggested_as_refusals() {
 }
 
 #[test]
+fn a_tag_may_name_the_version_zero() {
+    let history = r#"1 put :value 1 > :ok :revision "0"; 1 put :value 2 :if-match "0" > :ok :revision "1";
+        2 put :value 3 :if-match "X" > :ok :revision "2""#;
+    let option = "--convention versions-from-zero";
+    verify("first", &edn(&history.replace('X', "1")), "").expect(3, &[option]);
+    verify("first", &edn(&history.replace('X', "1")), option).expect(0, &[]);
+    verify("first", &edn(&history.replace('X', "0")), option).expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);

@@ -316,7 +316,9 @@ impl Versioned {
             .filter(|raw| !matches!(raw.0, "\"\"" | "\"*\"" | "-1"))?;
         let is_tag = event.peek(side, role)?.0.is_tag && (side == RESPONSE || raw.is_string());
         let version = match Version::of(raw) {
-            Version::Number(0) if is_tag && raw.is_string() => Version::Tag("0".into()),
+            Version::Number(0) if is_tag && raw.is_string() && self.shift == 0 => {
+                Version::Tag("0".into())
+            }
             Version::Number(number) => Version::Number(number.saturating_add(self.shift)),
             tag @ Version::Tag(_) => tag,
         };
