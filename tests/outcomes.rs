@@ -885,6 +885,20 @@ fn a_tag_may_name_the_version_zero() {
 }
 
 #[test]
+fn reads_that_have_their_values_in_an_unused_field_are_not_judged() {
+    let table =
+        "op,old,new,stdout,start,end\ncas,zero,a,,1,2\nget,,,a,3,4\ncas,a,b,,5,6\nget,,,X,7,8\n";
+    let lists = edn(
+        r#"1 append :value "a" :part 0 > :ok; 1 append :value "b" :part 1 > :ok; 1 read :part 0 > :ok :value nil :records ["a"]"#,
+    );
+    verify("elsewhere", &lists, "").expect(3, &["--field output=records"]);
+    let flags = "--field output=stdout --initial zero";
+    verify("elsewhere", &table.replace('X', "b"), "").expect(3, &["--field output=stdout"]);
+    verify("elsewhere", &table.replace('X', "b"), flags).expect(0, &[]);
+    verify("elsewhere", &table.replace('X', "a"), flags).expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);

@@ -84,7 +84,9 @@ pub use encoding::open;
 #[doc(hidden)]
 pub use field_shapes::{FieldShape, unused_paths};
 #[doc(hidden)]
-pub use nested_values::{reads_list_values, reads_wrap_values, result_beside_values};
+pub use nested_values::{
+    reads_list_values, reads_wrap_values, result_beside_values, values_elsewhere,
+};
 pub use notes::{Note, Remark};
 #[doc(hidden)]
 pub use outcome_words::{OutcomeWord, is_result_field};

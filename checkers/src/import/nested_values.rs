@@ -5,7 +5,10 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::{outcome::is_unknown_word, outcome_words::is_result_field, verbatim::is_read};
+use super::{
+    columns::Column, field_shapes::is_circumstance, outcome::is_unknown_word,
+    outcome_words::is_result_field, verbatim::is_read,
+};
 use crate::sequential::History;
 
 /// The value of an event, or its items if it is a list.
@@ -64,6 +67,38 @@ pub fn reads_list_values(history: &History) -> bool {
         && found()
             .flat_map(Raw::items)
             .any(|item| written.contains(item.0))
+}
+
+/// An unused field in which reads have written values, if no read has a value of its own.
+pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    let (reads, writes): (Vec<_>, Vec<_>) = exchanges.partition(|exchange| is_read(exchange));
+    let responses = reads.iter().filter_map(|read| read.response.as_deref());
+    let returned = || {
+        responses
+            .clone()
+            .flat_map(|response| Raw(response).fields())
+            .filter(|(_, value)| !value.is_null())
+    };
+    if returned().any(|(name, _)| name == "value") {
+        return None;
+    }
+    let asked = writes.iter().flat_map(|write| Raw(&write.request).fields());
+    let is_value =
+        |name: &str| matches!(Column::named(name), Some((Column::Value | Column::New, _)));
+    let written: BTreeSet<_> = asked
+        .filter(|(name, _)| is_value(name))
+        .map(|(_, value)| value.0)
+        .collect();
+    let (name, _) = returned().find(|(name, value)| {
+        unused.contains(&&**name)
+            && value
+                .items()
+                .chain([*value])
+                .any(|item| written.contains(item.0))
+            && !is_circumstance(name)
+    })?;
+    Some(name.into())
 }
 
 /// The result field of records, if no read has a written value there, but some have one in their field for values.

@@ -4,7 +4,7 @@ use sibcheck_checkers::{
     AnyJudged, Outcome,
     import::{
         FieldShape, Format, Note, Remark, Role, reads_list_values, reads_wrap_values,
-        result_beside_values, unused_paths,
+        result_beside_values, unused_paths, values_elsewhere,
     },
     judged::Conditional,
     models::BuiltIn,
@@ -81,8 +81,19 @@ fn unread_values(
     {
         return Ok(Some(why));
     }
-    let unused = unused_fields(&reading.remarks)
-        .into_iter()
+    let unused = unused_fields(&reading.remarks);
+    if !unused.is_empty()
+        && let Some(history) = reading.all_fields(arguments, input)
+        && let Some(name) = values_elsewhere(history, &unused)
+    {
+        let flag = Flag::field(Role::Output, &name);
+        return Ok(Some(format!(
+            "no read has a value, but another field has what was written; give {flag}, or the role ignore"
+        )));
+    }
+    // What a counter returns was never written.
+    let unused = unused
+        .iter()
         .filter(|_| reading.has(Remark::NO_READ_VALUES));
     for flag in unused.map(|name| Flag::field(Role::Output, name)) {
         let changed = attempt(&arguments.with(std::slice::from_ref(&flag)), input)?;
