@@ -899,9 +899,32 @@ fn reads_that_have_their_values_in_an_unused_field_are_not_judged() {
 }
 
 #[test]
+fn a_key_of_a_model_may_exist_before_the_history() {
+    let history = |read: &str| {
+        edn(&format!(
+            "1 put :key 1 :value 1 :if-version 4 > :ok :version 5; 1 get :key 2 > :ok :value 70 :version 3; \
+             1 get :key 3 > :ok :value nil; 2 get {read}"
+        ))
+    };
+    let [model, option] = ["--model revisioned", "--convention preloaded"];
+    let same = ":key 2 > :ok :value 70 :version 3";
+    verify("preloaded", &history(same), model).expect(3, &[option]);
+    verify("preloaded", &history(same), &format!("{model} {option}")).expect(0, &[]);
+    for wrong in [
+        ":key 2 > :ok :value 71 :version 3",
+        ":key 2 > :ok :value 70 :version 4",
+        ":key 2 > :ok :value nil",
+        ":key 1 > :ok :value 70",
+        ":key 3 > :ok :value 70",
+    ] {
+        verify("preloaded", &history(wrong), model).expect(1, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
-    verify("pretty", records, "--model revisioned").expect(1, &["ok [1,2]"]);
+    verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);
 }
 
 #[test]

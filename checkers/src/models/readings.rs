@@ -42,6 +42,8 @@ pub enum Convention {
     Reentrant,
     /// Registers start at 0, although some are read as empty.
     StartsAtZero,
+    /// A key may start with a value that no operation writes, and any version.
+    Preloaded,
     /// The flag that the user has named says whether a put may overwrite a value.
     InvertsIfAbsent,
 }

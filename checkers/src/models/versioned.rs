@@ -28,6 +28,10 @@ const ABSENT: Version = Version::Number(0);
 /// Stands for any value that is written once, by a put that timed out, and never read.
 const UNREAD: Value = Value::const_new("an unread value");
 
+/// Stand for the first state of a key that may have been preloaded, and for its value if it was.
+const UNTOUCHED: Value = Value::const_new("an unknown first value");
+const PRELOADED: Value = Value::const_new("a preloaded value");
+
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Versioned {
@@ -37,6 +41,9 @@ pub(super) struct Versioned {
     shift: u64,
     restarts: bool,
     keeps_tombstones: bool,
+    is_preloaded: bool,
+    /// Whether a value was read that no operation writes.
+    has_unwritten: bool,
     /// What the file has: versions that are numbers, tags, a version 1, deletes, flags of success, and several keys.
     has_numbers: bool,
     has_tags: bool,
@@ -60,6 +67,19 @@ pub(super) struct State {
     excluded: Vec<Version>,
     /// While the version is unknown: the latest tag that was seen, and its value.
     last_tag: Option<Box<(Version, Value)>>,
+}
+
+impl State {
+    /// The state of a key before any write.
+    fn first(value: Value) -> Self {
+        Self {
+            version: (value == NULL).then_some(ABSENT),
+            value,
+            floor: 0,
+            excluded: Vec::new(),
+            last_tag: None,
+        }
+    }
 }
 
 /// What an operation found, and what it wrote.
@@ -87,6 +107,7 @@ impl Versioned {
             shift: follows(Convention::VersionsFromZero).into(),
             restarts: counts && !keeps_tombstones || follows(Convention::VersionsRestart),
             keeps_tombstones,
+            is_preloaded: !counts && follows(Convention::Preloaded),
             ..Self::default()
         }
     }
@@ -133,8 +154,19 @@ impl Versioned {
         state.version.as_ref() != Some(version)
     }
 
+    /// The value that an operation has found, if none writes it.
+    fn unwritten<'r>(&self, request: &'r Request) -> Option<&'r Value> {
+        let found = request.value.as_ref().filter(|value| **value != NULL)?;
+        (self.written.of(&(request.key, found.clone())).writes == 0).then_some(found)
+    }
+
     fn apply(&self, state: &State, request: &Request) -> Result<State, &'static str> {
         let mut old = state.clone();
+        if old.value == PRELOADED
+            && let Some(found) = self.unwritten(request)
+        {
+            old.value.clone_from(found);
+        }
         if !self.reveal(&mut old, request.version.as_ref())
             || request.at_most.is_some_and(|most| most < old.floor)
         {
@@ -210,16 +242,22 @@ impl Model for Versioned {
     type Response = ();
 
     fn initial(&mut self) -> State {
-        State {
-            value: NULL,
-            version: Some(ABSENT),
-            floor: 0,
-            excluded: Vec::new(),
-            last_tag: None,
-        }
+        State::first(if self.is_preloaded { UNTOUCHED } else { NULL })
     }
 
     fn step(&mut self, state: &State, request: &Request, _: Option<&()>) -> Step<State> {
+        if state.value == UNTOUCHED {
+            let firsts = [NULL, PRELOADED].map(State::first);
+            let next = firsts
+                .iter()
+                .filter_map(|first| self.apply(first, request).ok());
+            let unchanged = request.may_be_rejected.then(|| state.clone());
+            let next: Vec<_> = next.chain(unchanged).collect();
+            if next.is_empty() {
+                return Step::refuse("no first state of the key allows it");
+            }
+            return Step::OneOf(next);
+        }
         let next = self.apply(state, request);
         let Some(expected) = request.version.as_ref().filter(|_| request.may_be_rejected) else {
             return next.map_or_else(Step::refuse, Step::Next);
@@ -347,7 +385,9 @@ impl Versioned {
         {
             self.tags_of_absence.push(tag.clone());
         }
+        event.follows(Convention::Preloaded);
         let mut request = Request {
+            key: event.key,
             version: returned.filter(|_| found != NULL),
             ..Request::default()
         };
@@ -490,6 +530,10 @@ impl Decode for Versioned {
     }
 
     fn refine(&mut self, call: &mut Option<Call<Self>>) {
+        self.has_unwritten = self.has_unwritten
+            || call
+                .as_ref()
+                .is_some_and(|(request, _)| self.unwritten(request).is_some());
         if let (Some((request, _)), [tag]) = (&mut *call, &self.tags_of_absence[..])
             && !self.keeps_tombstones
         {
@@ -519,6 +563,7 @@ impl Decode for Versioned {
             Convention::VersionsRestart => self.has_first && !self.counts,
             Convention::StoreRevision => self.has_keys,
             Convention::OmitsFalse => self.has_flags,
+            Convention::Preloaded => self.has_unwritten && !self.counts,
             _ => true,
         }
     }
