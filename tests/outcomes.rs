@@ -922,6 +922,17 @@ fn a_key_of_a_model_may_exist_before_the_history() {
 }
 
 #[test]
+fn records_may_be_edn() {
+    let records = "{:thread 1 :op :get :value X :start 5 :end 6}\n{:thread 0 :op :put :value 1 :start 1 :end 2}\n\
+                   {:thread 0 :op :put :value 2 :start 3 :end 4 :error :timeout}\n";
+    for model in ["", "--model revisioned"] {
+        for (read, code) in [("1", 0), ("2", 0), ("nil", 1)] {
+            verify("maps", &records.replace('X', read), model).expect(code, &["read as records"]);
+        }
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

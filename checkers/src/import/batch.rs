@@ -121,6 +121,10 @@ impl Batch {
             self.extras.skipped += 1;
             return;
         }
+        // The format of EDN does not say what its maps are.
+        self.of_records |= self.syntax == Syntax::Edn
+            && fields.columns().has(Column::Start)
+            && records::is_record(fields);
         if self.layout.is_verbatim {
             let source = match (self.of_records, self.is_edn()) {
                 (true, _) => Source::Record,
@@ -175,7 +179,7 @@ impl Batch {
 
     /// Notes the error of the last event. Jepsen's clients decide themselves what one has shown.
     fn note_error(&mut self, fields: &Fields) {
-        if !self.is_edn()
+        if (self.of_records || !self.is_edn())
             && let Some(Ok(event)) = self.events.last()
         {
             let errors = &mut self.extras.errors;

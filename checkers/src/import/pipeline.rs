@@ -150,6 +150,15 @@ impl Paired {
         Ok(())
     }
 
+    /// The format that reports name. Records may also be EDN.
+    const fn format(&self, detected: Format) -> Format {
+        if self.operations.are_records {
+            Format::Records
+        } else {
+            detected
+        }
+    }
+
     /// A remark on the fields of events that an object does not use.
     fn unused_fields(&self, object: Object) -> Option<Remark> {
         let is_used = |column: &Column| match column {
@@ -271,16 +280,13 @@ pub(super) fn read(
     let events = paired.extras.skipped;
     notes.extend((events > 0).then_some(Note::Skipped { events }));
     remarks.extend(paired.unused_fields(object));
-    let fault = paired.operations.fault;
-    Ok((
-        Imported {
-            format,
-            history,
-            fault,
-            notes,
-        },
-        remarks,
-    ))
+    let imported = Imported {
+        format: paired.format(format),
+        history,
+        fault: paired.operations.fault,
+        notes,
+    };
+    Ok((imported, remarks))
 }
 
 /// Imports a decoded text without interpreting its operations.
@@ -300,6 +306,7 @@ pub(super) fn read_verbatim(
     } else if paired.operations.are_records {
         demand_ends(&paired)?;
     }
+    let format = paired.format(format);
     let Paired {
         mut operations,
         extras,
