@@ -933,6 +933,21 @@ fn records_may_be_edn() {
 }
 
 #[test]
+fn a_declared_mismatch_shows_what_a_register_did_not_hold() {
+    let history = edn(
+        "1 write :value 1 > :ok; 1 cas :value [X 3] > :fail :error :cas-failed; 1 read > :ok :value 1",
+    );
+    for (expected, outcome, code) in [
+        ("2", "mismatch", 0),
+        ("1", "mismatch", 1),
+        ("1", "rejected", 0),
+    ] {
+        let flags = format!("--outcome {outcome}=error=cas-failed");
+        verify("mismatch", &history.replace('X', expected), &flags).expect(code, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -126,6 +126,7 @@ pub(super) fn specific(said: Raw<'_>) -> Option<Ending> {
         "412" | "412preconditionfailed" | "preconditionfailed" | "errversion" => {
             Ending::Rejected(Rejection::Version)
         }
+        "valuemismatch" => Ending::Rejected(Rejection::Condition),
         "errmaybe" => Ending::Executed,
         _ => return None,
     })

@@ -9,12 +9,13 @@ use sibcheck_checkers_core::raw_json::Raw;
 use super::columns::{Column, without_colons};
 
 /// The outcomes that can be declared, each with a status that means it.
-const OUTCOMES: [(&str, &str); 5] = [
+const OUTCOMES: [(&str, &str); 6] = [
     ("ok", "200"),
     ("rejected", "412"),
     ("missing", "404"),
     ("failed", "\"fail\""),
     ("unknown", "\"info\""),
+    ("mismatch", "\"value-mismatch\""),
 ];
 
 /// The outcome of the completions whose field at a path has some text, such as `rejected=reply=EXISTS`.

@@ -61,7 +61,7 @@ pub(in crate::cli) struct Arguments {
     pub(super) functions: Vec<FieldRole>,
 
     /// The outcome of completions with some text in a field, as in rejected=reply=EXISTS; may be repeated. The outcomes: ok,
-    /// rejected (its condition was false), missing (no such key), failed (no effect), unknown
+    /// rejected (its condition was false), mismatch (a cas found another value), missing (no such key), failed (no effect), unknown
     #[arg(
         long = "outcome",
         value_name = "OUTCOME=PATH=TEXT",
