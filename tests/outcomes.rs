@@ -948,6 +948,26 @@ fn a_declared_mismatch_shows_what_a_register_did_not_hold() {
 }
 
 #[test]
+fn a_value_may_be_a_refusal_of_one_function() {
+    let history = edn(
+        "1 LoadOrStore :value 1 > :ok :loaded false; 2 LoadOrStore :value 2 > :ok :loaded true; \
+         1 get > :ok :value 1; 1 put :value 3 > :ok :loaded true; 1 get > :ok :value X",
+    );
+    let (right, names) = (
+        history.replace('X', "3"),
+        "--function setnx=LoadOrStore --model revisioned",
+    );
+    verify("one", &right, names).expect(3, &["--outcome 'setnx:rejected=loaded=true'"]);
+    for function in ["setnx", "LoadOrStore"] {
+        let flags = format!("{names} --outcome {function}:rejected=loaded=true");
+        verify("one", &right, &flags).expect(0, &[]);
+        verify("one", &history.replace('X', "1"), &flags).expect(1, &[]);
+        let nameless = right.replace(":f :put :type  :ok", ":type :ok");
+        verify("one", &nameless, &flags).expect(2, &["repeat the function"]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

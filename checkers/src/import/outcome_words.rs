@@ -18,13 +18,16 @@ const OUTCOMES: [(&str, &str); 6] = [
     ("mismatch", "\"value-mismatch\""),
 ];
 
-/// The outcome of the completions whose field at a path has some text, such as `rejected=reply=EXISTS`.
+/// The outcome of the completions whose field at a path has some text, such as `rejected=reply=EXISTS`, or
+/// `setnx:rejected=loaded=true` for one function.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OutcomeWord {
     /// An entry of [`OUTCOMES`].
     outcome: (&'static str, &'static str),
     pub(super) path: String,
-    text: String,
+    pub(super) text: String,
+    /// The only function to which it applies, if it has one.
+    pub(super) function: Option<String>,
 }
 
 impl OutcomeWord {
@@ -33,14 +36,14 @@ impl OutcomeWord {
             outcome: OUTCOMES[1],
             path: path.to_owned(),
             text: text.to_owned(),
+            function: None,
         }
     }
 
     pub(super) fn absence(path: &str, text: &str) -> Self {
         Self {
             outcome: OUTCOMES[2],
-            path: path.to_owned(),
-            text: text.to_owned(),
+            ..Self::rejection(path, text)
         }
     }
 
@@ -112,6 +115,9 @@ impl FromStr for OutcomeWord {
     fn from_str(given: &str) -> Result<Self, String> {
         let parse = || {
             let (name, rest) = given.split_once('=')?;
+            let (function, name) = name
+                .rsplit_once(':')
+                .map_or((None, name), |(function, name)| (Some(function), name));
             let (path, text) = rest
                 .split_once('=')
                 .filter(|(path, text)| !path.is_empty() && !text.is_empty())?;
@@ -119,6 +125,7 @@ impl FromStr for OutcomeWord {
                 outcome: OUTCOMES.into_iter().find(|(own, _)| *own == name)?,
                 path: without_colons(path),
                 text: text.to_owned(),
+                function: function.map(without_colons),
             })
         };
         parse().ok_or_else(|| {
@@ -132,6 +139,9 @@ impl FromStr for OutcomeWord {
 
 impl fmt::Display for OutcomeWord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(function) = &self.function {
+            write!(f, "{function}:")?;
+        }
         write!(f, "{}={}={}", self.outcome.0, self.path, self.text)
     }
 }

@@ -287,6 +287,8 @@ pub(super) struct Layout {
     pub(super) is_verbatim: bool,
     /// The user's roles, each with whether an event had its field.
     declared: Vec<(FieldRole, AtomicBool)>,
+    /// Whether an event without a function had the field of an outcome that is declared for one.
+    lacks_function: AtomicBool,
 }
 
 impl Layout {
@@ -297,6 +299,7 @@ impl Layout {
                 .iter()
                 .map(|field| (field.clone(), false.into()))
                 .collect(),
+            lacks_function: false.into(),
         }
     }
 
@@ -343,20 +346,26 @@ impl Layout {
             Some((field, value))
         });
         let texts: Vec<_> = found.collect();
-        let found: Vec<_> = texts
+        let mut found: Vec<_> = texts
             .iter()
             .map(|(field, text)| (*field, Raw(text)))
             .collect();
-        let is_read = self.is_read(given, &found);
+        let inner = input.map(Fields::of);
+        let of_request = |role, column| {
+            declared_as(role, &found).or(inner.as_ref().unwrap_or(given).get(column))
+        };
+        let (function, key) = (
+            of_request(Role::Function, Column::Function),
+            of_request(Role::Key, Column::Key),
+        );
+        let is_read = function.is_some_and(|name| self.is_read(name));
+        found.retain(|(field, _)| self.is_for(field, function));
         add_outcome(&mut fields, given, &found, is_read);
         if self
             .declared
             .iter()
             .any(|(field, _)| field.role == Role::KeyPart)
         {
-            let inner = input.map(Fields::of);
-            let key =
-                declared_as(Role::Key, &found).or(inner.as_ref().unwrap_or(given).get(Column::Key));
             let key = whole_key(key, &found);
             // A completion may repeat only some parts.
             let is_request = is_record || kind_of(given, &found) == Some(Kind::Invoke);
@@ -420,10 +429,21 @@ impl Layout {
             })
     }
 
-    /// Whether an event names its function, and that is a read.
-    fn is_read(&self, given: &Fields, found: &[(&FieldRole, Raw<'_>)]) -> bool {
-        let name = declared_as(Role::Function, found).or(given.get(Column::Function));
-        name.is_some_and(|name| Function::is_read(self.function(name).unwrap_or(&name.as_name())))
+    /// Whether a function is a read.
+    fn is_read(&self, name: Raw<'_>) -> bool {
+        Function::is_read(self.function(name).unwrap_or(&name.as_name()))
+    }
+
+    /// Whether a declaration applies to an event. If it is for one function, the event has to name that.
+    fn is_for(&self, field: &FieldRole, function: Option<Raw<'_>>) -> bool {
+        let Some(only) = field.outcome().and_then(|word| word.function.as_deref()) else {
+            return true;
+        };
+        let Some(name) = function else {
+            self.lacks_function.store(true, Ordering::Relaxed);
+            return false;
+        };
+        name.as_name().trim_start_matches(':') == only || self.function(name) == Some(only)
     }
 
     /// Adds a field. A function gets the name that it stands for.
@@ -455,8 +475,16 @@ impl Layout {
         }
     }
 
-    /// Refuses a path that no event had.
+    /// Refuses a path that no event had, and an outcome that could not be applied.
     pub(super) fn demand_all(&self) -> Result<(), ImportError> {
+        if self.lacks_function.load(Ordering::Relaxed) {
+            return Err(ImportError::Fault(super::Fault {
+                line: 1,
+                problem: "an --outcome is for one function, but completions do not name theirs"
+                    .to_owned(),
+                remedy: "repeat the function in each completion",
+            }));
+        }
         let Some((field, _)) = self
             .declared
             .iter()

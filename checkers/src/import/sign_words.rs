@@ -7,6 +7,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     Remark,
+    field_shapes::is_circumstance,
     outcome::{Kind, is_error, is_unknown_word, of_result, plain},
     outcome_words::{OutcomeWord, is_in_result, is_result_field},
 };
@@ -78,7 +79,7 @@ pub(super) enum Sign {
     Code,
     /// A number that may be an error of HTTP.
     Status,
-    /// Another number, or null.
+    /// Another number.
     Other,
 }
 
@@ -125,9 +126,10 @@ pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<
         _ if is_in_result && doubted.numbers == Numbers::Known => None,
         "0" if is_in_result => (doubted.numbers == Numbers::Unknown).then_some(Sign::Weak),
         _ if may_be_status(path) && matches!(value.as_u64(), Some(400..=599)) => Some(Sign::Status),
+        "0" | "null" if doubted.has_ignored(path) && !is_circumstance(path) => Some(Sign::Weak),
         number if number.starts_with('-') => Some(Sign::Weak),
         _ if is_result && doubted.numbers == Numbers::ZeroIsKnown => None,
-        _ => (value.is_null() || value.as_u64().is_some()).then_some(Sign::Other),
+        _ => value.as_u64().map(|_| Sign::Other),
     }
 }
 

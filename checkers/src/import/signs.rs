@@ -27,6 +27,9 @@ use crate::sequential::History;
 const MAX_SIGNS: usize = 4;
 const MAX_FIELDS: usize = 4;
 
+/// The most functions of writes that are also examined one by one.
+const MAX_FUNCTIONS: usize = 6;
+
 /// How many writes with a weak sign must have been read to show that it is no rejection. Fewer may be the violation.
 const MIN_REFUTATIONS: usize = 3;
 
@@ -136,13 +139,16 @@ struct Responses<'h> {
 }
 
 impl<'h> Responses<'h> {
-    fn of(history: &'h History, doubted: Doubted<'h>) -> Self {
+    /// Those of all functions, or of only one.
+    fn of(history: &'h History, doubted: Doubted<'h>, only: Option<&str>) -> Self {
         let exchanges = || history.operations.iter().map(|operation| &operation.action);
         let writes = || {
             let succeeded = exchanges().filter(|each| each.ending == Some(Ending::Succeeded));
             succeeded.filter_map(|each| {
                 let response = Raw(each.response.as_deref()?);
-                Some((write_function(each)?, Raw(&each.request), response))
+                let function =
+                    write_function(each).filter(|own| only.is_none_or(|only| only == *own))?;
+                Some((function, Raw(&each.request), response))
             })
         };
         let is_start = |name: &str| matches!(Column::named(name), Some((Column::Start, _)));
@@ -365,7 +371,38 @@ pub struct OtherOutcomes {
 
 /// The sets of other outcomes that the successful writes of a history may have had, the smallest changes first.
 pub fn other_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<OtherOutcomes> {
-    let responses = Responses::of(history, doubted);
+    let responses = Responses::of(history, doubted, None);
+    let mut all = outcomes_of(&responses);
+    // A value that several functions return may be a refusal of only one.
+    let is_shared = |word: &OutcomeWord| {
+        let marked = responses
+            .fields
+            .get(&word.path)
+            .and_then(|field| field.signs.get(&*word.text));
+        marked.is_some_and(|marked| marked.responses.len() > 1)
+    };
+    let has_several =
+        doubted.tries_weak_signs && (2..=MAX_FUNCTIONS).contains(&responses.writes.len());
+    for function in responses.writes.keys().filter(|_| has_several) {
+        let own = outcomes_of(&Responses::of(history, doubted, Some(function)));
+        for OtherOutcomes { mut words, .. } in own
+            .into_iter()
+            .filter(|own| own.words.iter().any(is_shared))
+        {
+            for word in &mut words {
+                word.function = Some(Raw(function).as_name().into());
+            }
+            all.push(OtherOutcomes {
+                words,
+                is_guess: true,
+            });
+        }
+    }
+    all
+}
+
+/// The same for some responses.
+fn outcomes_of(responses: &Responses<'_>) -> Vec<OtherOutcomes> {
     let fields = responses.fields.iter();
     let mut fields: Vec<_> = fields
         .filter_map(|(path, field)| responses.signs(path, field))
@@ -406,7 +443,8 @@ pub fn other_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<OtherOutco
         .flat_map(|signs| signs.rejections(|_, form| form == Sign::Weak));
     let guesses: Vec<_> = guesses.collect();
     let weighed = sets.into_iter().map(|words| OtherOutcomes {
-        is_guess: doubted.tries_weak_signs && words.iter().any(|word| guesses.contains(word)),
+        is_guess: responses.doubted.tries_weak_signs
+            && words.iter().any(|word| guesses.contains(word)),
         words,
     });
     weighed.collect()
