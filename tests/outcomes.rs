@@ -800,6 +800,9 @@ fn a_put_if_absent_may_return_the_value_that_it_has_found() {
     let option = "--convention returns-old-value";
     let (a, c) = (r#""a""#, r#""c""#);
     verify("found", &history([a, c]), "").expect(3, &[option]);
+    let own = |found| history([found, c]).replacen(":result nil", r#":result "a""#, 1);
+    verify("found", &own(a), option).expect(0, &[]);
+    verify("found", &own(r#""b""#), option).expect(1, &[]);
     for (results, code) in [([a, c], 0), (["nil", c], 1), ([c, c], 1), ([a, a], 1)] {
         verify("found", &history(results), option).expect(code, &[]);
     }

@@ -96,6 +96,8 @@ pub(super) struct Request {
     put: Option<(Value, Option<Version>)>,
     /// Whether it does nothing if it finds another version.
     may_be_rejected: bool,
+    /// Whether it does nothing if it finds the value that it writes.
+    may_find_own: bool,
 }
 
 impl Versioned {
@@ -162,6 +164,9 @@ impl Versioned {
 
     fn apply(&self, state: &State, request: &Request) -> Result<State, &'static str> {
         let mut old = state.clone();
+        if request.may_find_own && matches!(&request.put, Some((own, _)) if *own == old.value) {
+            return Ok(old);
+        }
         if old.value == PRELOADED
             && let Some(found) = self.unwritten(request)
         {
@@ -438,8 +443,10 @@ impl Versioned {
         }) || event.function() == "setnx";
         let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
         let old = old_value(event, if_absent);
+        // Go's `LoadOrStore` returns its own value if it has stored that.
+        let may_find_own = if_absent && old.as_ref() == Some(&written);
         let has_found_one = match &old {
-            Some(old) => *old != NULL,
+            Some(old) => *old != NULL && !may_find_own,
             None => event
                 .result()
                 .is_some_and(|result| result.is_null() || is_false(result)),
@@ -483,6 +490,7 @@ impl Versioned {
                 is_present: if_present,
                 put: Some((written, returned)),
                 may_be_rejected: event.ending.get() == Ending::Executed,
+                may_find_own,
                 ..request
             };
         }
