@@ -406,6 +406,7 @@ fn a_sign_of_a_refusal_is_tried_for_every_object_and_format() {
         ),
         ([r#""rc":0"#, r#""rc":-103"#], "rc=-103", true),
         (["", r#""exception":"Late""#], "exception=Late", true),
+        (["", r#""Exception":"Late""#], "Exception=Late", true),
         (["", r#""conflict":true"#], "conflict=true", true),
         ([r#""result":1"#, r#""result":0"#], "result=0", true),
         ([r#""busy":false"#, r#""busy":true"#], "busy=true", false),

@@ -10,6 +10,7 @@ use super::{
     field_shapes::is_circumstance,
     outcome::{Kind, is_error, is_unknown_word, of_result, plain},
     outcome_words::{OutcomeWord, is_in_result, is_result_field},
+    roles::names_field,
 };
 
 /// Words that say that something was done.
@@ -37,8 +38,9 @@ impl Doubted<'_> {
     /// Whether it has not used a field, or the object that has it.
     pub(super) fn has_ignored(&self, path: &str) -> bool {
         let outermost = path.split('.').next().unwrap_or(path);
-        self.unused.contains(&path)
-            || self.unused.contains(&outermost)
+        self.unused
+            .iter()
+            .any(|word| *word == path || names_field(word, outermost))
             || outermost == "value" && self.unused.contains(&Remark::WRITE_VALUES)
     }
 

@@ -18,6 +18,7 @@ use super::{
     columns::Column,
     field_shapes::is_circumstance,
     outcome_words::{OutcomeWord, is_result_field},
+    roles::names_field,
     sign_words::{Doubted, Sign, acknowledges, is_success, sign, stem},
     verbatim::write_function,
 };
@@ -183,7 +184,8 @@ impl<'h> Responses<'h> {
         *self.writes.entry(write.function).or_default() += 1;
         let unused = self.doubted.unused;
         for (name, value) in response.fields().filter(|(name, _)| name != "value") {
-            let is_within = |path: &&str| *path == name || path.split('.').next() == Some(&*name);
+            let is_within =
+                |path: &&str| names_field(path, &name) || path.split('.').next() == Some(&*name);
             let is_echo = || !self.are_records && request.field(&name) == Some(value);
             if is_result_field(&name) || unused.iter().any(is_within) && !is_echo() {
                 self.add_value(write, &name, value);
