@@ -972,6 +972,34 @@ fn a_value_may_be_a_refusal_of_one_function() {
 }
 
 #[test]
+fn a_flag_or_an_error_of_a_read_may_say_that_it_has_no_value() {
+    let flagged = "op,value,Result,Held,start,end\nput,1,True,,1,2\nget,,True,1,3,4\nX,,True,,5,6\nget,,False,,7,8\n";
+    let defaults =
+        "op,value,exists,start,end\nput,1,,1,2\nget,1,true,3,4\nX,,,5,6\nget,0,false,7,8\n";
+    for model in ["", "--model revisioned --convention usual"] {
+        verify("flag", &flagged.replace('X', "delete"), model).expect(3, &["--field output=Held"]);
+        for (text, roles, option) in [
+            (
+                flagged,
+                "--field output=Held",
+                "--outcome 'get:missing=Result=false'",
+            ),
+            (defaults, "", "--outcome 'get:missing=exists=false'"),
+        ] {
+            let flags = format!("{model} {roles}");
+            let declared = format!("{flags} {option}");
+            verify("flag", &text.replace('X', "delete"), &flags).expect(3, &[option]);
+            verify("flag", &text.replace('X', "delete"), &declared).expect(0, &[]);
+            verify("flag", &text.replace("X,", "put,2"), &declared).expect(1, &[]);
+        }
+        let failed = "op,value,exception,start,end\nput,1,,1,2\nget,1,,3,4\nget,,Broken,5,6\n";
+        let option = "--outcome 'unknown=exception=Broken'";
+        verify("flag", failed, model).expect(3, &[option]);
+        verify("flag", failed, &format!("{model} {option}")).expect(0, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -9,15 +9,12 @@ use super::{
     OtherRoles, OutcomeWord, Remark,
     columns::{Column, Fields},
     event::Function,
-    outcome::{is_error, plain},
+    outcome::{is_error, is_of_transport, plain},
     pairing::{Operation, Operations},
 };
 
 /// The most errors that are kept. Keys are absent at the beginning of a history.
 const MAX_ERRORS: usize = 64;
-
-/// Parts of errors that say that no response has come.
-const OF_TRANSPORT: [&str; 5] = ["timeout", "timedout", "deadline", "connect", "unavailable"];
 
 /// The errors of a file whose meaning is not known.
 #[derive(Debug, Default)]
@@ -57,14 +54,9 @@ impl OpenErrors {
         let Some((name, error)) = fields.spelling(Column::Error).zip(error) else {
             return;
         };
-        let is_of_transport = || {
-            OF_TRANSPORT
-                .iter()
-                .any(|part| plain(error.0).contains(part))
-        };
         if let Some(words) = words_of_absence(error.0) {
             self.worded = Some(OutcomeWord::absence(name, words));
-        } else if self.others.len() < MAX_ERRORS && !is_of_transport() {
+        } else if self.others.len() < MAX_ERRORS && !is_of_transport(error.0) {
             let word = OutcomeWord::absence(name, &error.as_name());
             self.others.insert(line, word);
         }

@@ -56,6 +56,7 @@ mod pipeline;
 mod plain;
 mod previous_values;
 mod provenance;
+mod read_signs;
 mod records;
 mod registers;
 pub(crate) mod roles;
@@ -93,6 +94,8 @@ pub use outcome_words::{OutcomeWord, is_result_field};
 pub use plain::write_registers;
 #[doc(hidden)]
 pub use previous_values::previous_values;
+#[doc(hidden)]
+pub use read_signs::other_read_outcomes;
 #[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 #[doc(hidden)]

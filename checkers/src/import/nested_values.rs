@@ -69,7 +69,7 @@ pub fn reads_list_values(history: &History) -> bool {
             .any(|item| written.contains(item.0))
 }
 
-/// An unused field in which reads have written values, if no read has a value of its own.
+/// An unused field in which reads have written values, if they return nothing but flags that nobody wrote.
 pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
     let exchanges = history.operations.iter().map(|operation| &operation.action);
     let (reads, writes): (Vec<_>, Vec<_>) = exchanges.partition(|exchange| is_read(exchange));
@@ -80,9 +80,6 @@ pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
             .flat_map(|response| Raw(response).fields())
             .filter(|(_, value)| !value.is_null())
     };
-    if returned().any(|(name, _)| name == "value") {
-        return None;
-    }
     let asked = writes.iter().flat_map(|write| Raw(&write.request).fields());
     let is_value =
         |name: &str| matches!(Column::named(name), Some((Column::Value | Column::New, _)));
@@ -90,6 +87,11 @@ pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
         .filter(|(name, _)| is_value(name))
         .map(|(_, value)| value.0)
         .collect();
+    if returned().any(|(name, value)| {
+        name == "value" && (!matches!(value.0, "true" | "false") || written.contains(value.0))
+    }) {
+        return None;
+    }
     let (name, _) = returned().find(|(name, value)| {
         unused.contains(&&**name)
             && value

@@ -137,6 +137,13 @@ pub(super) fn is_not_found(said: Raw<'_>) -> bool {
     specific(said) == Some(Ending::Rejected(Rejection::Missing))
 }
 
+/// Whether an error says that no response has come.
+pub(super) fn is_of_transport(error: &str) -> bool {
+    let error = plain(error);
+    let parts = ["timeout", "timedout", "deadline", "connect", "unavailable"];
+    parts.iter().any(|part| error.contains(part))
+}
+
 /// Whether an error is one: some recorders always have the field.
 pub(super) fn is_error(error: Raw<'_>) -> bool {
     let none = [

@@ -17,6 +17,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     columns::Column,
     field_shapes::is_circumstance,
+    outcome::is_of_transport,
     outcome_words::{OutcomeWord, is_result_field},
     roles::names_field,
     sign_words::{Doubted, Sign, acknowledges, is_success, sign, stem},
@@ -347,8 +348,17 @@ struct Signs<'s> {
 impl Signs<'_> {
     fn rejections(&self, keep: impl Fn(&str, Sign) -> bool) -> Vec<OutcomeWord> {
         let kept = self.all.iter().filter(|(text, form)| keep(text, *form));
-        kept.map(|(text, _)| OutcomeWord::rejection(self.path, text))
-            .collect()
+        kept.map(|(text, _)| self.outcome(text)).collect()
+    }
+
+    /// What a sign means, if it is no success.
+    fn outcome(&self, text: &str) -> OutcomeWord {
+        let rejection = OutcomeWord::rejection(self.path, text);
+        if is_of_transport(text) {
+            rejection.as_unknown()
+        } else {
+            rejection
+        }
     }
 
     /// The sets of signs that may be the rejections: all, all but one, or one.
@@ -428,9 +438,7 @@ fn outcomes_of(responses: &Responses<'_>) -> Vec<OtherOutcomes> {
     let errors = of_all_fields(|form| !matches!(form, Sign::Weak | Sign::Empty | Sign::NoEffect));
     let unknown = errors.iter().map(OutcomeWord::as_unknown).collect();
     // Each kind of refusal may have a flag of its own.
-    let rarest = fields
-        .iter()
-        .map(|signs| OutcomeWord::rejection(signs.path, signs.rarest));
+    let rarest = fields.iter().map(|signs| signs.outcome(signs.rarest));
     let mut sets = Vec::new();
     for set in single()
         .chain(with_strong)

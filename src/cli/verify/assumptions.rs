@@ -53,16 +53,9 @@ fn unread_values(
     input: &Input,
     reading: &Reading,
 ) -> Result<Option<String>, Failure> {
-    let Some(judged) = reading
-        .judged()
-        .filter(|judged| judged.outcome() == Outcome::Violated)
-    else {
+    if reading.outcome() != Outcome::Violated {
         return Ok(None);
-    };
-    let has_garbage = judged
-        .violations()
-        .iter()
-        .any(|violation| violation.explanation().kind.is_garbage_read());
+    }
     let model = reading.model.as_ref().map(|reading| reading.model);
     let has_one_value = matches!(model, Some(BuiltIn::Versioned | BuiltIn::Revisioned));
     let find = |history: &History| {
@@ -76,7 +69,7 @@ fn unread_values(
             "reads have what was written as their value, but a word as their result; if that is an outcome, give {flag}"
         ))
     };
-    if (reading.model.is_some() || has_garbage && judged.object() == "register")
+    if (reading.model.is_some() || reading.has_garbage_read())
         && let Some(why) = reading.all_fields(arguments, input).and_then(find)
     {
         return Ok(Some(why));
@@ -88,7 +81,7 @@ fn unread_values(
     {
         let flag = Flag::field(Role::Output, &name);
         return Ok(Some(format!(
-            "no read has a value, but another field has what was written; give {flag}, or the role ignore"
+            "no read returns what was written, but another field has that; give {flag}, or the role ignore"
         )));
     }
     // What a counter returns was never written.
@@ -196,6 +189,13 @@ impl Reading {
             source.fault.is_some()
                 && (source.format == Format::Records || source.notes.contains(&Note::Sorted))
         })
+    }
+
+    /// Whether a register has returned a value that nobody wrote.
+    pub(super) fn has_garbage_read(&self) -> bool {
+        let register = self.judged().filter(|judged| judged.object() == "register");
+        let mut violations = register.into_iter().flat_map(AnyJudged::violations);
+        violations.any(|violation| violation.explanation().kind.is_garbage_read())
     }
 
     /// Its main violation.

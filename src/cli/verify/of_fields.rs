@@ -4,7 +4,7 @@ use sibcheck_checkers::{
     Outcome,
     import::{
         Doubted, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role, is_result_field,
-        names_field, other_outcomes, previous_values, unused_paths,
+        names_field, other_outcomes, other_read_outcomes, previous_values, unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -115,7 +115,7 @@ fn of_previous_values(
     Some(Alternative::new(Flag::Object("register"), replaced))
 }
 
-/// The other outcomes that the responses to writes may show.
+/// The other outcomes that responses may show.
 fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<Alternative> {
     let (unused, model) = (unused_fields(&reading.remarks), reading.model.as_ref());
     let has_read_results = model.is_none() && !unused.iter().any(|name| is_result_field(name));
@@ -149,6 +149,10 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
         .iter()
         .map(|way| alternative(way, Clone::clone))
         .collect();
+    if tries_weak_signs {
+        let of_reads = other_read_outcomes(history, doubted);
+        all.extend(of_reads.iter().map(|way| alternative(way, Clone::clone)));
+    }
     // A set's rejection says what it holds, which an error does not.
     if tries_weak_signs && model.is_some_and(|reading| reading.model == BuiltIn::Set) {
         // The conventions say what an empty result means.
@@ -171,7 +175,7 @@ pub(super) fn of_fields(
         .model
         .as_ref()
         .is_some_and(|model| model.has_results);
-    if unused_fields(&reading.remarks).is_empty() && !has_results {
+    if unused_fields(&reading.remarks).is_empty() && !has_results && !reading.has_garbage_read() {
         return Vec::new();
     }
     let Some(history) = reading.all_fields(arguments, input) else {

@@ -1,0 +1,66 @@
+//! Finds signs that a read which seems to have returned a value has failed, or has found nothing. Either could explain a
+//! violation.
+
+use std::collections::BTreeSet;
+
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+
+use super::{
+    outcome_words::{OutcomeWord, is_result_field},
+    sign_words::{Doubted, Sign, sign, stem},
+    signs::OtherOutcomes,
+    verbatim::is_read,
+};
+use crate::sequential::History;
+
+/// The most errors, and the most values of flags, that are tried.
+const MAX_TRIED: usize = 4;
+
+/// The other outcomes of reads: all their errors as unknown ones, and then each value of a flag as absence.
+pub fn other_read_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<OtherOutcomes> {
+    let (mut errors, mut flags) = (BTreeSet::new(), BTreeSet::new());
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    for read in exchanges.filter(|each| each.ending == Some(Ending::Succeeded) && is_read(each)) {
+        let response = Raw(read.response.as_deref().unwrap_or("null"));
+        let is_empty = response.field("value").is_none_or(Raw::is_null);
+        for (name, value) in response.fields().filter(|(name, _)| name != "value") {
+            let is_unused = doubted.has_ignored(&name);
+            let is_flag = value.0 == "false" && is_result_field(&name)
+                || is_unused && matches!(value.0, "true" | "false");
+            let is_error = || {
+                let form = sign(&name, value, &doubted);
+                matches!(form, Some(Sign::Error | Sign::Refusal | Sign::Status))
+            };
+            if doubted
+                .declared
+                .iter()
+                .any(|word| word.path == name && word.status(value, true).is_some())
+            {
+                continue;
+            }
+            if is_flag && flags.len() < MAX_TRIED {
+                let function = response.field("f").map(Raw::as_name);
+                flags.insert((name, value.0, function));
+            } else if is_unused && is_empty && errors.len() < MAX_TRIED && is_error() {
+                errors.insert((name, stem(value)));
+            }
+        }
+    }
+    let errors = errors
+        .iter()
+        .map(|(name, text)| OutcomeWord::rejection(name, text).as_unknown());
+    let mut all = vec![OtherOutcomes {
+        words: errors.collect(),
+        is_guess: false,
+    }];
+    all.retain(|errors| !errors.words.is_empty());
+    for (name, value, function) in flags {
+        let mut word = OutcomeWord::absence(&name, value);
+        word.function = function.map(Into::into);
+        all.push(OtherOutcomes {
+            words: vec![word],
+            is_guess: true,
+        });
+    }
+    all
+}
