@@ -7,11 +7,10 @@ use super::{
     absence::OpenErrors,
     columns::{Column, Columns, Fields},
     event::{Event, Function, Kind, has_amount, is_nemesis},
+    layout::Layout,
     numbering::Numbering,
     outcome::Source,
-    records,
-    roles::Layout,
-    verbatim,
+    records, verbatim,
 };
 use crate::history::Name;
 

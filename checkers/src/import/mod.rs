@@ -42,6 +42,7 @@ pub mod initial;
 mod json;
 mod kafka;
 mod keys;
+mod layout;
 mod log_lines;
 mod micro_ops;
 mod moment;
@@ -153,7 +154,7 @@ impl Format {
             let mut lines = text.split(|byte| *byte == b'\n');
             let log = lines.any(log_lines::is_event).then_some(Self::JepsenLog);
             log.or_else(|| {
-                table::Table::find(text, &roles::Layout::default()).map(|_| Self::Records)
+                table::Table::find(text, &layout::Layout::default()).map(|_| Self::Records)
             })
         };
         match text.first()? {

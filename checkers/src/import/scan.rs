@@ -13,8 +13,9 @@ use sibcheck_checkers_core::{
 use super::{
     ImportError,
     batch::{Batch, Syntax},
-    edn, json, log_lines,
-    roles::Layout,
+    edn, json,
+    layout::Layout,
+    log_lines,
 };
 
 /// Gives all events of a text to `take`, batch by batch. `lines` have been read before it.

@@ -11,7 +11,7 @@ use csv::{ReaderBuilder, Trim};
 use serde_json::{Number, Value as Json};
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::roles::Layout;
+use super::layout::Layout;
 use super::{
     ImportError,
     batch::Batch,
