@@ -1000,6 +1000,35 @@ fn a_flag_or_an_error_of_a_read_may_say_that_it_has_no_value() {
 }
 
 #[test]
+fn a_model_compares_values_if_the_store_has_no_versions() {
+    let history = "1 setnx :value 9 > :ok; 1 cas :expected 9 :value 4 > :ok; 1 put :value 2 > :info; \
+                   2 cas :expected 2 :value 7 > :ok; 2 cas :expected X";
+    for (last, code) in [
+        ("7 :value 1 > :ok", 0),
+        ("4 :value 1 > :ok :swapped false", 0),
+        ("4 :value 1 > :ok", 1),
+        ("nil :value 1 > :ok", 1),
+        ("7 :value 1 > :ok :swapped false", 1),
+    ] {
+        verify(
+            "values",
+            &edn(&history.replace('X', last)),
+            "--model revisioned",
+        )
+        .expect(code, &[]);
+    }
+    let nested = edn(
+        "1 put :value 1 > :ok; 1 put :value 2 :expected {:exists true} > :ok; \
+         1 put :value 3 :expected {:held X} > :ok; 1 get > :ok :value 3",
+    );
+    for model in ["", "--model revisioned"] {
+        let flags = format!("{model} --field expected=expected.held");
+        verify("values", &nested.replace('X', "2"), &flags).expect(0, &["not used: expected"]);
+        verify("values", &nested.replace('X', "1"), &flags).expect(1, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

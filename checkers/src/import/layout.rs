@@ -246,6 +246,19 @@ impl Layout {
                 Some(Meaning::Outcome(word)) => word.explains(&name, value) && column.is_none(),
                 _ => field.is_at(&name) && field.applies(is_read) && !says_more(field.role),
             });
+            // An object that lacks the declared condition is none itself.
+            if value.is_object()
+                && matches!(column, Some((Column::Expected, _)))
+                && self
+                    .declared
+                    .iter()
+                    .any(|(field, _)| field.role == Role::Expected && field.path.contains('.'))
+            {
+                if !taken.has(Column::Expected) {
+                    fields.add_as(&name, None, value);
+                }
+                continue;
+            }
             // The rest of a result may have versions.
             let has_more =
                 self.is_verbatim && value.is_object() && is_result_field(&name) && name != "output";

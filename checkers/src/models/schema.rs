@@ -237,7 +237,7 @@ impl<'d> Schema<'d> {
                 continue;
             };
             let opens = match self.paths[path].role {
-                None | Some(Role::Status | Role::Expected) => true,
+                None | Some(Role::Status | Role::Expected | Role::Condition) => true,
                 Some(Role::Value) => self.opens_values && self.paths[path].name == "value",
                 // The import has opened the output of Porcupine's operations.
                 Some(Role::Output) => {

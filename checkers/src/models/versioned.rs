@@ -42,6 +42,9 @@ pub(super) struct Versioned {
     restarts: bool,
     keeps_tombstones: bool,
     is_preloaded: bool,
+    /// Whether some response has a version, and whether some bare `expected` has a value that was written before.
+    returns_versions: bool,
+    expects_values: bool,
     /// Whether a value was read that no operation writes.
     has_unwritten: bool,
     /// What the file has: versions that are numbers, tags, a version 1, deletes, flags of success, and several keys.
@@ -98,6 +101,10 @@ pub(super) struct Request {
     may_be_rejected: bool,
     /// Whether it does nothing if it finds the value that it writes.
     may_find_own: bool,
+    /// A value that it has not found.
+    other_value: Option<Value>,
+    /// What a bare `expected` has, and whether that was refused, until the whole file shows if it is a value or a version.
+    expected: Option<Box<(Value, bool)>>,
 }
 
 impl Versioned {
@@ -116,6 +123,11 @@ impl Versioned {
 
     const fn is_ordered(&self) -> bool {
         self.counts || self.has_numbers && !self.has_tags
+    }
+
+    /// Whether a bare `expected` is a value. Clients can hardly expect versions that they never get.
+    const fn compares_values(&self) -> bool {
+        self.expects_values && !self.returns_versions
     }
 
     /// Notes that a state has a version, unless it cannot have it.
@@ -188,6 +200,7 @@ impl Versioned {
                 "the key has another value"
             });
         } else if request.is_present && old.value == NULL
+            || request.other_value.as_ref() == Some(&old.value)
             || request
                 .other_than
                 .as_ref()
@@ -306,6 +319,7 @@ impl Model for Versioned {
             && (request.version.is_some()
                 || request.value.is_some()
                 || request.is_present
+                || request.other_value.is_some()
                 || !matches!(request.put, Some((_, None))))
     }
 
@@ -369,6 +383,23 @@ impl Versioned {
         self.has_numbers |= version != ABSENT;
         self.has_first |= version == Version::Number(1);
         Some(version)
+    }
+
+    /// See [`Request::expected`]. Only a `cas` can expect null.
+    fn bare_expected(&mut self, event: &Event<'_>) -> Option<(Value, bool)> {
+        let (path, raw) = event.peek(REQUEST, Role::Condition)?;
+        if self.counts
+            || path.name != "expected"
+            || event.schema.declares(Role::Condition)
+            || event.is_missing()
+            || raw.is_null() && event.function() != "cas"
+        {
+            return None;
+        }
+        let expected = value(raw);
+        self.expects_values |=
+            !raw.is_null() && self.written.of(&(event.key, expected.clone())).writes > 0;
+        Some((expected, event.is_rejected()))
     }
 
     fn get(&mut self, event: &Event<'_>, returned: Option<Version>) -> Result<Request, String> {
@@ -495,6 +526,7 @@ impl Versioned {
             };
         }
         request.value = request.value.or(old);
+        request.expected = self.bare_expected(event).map(Box::new);
         request
     }
 }
@@ -503,6 +535,7 @@ impl Decode for Versioned {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         self.has_keys |= event.key > 0;
         let returned = self.version(event, RESPONSE, Role::Version);
+        self.returns_versions |= returned.is_some();
         let request = match &*event.function() {
             "get" | "read" | "range" | "0" if !event.has_read() => return Ok(None),
             "get" | "read" | "range" | "0" => self.get(event, returned)?,
@@ -538,6 +571,16 @@ impl Decode for Versioned {
     }
 
     fn refine(&mut self, call: &mut Option<Call<Self>>) {
+        if let Some((request, _)) = call
+            && let Some(expected) = request.expected.take()
+            && self.compares_values()
+        {
+            (request.version, request.other_than) = (None, None);
+            match *expected {
+                (value, true) => request.other_value = Some(value),
+                (value, false) => request.value = Some(value),
+            }
+        }
         self.has_unwritten = self.has_unwritten
             || call
                 .as_ref()
@@ -560,7 +603,11 @@ impl Decode for Versioned {
         )) = call
         {
             let uses = self.written.of(&(*key, value.clone()));
-            if *value != NULL && uses.writes == 1 && uses.read_by.is_none() {
+            if *value != NULL
+                && uses.writes == 1
+                && uses.read_by.is_none()
+                && !self.compares_values()
+            {
                 *value = UNREAD;
             }
         }
