@@ -1029,6 +1029,15 @@ fn a_model_compares_values_if_the_store_has_no_versions() {
 }
 
 #[test]
+fn one_text_of_a_field_may_mean_if_absent() {
+    let table = "op,value,mode,start,end\nput,a,add,1,2\nput,b,X,3,4\nget,b,,5,6\n";
+    let [right, wrong] = ["overwrite", "add"].map(|mode| table.replace('X', mode));
+    verify("mode", &right, "--field if-absent=mode").expect(2, &["several texts"]);
+    verify("mode", &right, "--field if-absent=mode=add").expect(0, &[]);
+    verify("mode", &wrong, "--field if-absent=mode=add").expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -80,6 +80,8 @@ impl Role {
 pub struct FieldRole {
     pub(crate) role: Role,
     pub(crate) path: String,
+    /// The only text with which a flag is set, as in `if-absent=mode=add`.
+    pub(crate) when: Option<String>,
     /// What some value of the field means, if that is all that is said.
     pub(super) meaning: Option<Meaning>,
 }
@@ -95,9 +97,8 @@ pub(super) enum Meaning {
 impl From<OutcomeWord> for FieldRole {
     fn from(word: OutcomeWord) -> Self {
         Self {
-            role: Role::Status,
-            path: word.path.clone(),
-            meaning: Some(Meaning::Outcome(word)),
+            meaning: Some(Meaning::Outcome(word.clone())),
+            ..Self::new(Role::Status, &word.path)
         }
     }
 }
@@ -111,6 +112,7 @@ impl FieldRole {
         Self {
             role,
             path: path.to_owned(),
+            when: None,
             meaning: None,
         }
     }
@@ -165,10 +167,11 @@ impl FromStr for FieldRole {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let parsed = text.split_once('=').and_then(|(role, path)| {
+            let role = role.parse().ok()?;
+            let flag = path.split_once('=').filter(|_| role == Role::IfAbsent);
             Some(Self {
-                role: role.parse().ok()?,
-                path: without_colons(path),
-                meaning: None,
+                when: flag.map(|(_, text)| text.to_owned()),
+                ..Self::new(role, &without_colons(flag.map_or(path, |(path, _)| path)))
             })
         });
         parsed

@@ -45,6 +45,8 @@ pub(super) struct Versioned {
     /// Whether some response has a version, and whether some bare `expected` has a value that was written before.
     returns_versions: bool,
     expects_values: bool,
+    /// The first text in the user's field for a put if absent.
+    first_mode: Option<Value>,
     /// Whether a value was read that no operation writes.
     has_unwritten: bool,
     /// What the file has: versions that are numbers, tags, a version 1, deletes, flags of success, and several keys.
@@ -343,6 +345,30 @@ impl Model for Versioned {
     }
 }
 
+/// The text that the user has named as the sign of a put if absent.
+fn if_absent_text<'a>(event: &Event<'a>) -> Option<&'a str> {
+    event
+        .options
+        .fields
+        .iter()
+        .find_map(|field| field.when.as_deref())
+}
+
+/// Whether a put requires that its key is absent.
+fn is_if_absent(event: &Event<'_>) -> bool {
+    let is_set = |flag: Raw<'_>| {
+        let is_declared = event.schema.declares(Role::IfAbsent);
+        if let Some(text) = if_absent_text(event) {
+            return flag.as_name().trim_start_matches(':') == text.trim_start_matches(':');
+        } else if is_declared && matches!(flag.0, "true" | "false") {
+            return (flag.0 == "true") != event.follows(Convention::InvertsIfAbsent);
+        }
+        matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
+            || is_declared && !is_false(flag) && flag.0 != "\"\""
+    };
+    event.given(REQUEST, Role::IfAbsent).is_some_and(is_set) || event.function() == "setnx"
+}
+
 /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
 fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
     let is_data =
@@ -383,6 +409,20 @@ impl Versioned {
         self.has_numbers |= version != ABSENT;
         self.has_first |= version == Version::Number(1);
         Some(version)
+    }
+
+    /// Refuses several texts in the user's field for a put if absent, since only some of them can mean that.
+    fn demand_one_mode(&mut self, event: &Event<'_>) -> Result<(), String> {
+        let is_open = event.schema.declares(Role::IfAbsent) && if_absent_text(event).is_none();
+        let field = is_open
+            .then(|| event.peek(REQUEST, Role::IfAbsent))
+            .flatten();
+        match field.filter(|(_, mode)| mode.is_string() && mode.0 != "\"\"" && !is_false(*mode)) {
+            Some((_, mode)) if *self.first_mode.get_or_insert_with(|| value(mode)) != value(mode) => Err(
+                "the field for if-absent has several texts; name the one that means it, as in --field if-absent=mode=add".to_owned(),
+            ),
+            _ => Ok(()),
+        }
     }
 
     /// See [`Request::expected`]. Only a `cas` can expect null.
@@ -464,14 +504,7 @@ impl Versioned {
         let returned =
             returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
         let expected = named.or(bare);
-        let if_absent = event.given(REQUEST, Role::IfAbsent).is_some_and(|flag| {
-            let is_declared = event.schema.declares(Role::IfAbsent);
-            if is_declared && matches!(flag.0, "true" | "false") {
-                return (flag.0 == "true") != event.follows(Convention::InvertsIfAbsent);
-            }
-            matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
-                || is_declared && !is_false(flag) && flag.0 != "\"\""
-        }) || event.function() == "setnx";
+        let if_absent = is_if_absent(event);
         let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
         let old = old_value(event, if_absent);
         // Go's `LoadOrStore` returns its own value if it has stored that.
@@ -534,6 +567,7 @@ impl Versioned {
 impl Decode for Versioned {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         self.has_keys |= event.key > 0;
+        self.demand_one_mode(event)?;
         let returned = self.version(event, RESPONSE, Role::Version);
         self.returns_versions |= returned.is_some();
         let request = match &*event.function() {
