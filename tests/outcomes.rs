@@ -1038,6 +1038,12 @@ fn one_text_of_a_field_may_mean_if_absent() {
 }
 
 #[test]
+fn a_function_that_was_explained_hides_no_other_error() {
+    let table = "op,value,start,end\nTryAdd,a,2,1\n";
+    verify("explained", table, "--function setnx=TryAdd").expect(2, &["ends before it starts"]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

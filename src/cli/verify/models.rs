@@ -108,7 +108,11 @@ pub(super) fn check_detected(
     arguments: &Arguments,
     input: &Input,
 ) -> Option<Result<Reading, Failure>> {
-    let file = import(arguments, input).ok()?;
+    let file = match import(arguments, input) {
+        Ok(file) => file,
+        // The other import would stop at a function that the user has already explained.
+        Err(failure) => return (!arguments.functions.is_empty()).then_some(Err(failure)),
+    };
     let model = BuiltIn::detect_with(&file.history, &arguments.model_options())?;
     Some(judge(arguments, input, &Choice::BuiltIn(model), file))
 }
