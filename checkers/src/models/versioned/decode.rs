@@ -1,0 +1,330 @@
+//! Reads what the events of a versioned store have found and written.
+
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+
+use super::{ABSENT, Request, UNREAD, Versioned};
+use crate::{
+    import::{
+        outcome::{is_false, of_result},
+        roles::Role,
+    },
+    models::{
+        Convention, Decode,
+        event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
+        schema::Path,
+    },
+    sequential::Call,
+};
+
+/// The text that the user has named as the sign of a put if absent.
+fn if_absent_text<'a>(event: &Event<'a>) -> Option<&'a str> {
+    event
+        .options
+        .fields
+        .iter()
+        .find_map(|field| field.when.as_deref())
+}
+
+/// Whether a put requires that its key is absent.
+fn is_if_absent(event: &Event<'_>) -> bool {
+    let is_set = |flag: Raw<'_>| {
+        let is_declared = event.schema.declares(Role::IfAbsent);
+        if let Some(text) = if_absent_text(event) {
+            return flag.as_name().trim_start_matches(':') == text.trim_start_matches(':');
+        } else if is_declared && matches!(flag.0, "true" | "false") {
+            return (flag.0 == "true") != event.follows(Convention::InvertsIfAbsent);
+        }
+        matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
+            || is_declared && !is_false(flag) && flag.0 != "\"\""
+    };
+    event.given(REQUEST, Role::IfAbsent).is_some_and(is_set) || event.function() == "setnx"
+}
+
+/// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
+fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
+    let is_data =
+        |result: &Raw<'_>| !matches!(result.0, "true" | "false") && of_result(*result).is_none();
+    let result = event.result().filter(is_data)?;
+    // Only the outcome of a put if absent depends on it.
+    let returns_old = if if_absent {
+        event.follows(Convention::ReturnsOldValue)
+    } else {
+        event
+            .options
+            .conventions
+            .contains(&Convention::ReturnsOldValue)
+    };
+    if !returns_old || event.ending.get() != Ending::Succeeded {
+        return None;
+    }
+    // The import has copied the result there.
+    event.get(RESPONSE, Role::Value);
+    Some(value(result))
+}
+
+impl Versioned {
+    /// The version with a role, unless it stands for any.
+    fn version(&mut self, event: &Event<'_>, side: usize, role: Role) -> Option<Version> {
+        let raw = event
+            .given(side, role)
+            .filter(|raw| !matches!(raw.0, "\"\"" | "\"*\"" | "-1"))?;
+        let is_tag = event.peek(side, role)?.0.is_tag && (side == RESPONSE || raw.is_string());
+        let version = match Version::of(raw) {
+            Version::Number(0) if is_tag && raw.is_string() && self.shift == 0 => {
+                Version::Tag("0".into())
+            }
+            Version::Number(number) => Version::Number(number.saturating_add(self.shift)),
+            tag @ Version::Tag(_) => tag,
+        };
+        self.has_tags |= is_tag || version.number().is_none();
+        self.has_numbers |= version != ABSENT;
+        self.has_first |= version == Version::Number(1);
+        Some(version)
+    }
+
+    /// Refuses several texts in the user's field for a put if absent, since only some of them can mean that.
+    fn demand_one_mode(&mut self, event: &Event<'_>) -> Result<(), String> {
+        let is_open = event.schema.declares(Role::IfAbsent) && if_absent_text(event).is_none();
+        let field = is_open
+            .then(|| event.peek(REQUEST, Role::IfAbsent))
+            .flatten();
+        match field.filter(|(_, mode)| mode.is_string() && mode.0 != "\"\"" && !is_false(*mode)) {
+            Some((_, mode)) if *self.first_mode.get_or_insert_with(|| value(mode)) != value(mode) => Err(
+                "the field for if-absent has several texts; name the one that means it, as in --field if-absent=mode=add".to_owned(),
+            ),
+            _ => Ok(()),
+        }
+    }
+
+    /// See [`Request::expected`]. Only a `cas` can expect null.
+    fn bare_expected(&mut self, event: &Event<'_>) -> Option<(Value, bool)> {
+        let (path, raw) = event.peek(REQUEST, Role::Condition)?;
+        if self.counts
+            || path.name != "expected"
+            || event.schema.declares(Role::Condition)
+            || event.is_missing()
+            || raw.is_null() && event.function() != "cas"
+        {
+            return None;
+        }
+        let expected = value(raw);
+        self.expects_values |=
+            !raw.is_null() && self.written.of(&(event.key, expected.clone())).writes > 0;
+        Some((expected, event.is_rejected()))
+    }
+
+    fn get(&mut self, event: &Event<'_>, returned: Option<Version>) -> Result<Request, String> {
+        let name = event.peek(RESPONSE, Role::Version).map(|(path, _)| path);
+        // A response with a header leaves out a value that does not exist.
+        let is_absent = event.is_missing()
+            || name.is_some_and(|path| path.text.contains('.'))
+                && event.get(RESPONSE, Role::Value).is_none()
+            || returned == Some(ABSENT) && event.value(RESPONSE)?.0 == "\"\"";
+        let found = if is_absent {
+            NULL
+        } else {
+            value(event.value(RESPONSE)?)
+        };
+        if let Some(tag @ Version::Tag(_)) = &returned
+            && found == NULL
+            && self.tags_of_absence.len() < 2
+            && !self.tags_of_absence.contains(tag)
+        {
+            self.tags_of_absence.push(tag.clone());
+        }
+        event.follows(Convention::Preloaded);
+        let mut request = Request {
+            key: event.key,
+            version: returned.filter(|_| found != NULL),
+            ..Request::default()
+        };
+        if request.version == Some(ABSENT) {
+            event.follows(Convention::VersionsFromZero);
+        }
+        if request.version.is_some()
+            && name.is_some_and(|path| path.name == "revision")
+            && event.follows(Convention::StoreRevision)
+        {
+            request.at_most = request.version.take().and_then(|version| version.number());
+        }
+        self.written
+            .read((event.key, found.clone()), event.completed);
+        request.value = Some(found);
+        Ok(request)
+    }
+
+    fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
+        let named = self.version(event, REQUEST, Role::Condition);
+        let is_bare = self.counts
+            && named.is_none()
+            && event
+                .peek(REQUEST, Role::Version)
+                .is_some_and(|(path, _)| path.name == "version");
+        let bare = is_bare
+            .then(|| self.version(event, REQUEST, Role::Version))
+            .flatten();
+        // With a bare condition, a response may repeat it or leave the field at 0.
+        let returned =
+            returned.filter(|new| bare.as_ref().is_none_or(|old| new != old && *new != ABSENT));
+        // The same field with the same value only repeats the request, as in a record.
+        let place = |side, role| {
+            event
+                .peek(side, role)
+                .map(|(path, value)| (&path.text, value))
+        };
+        let returned =
+            returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
+        let expected = named.or(bare);
+        let if_absent = is_if_absent(event);
+        let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
+        let old = old_value(event, if_absent);
+        // Go's `LoadOrStore` returns its own value if it has stored that.
+        let may_find_own = if_absent && old.as_ref() == Some(&written);
+        let has_found_one = match &old {
+            Some(old) => *old != NULL && !may_find_own,
+            None => event
+                .result()
+                .is_some_and(|result| result.is_null() || is_false(result)),
+        };
+        event.reject_if(event.flag() == Some(false) || if_absent && has_found_one);
+        if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
+            let is_yes = |(path, flag): (&Path, Raw<'_>)| {
+                matches!(
+                    path.role,
+                    Some(Role::Status | Role::Accepted | Role::Output | Role::Value)
+                ) && matches!(flag.0, "true" | "\"OK\"")
+                    && flag.0 != written
+            };
+            let has_flag = event.fields(RESPONSE).any(is_yes);
+            self.has_flags |= has_flag;
+            event.reject_if(!has_flag && event.follows(Convention::OmitsFalse));
+        }
+        let mut request = Request::default();
+        if event.is_missing() || event.is_rejected() && if_present {
+            request.value = Some(NULL);
+            request.other_than = expected.filter(|_| written != NULL);
+        } else if event.is_rejected() {
+            request.is_present = if_absent && expected.is_none();
+            request.other_than = expected.filter(|_| !if_absent);
+        } else {
+            if written == NULL {
+                self.has_deletes = true;
+                event.follows(if returned.is_some() {
+                    Convention::DeletesHaveVersions
+                } else {
+                    Convention::VersionsRestart
+                });
+            } else if returned == Some(ABSENT) {
+                event.follows(Convention::VersionsFromZero);
+            }
+            self.written.write((event.key, written.clone()));
+            request = Request {
+                key: event.key,
+                value: if_absent.then_some(NULL),
+                version: expected,
+                is_present: if_present,
+                put: Some((written, returned)),
+                may_be_rejected: event.ending.get() == Ending::Executed,
+                may_find_own,
+                ..request
+            };
+        }
+        request.value = request.value.or(old);
+        request.expected = self.bare_expected(event).map(Box::new);
+        request
+    }
+}
+
+impl Decode for Versioned {
+    fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
+        self.has_keys |= event.key > 0;
+        self.demand_one_mode(event)?;
+        let returned = self.version(event, RESPONSE, Role::Version);
+        self.returns_versions |= returned.is_some();
+        let request = match &*event.function() {
+            "get" | "read" | "range" | "0" if !event.has_read() => return Ok(None),
+            "get" | "read" | "range" | "0" => self.get(event, returned)?,
+            "txn"
+                if event
+                    .fields(REQUEST)
+                    .any(|(path, _)| path.text.to_lowercase().contains("delete")) =>
+            {
+                self.put(event, NULL, returned)
+            }
+            "put" | "write" | "set" | "setnx" | "cas" | "txn" | "1" => {
+                self.put(event, value(event.value(REQUEST)?), returned)
+            }
+            "delete" => self.put(event, NULL, returned),
+            // Redis and etcd return how many keys they have deleted.
+            "del" | "deleterange" => {
+                let mut request = self.put(event, NULL, returned);
+                match event
+                    .result()
+                    .map(Version::of)
+                    .filter(|_| request.put.is_some())
+                {
+                    Some(Version::Number(0)) => request.value = Some(NULL),
+                    Some(Version::Number(1)) => request.is_present = true,
+                    _ => {}
+                }
+                request
+            }
+            _ => return unknown("get, put, cas, setnx (a put if absent) and delete"),
+        };
+        let response = event.response().or(request.may_be_rejected.then_some(()));
+        Ok((request != Request::default()).then_some((request, response)))
+    }
+
+    fn refine(&mut self, call: &mut Option<Call<Self>>) {
+        if let Some((request, _)) = call
+            && let Some(expected) = request.expected.take()
+            && self.compares_values()
+        {
+            (request.version, request.other_than) = (None, None);
+            match *expected {
+                (value, true) => request.other_value = Some(value),
+                (value, false) => request.value = Some(value),
+            }
+        }
+        self.has_unwritten = self.has_unwritten
+            || call
+                .as_ref()
+                .is_some_and(|(request, _)| self.unwritten(request).is_some());
+        if let (Some((request, _)), [tag]) = (&mut *call, &self.tags_of_absence[..])
+            && !self.keeps_tombstones
+        {
+            let conditions = [&mut request.version, &mut request.other_than];
+            for condition in conditions.into_iter().flatten().filter(|own| *own == tag) {
+                *condition = ABSENT;
+            }
+        }
+        if let Some((
+            Request {
+                key,
+                put: Some((value, _)),
+                ..
+            },
+            None,
+        )) = call
+        {
+            let uses = self.written.of(&(*key, value.clone()));
+            if *value != NULL
+                && uses.writes == 1
+                && uses.read_by.is_none()
+                && !self.compares_values()
+            {
+                *value = UNREAD;
+            }
+        }
+    }
+
+    fn allows(&self, convention: Convention) -> bool {
+        match convention {
+            Convention::VersionsRestart => self.has_first && !self.counts,
+            Convention::StoreRevision => self.has_keys,
+            Convention::OmitsFalse => self.has_flags,
+            Convention::Preloaded => self.has_unwritten && !self.counts,
+            _ => true,
+        }
+    }
+}
