@@ -1044,6 +1044,29 @@ fn a_function_that_was_explained_hides_no_other_error() {
 }
 
 #[test]
+fn versions_without_an_order_are_suggested_as_tags() {
+    let history = |last: usize| {
+        let hash = |at: usize| 1 + at * 7_919 % 1_009;
+        let put = |at, base| {
+            format!(
+                "1 put :value {at} :base {} > :ok :gen {};",
+                hash(base),
+                hash(at)
+            )
+        };
+        let puts: String = (1..20).map(|at| put(at, at - 1)).collect();
+        edn(&format!(
+            "1 put :value 0 > :ok :gen 1; {puts} {} 1 get > :ok :value 20",
+            put(20, last)
+        ))
+    };
+    let options = "--field condition=base --field etag=gen";
+    verify("hashes", &history(19), "").expect(0, &[]);
+    verify("hashes", &history(18), "").expect(3, &[options]);
+    verify("hashes", &history(18), options).expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -96,6 +96,19 @@ struct Usage {
     written: Vec<Version>,
 }
 
+impl Usage {
+    /// Whether many of the numbers that writes return are less than those of much earlier ones, as hashes are.
+    fn is_unordered(&self) -> bool {
+        let (earlier, later) = self.written.split_at(self.written.len() / 2);
+        let falls = earlier
+            .iter()
+            .zip(later)
+            .filter(|(one, other)| one > other)
+            .count();
+        falls > 1 && 4 * falls > earlier.len()
+    }
+}
+
 /// The first operations of a file. A field of requests that repeats what responses have just returned may be a condition.
 #[derive(Default)]
 pub(super) struct Sample {
@@ -220,11 +233,19 @@ impl Sample {
                     schema.paths[*path].is_unused(*side) && !schema.declares(*role)
                 })
             {
+                let is_tag = self.usage.get(&version).is_some_and(Usage::is_unordered);
+                let named = |role| {
+                    if role == Role::Version && is_tag {
+                        Role::Etag
+                    } else {
+                        role
+                    }
+                };
                 all.push(OtherRoles {
                     assumed: vec![field(Role::Ignore, path)],
                     other: new
                         .iter()
-                        .map(|(role, path, _)| field(*role, *path))
+                        .map(|(role, path, _)| field(named(*role), *path))
                         .collect(),
                     is_stricter: !uses(role),
                 });
