@@ -1067,6 +1067,23 @@ fn versions_without_an_order_are_suggested_as_tags() {
 }
 
 #[test]
+fn a_record_may_have_two_versions_with_one_name() {
+    let records = r#"{"op":"put","value":"a","start":1,"end":2,"result":{"version":10}}
+        {"op":"put","value":"b","version":10,"start":3,"end":4,"result":{"version":20}}
+        {"op":"put","value":"c","version":X,"start":5,"end":6,"result":{"version":30}}
+        {"op":"get","start":7,"end":8,"result":{"value":"c","version":30}}"#;
+    let [right, wrong] = ["20", "10"].map(|version| records.replace('X', version));
+    let model = "--model revisioned";
+    verify("twice", &right, model).expect(0, &[]);
+    verify("twice", &wrong, model).expect(3, &["condition=version"]);
+    for roles in ["", "--field version=result.version"] {
+        let flags = format!("{model} --field condition=version {roles}");
+        verify("twice", &right, &flags).expect(0, &[]);
+        verify("twice", &wrong, &flags).expect(1, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

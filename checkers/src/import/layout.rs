@@ -99,11 +99,7 @@ impl Layout {
     pub(super) fn rewritten(&self, given: &Fields) -> Option<Fields> {
         self.declared.first()?;
         let text = object_of(given)?;
-        let objects = [
-            Some(Raw(&text)),
-            given.get(Column::Value),
-            given.get(Column::Output),
-        ];
+        let objects = [Some(Raw(&text)), given.get(Column::Value)];
         let mut fields = Fields::new(true);
         // In Porcupine's operations, the parts of the request stay within the input.
         let input = given.get(Column::Value).filter(|input| {
@@ -116,6 +112,9 @@ impl Layout {
         let found = self.declared.iter().filter_map(|(field, is_found)| {
             let value = objects
                 .into_iter()
+                .chain([given
+                    .get(Column::Output)
+                    .filter(|_| !field.role.is_condition())])
                 .flatten()
                 .find_map(|object| find(object, &field.path))
                 .or_else(|| {

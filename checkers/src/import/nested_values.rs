@@ -9,7 +9,7 @@ use super::{
     columns::Column, field_shapes::is_circumstance, outcome::is_unknown_word,
     outcome_words::is_result_field, verbatim::is_read,
 };
-use crate::sequential::History;
+use crate::sequential::{Exchange, History};
 
 /// The value of an event, or its items if it is a list.
 fn values(event: &str) -> impl Iterator<Item = Json> {
@@ -19,11 +19,18 @@ fn values(event: &str) -> impl Iterator<Item = Json> {
 }
 
 /// Whether no read returns a value as it was written, but some return an object that contains one.
-pub fn reads_wrap_values(history: &History) -> bool {
+/// A model finds the `value` in a result itself.
+pub fn reads_wrap_values(history: &History, is_model: bool) -> bool {
     let exchanges = || history.operations.iter().map(|operation| &operation.action);
+    let is_opened = |read: &Exchange| {
+        let mut fields = Raw(read.response.as_deref().unwrap_or("null")).fields();
+        is_model
+            && fields
+                .any(|(name, result)| is_result_field(&name) && result.field("value").is_some())
+    };
     let read = || {
         exchanges()
-            .filter(|exchange| is_read(exchange))
+            .filter(|exchange| is_read(exchange) && !is_opened(exchange))
             .flat_map(|read| values(read.response.as_deref().unwrap_or("null")))
     };
     let written = || {

@@ -64,6 +64,14 @@ impl Role {
         Column::named(self.into()).filter(|_| !matches!(self, Self::From | Self::Amount))
     }
 
+    /// Whether it is part of what a write demands, which its result cannot say.
+    pub(super) const fn is_condition(self) -> bool {
+        matches!(
+            self,
+            Self::Expected | Self::Condition | Self::IfAbsent | Self::ExpectedLength
+        )
+    }
+
     /// The role that a field has by its name, among those of all objects. `Ignore` stands for the envelope of an event.
     pub(crate) fn of_column(name: &str) -> Option<Self> {
         match Column::named(name)?.0 {

@@ -187,6 +187,13 @@ impl<'d> Schema<'d> {
                 }
             })
         };
+        // The version beside the result of a record may be the expected one.
+        let is_returned = outer.is_some_and(|outer| outer.role == Some(Role::Output));
+        let distance = if is_returned && role(0) == Some(Role::Version) {
+            0
+        } else {
+            depth + 1
+        };
         self.paths.push(Path {
             parent,
             spelling: spelling.into(),
@@ -202,7 +209,7 @@ impl<'d> Schema<'d> {
                     Some(Role::Condition | Role::Version | Role::Accepted)
                 )
             }),
-            rank: roles.first().map_or(0, |(_, rank)| *rank) * (MAX_DEPTH + 1) + depth,
+            rank: roles.first().map_or(0, |(_, rank)| *rank) * (MAX_DEPTH + 2) + distance,
             depth,
             is_read: Default::default(),
             is_skipped: Default::default(),

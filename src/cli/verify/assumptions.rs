@@ -61,7 +61,7 @@ fn unread_values(
     let find = |history: &History| {
         if has_one_value && reads_list_values(history) {
             return Some("reads return what was written within a list; name its place, as in --field output=result.0".to_owned());
-        } else if reads_wrap_values(history) {
+        } else if reads_wrap_values(history, model.is_some()) {
             return Some("reads return what was written within other fields; name it, as in --field value=records.*.body".to_owned());
         }
         let flag = Flag::field(Role::Status, &result_beside_values(history)?);
