@@ -1084,6 +1084,31 @@ fn a_record_may_have_two_versions_with_one_name() {
 }
 
 #[test]
+fn a_mode_that_is_never_refused_shows_a_condition() {
+    let history = |field: &str, last: &str| {
+        let put = |value, mode, end| format!(r#"1 put :value {value} :{field} "{mode}" > {end};"#);
+        let round = |at| {
+            [
+                put(at, "any", ":ok"),
+                put(at + 20, "new", ":fail"),
+                put(at + 40, "old", ":fail"),
+            ]
+            .concat()
+        };
+        edn(&format!(
+            "{} {} 1 put :value 99 > :ok; 1 get > :ok :value 99",
+            (0..8).map(round).collect::<String>(),
+            put(70, "new", last)
+        ))
+    };
+    verify("modes", &history("mode", ":ok"), "").expect(3, &["mode may be a condition"]);
+    verify("modes", &history("host", ":ok"), "").expect(0, &[]);
+    let role = "--field if-absent=mode=new";
+    verify("modes", &history("mode", ":ok"), role).expect(1, &[]);
+    verify("modes", &history("mode", ":fail"), role).expect(0, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -1,6 +1,6 @@
 //! What the values of an unused field allow it to be. Trying a role costs a whole check, and may fit by chance.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_checkers_core::{
     ending::{Ending, Rejection},
@@ -12,7 +12,10 @@ use super::{
     roles::{FieldRole, find},
     verbatim::write_function,
 };
-use crate::sequential::{Exchange, History};
+use crate::{
+    history::Operation,
+    sequential::{Exchange, History},
+};
 
 /// The number of operations that are examined.
 const SAMPLE_SIZE: usize = 1_000;
@@ -51,7 +54,7 @@ pub struct FieldShape {
     pub may_be_key: bool,
     /// Writes return only integers in it, and many different ones.
     pub may_count: bool,
-    /// Many writes were refused, and all of them have it or the same value in it, as do some but not all others.
+    /// Many writes were refused, but none without it, or none with one of its common values.
     pub may_be_condition: bool,
 }
 
@@ -59,18 +62,16 @@ impl FieldShape {
     /// The shape of the field at a path.
     pub fn of(history: &History, path: &str) -> Self {
         let operations = history.operations.iter().take(SAMPLE_SIZE);
-        let exchanges = operations.map(|operation| &operation.action);
+        let exchanges = operations.clone().map(|operation| &operation.action);
         let asked = exchanges
             .clone()
             .filter_map(|each| find(Raw(&each.request), path));
         let asked: Vec<_> = asked.collect();
         let distinct = asked.iter().collect::<BTreeSet<_>>().len();
-        let writes = exchanges
-            .clone()
-            .filter(|each| write_function(each).is_some());
+        let writes = operations.filter(|each| write_function(&each.action).is_some());
         let returned = writes
             .clone()
-            .filter_map(|write| find(Raw(write.response.as_deref()?), path));
+            .filter_map(|write| find(Raw(write.action.response.as_deref()?), path));
         let counts = returned.filter(|value| value != "null");
         let counts: Option<BTreeSet<i128>> = counts
             .map(|value| value.trim_matches('"').parse().ok())
@@ -86,27 +87,36 @@ impl FieldShape {
     }
 }
 
-/// See [`FieldShape::may_be_condition`]. A failure may come from one host, so its value does not count.
-fn sets_refusals_apart<'h>(writes: impl Iterator<Item = &'h Exchange>, path: &str) -> bool {
-    let (mut rejected, mut failed, mut others) = (Vec::new(), Vec::new(), BTreeSet::new());
+/// See [`FieldShape::may_be_condition`].
+fn sets_refusals_apart<'h>(
+    writes: impl Iterator<Item = &'h Operation<Exchange>>,
+    path: &str,
+) -> bool {
+    let (mut refused, mut accepted) = (Vec::new(), BTreeMap::new());
+    let (mut last_values, mut is_chosen) = (BTreeMap::new(), false);
     for write in writes {
-        let value = find(Raw(&write.request), path).filter(|value| value != "null");
-        match write.ending {
-            Some(Ending::Rejected(Rejection::Condition | Rejection::Version)) => {
-                rejected.push(value);
+        let value = find(Raw(&write.action.request), path).filter(|value| value != "null");
+        // A value that goes with the client may name a host, which fails for other reasons.
+        let last = last_values.insert(write.client, value.clone());
+        is_chosen |= last.is_some_and(|last| last != value);
+        match write.action.ending {
+            Some(Ending::Rejected(Rejection::Condition | Rejection::Version) | Ending::Failed) => {
+                refused.push(value);
             }
-            Some(Ending::Failed) => failed.push(value),
-            Some(Ending::Succeeded) => _ = others.insert(value),
+            Some(Ending::Succeeded) => *accepted.entry(value).or_insert(0) += 1,
             _ => {}
         }
     }
-    let is_optional = others.len() > 1 && others.contains(&None);
-    let all_have_it =
-        |refused: &[_]| refused.len() >= MIN_REFUSALS && refused.iter().all(Option::is_some);
-    let is_one_value =
-        || rejected.iter().all(|value| *value == rejected[0]) && others.contains(&rejected[0]);
-    all_have_it(&rejected) && (is_optional || others.len() > 1 && is_one_value())
-        || all_have_it(&failed) && is_optional
+    let have_one_value = refused.iter().all(|each| *each == refused[0]);
+    let is_always_accepted = |(value, count): (&Option<_>, &usize)| {
+        (value.is_none() || *count >= MIN_REFUSALS || have_one_value) && !refused.contains(value)
+    };
+    refused.len() >= MIN_REFUSALS
+        && is_chosen
+        && !is_circumstance(path)
+        && refused.iter().any(Option::is_some)
+        && accepted.len() > 1
+        && accepted.iter().any(is_always_accepted)
 }
 
 /// The paths of unused fields, the outer ones first. An object in requests gives those of its members instead, unless they have a declared role.

@@ -66,8 +66,8 @@ fn shown_by(event: &Event<'_>) -> Option<BuiltIn> {
         .map(|verb| plain(verb.0));
     // A bare `expected` is the condition of a register, and `cas` may be that or a flag.
     let has_versions = name(Role::Condition)
-        .or(name(Role::IfAbsent))
         .is_some_and(|name| name != "expected" && name != "cas")
+        || name(Role::IfAbsent).is_some()
         || event.schema.declares(Role::Version)
         || event.schema.declares(Role::Condition);
     Some(match event.function().as_str() {
