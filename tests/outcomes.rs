@@ -1109,6 +1109,12 @@ fn a_mode_that_is_never_refused_shows_a_condition() {
 }
 
 #[test]
+fn records_without_clients_may_have_several_locks() {
+    let table = "op,handle,start,end\nlock,a,1,2\nlock,b,3,4\nunlock,a,5,6\nlock,a,7,8\n";
+    verify("handles", table, "--model mutex").expect(3, &["--field key=handle"]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

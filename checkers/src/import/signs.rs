@@ -367,7 +367,10 @@ impl Signs<'_> {
         let texts = || self.all.iter().map(|(text, _)| *text);
         let but_one = texts().map(|success| self.rejections(|text, _| text != success));
         let one = texts().map(|refusal| self.rejections(|text, _| text == refusal));
-        all.into_iter().chain(but_one).chain(one)
+        // One of several values that nothing marks is probably the success.
+        let is_guess = self.all.iter().all(|(_, form)| *form == Sign::Weak);
+        let (first, last) = if is_guess { (None, all) } else { (all, None) };
+        first.into_iter().chain(but_one).chain(one).chain(last)
     }
 }
 

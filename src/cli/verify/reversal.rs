@@ -2,7 +2,12 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use sibcheck_checkers::{AnyJudged, Outcome, history::OpId, import::Remark, sequential::Exchange};
+use sibcheck_checkers::{
+    AnyJudged, Outcome,
+    history::{Name, OpId},
+    import::Remark,
+    sequential::Exchange,
+};
 
 use super::{
     Arguments, Reading,
@@ -155,14 +160,22 @@ pub(super) fn reversal(
 
 /// Whether clients take turns on the keys. Each holder of a lock would pass with a key of its own, and may get a new name
 /// after a timeout.
-fn clients_share_keys(judged: &dyn AnyJudged) -> bool {
+fn clients_share_keys<'j>(judged: &'j dyn AnyJudged) -> bool {
+    let client = |name: &'j Name| name.as_str().split('~').next();
+    // Records may have no clients.
+    if judged
+        .clients()
+        .iter()
+        .all(|name| client(name) == client(&judged.clients()[0]))
+    {
+        return true;
+    }
     let operations = (0..).take(judged.operations());
     let operations = operations.map(|at| judged.operation(OpId(at)));
     let (mut last_clients, mut turns) = (BTreeMap::new(), 0);
     // The first key also has all operations without effect.
     for operation in operations.filter(|operation| operation.key > 0) {
-        let name = judged.clients()[operation.client as usize].as_str();
-        let client = name.split('~').next();
+        let client = client(&judged.clients()[operation.client as usize]);
         let last = last_clients.insert(operation.key, client);
         turns += usize::from(last.is_some_and(|last| last != client));
     }
