@@ -1115,6 +1115,16 @@ fn records_without_clients_may_have_several_locks() {
 }
 
 #[test]
+fn the_first_event_may_have_a_list_of_typed_records() {
+    let events = r#"{"type":"invoke","client":0,"f":"append","value":[{"type":"Added"}]}
+        {"type":"ok","client":0}
+        {"type":"invoke","client":0,"f":"read"}
+        {"type":"ok","client":0,"value":[{"type":"X"}]}"#;
+    verify("typed", &events.replace('X', "Added"), "--model stream").expect(0, &[]);
+    verify("typed", &events.replace('X', "Other"), "--model stream").expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

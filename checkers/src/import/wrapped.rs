@@ -45,7 +45,9 @@ fn members(text: &[u8]) -> impl Iterator<Item = Member> + '_ {
 pub(super) fn is_wrapped(text: &[u8]) -> bool {
     let text = text.trim_ascii_start();
     let mut members = members(text).take_while(|member| !member.name.starts_with("sibcheck_"));
-    text.starts_with(b"{") && members.any(|member| is_list(&text[member.value]))
+    // The first of several objects is an operation, which may have a list as its value.
+    let has_next = || end(text).is_some_and(|end| text[end..].trim_ascii_start().starts_with(b"{"));
+    text.starts_with(b"{") && members.any(|member| is_list(&text[member.value])) && !has_next()
 }
 
 /// Whether a value is a list of operations or events.
