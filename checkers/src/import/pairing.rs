@@ -203,7 +203,10 @@ impl Operations {
 
     fn invoke(&mut self, event: Event, client: u32, position: Position) {
         let Some(function) = event.function else {
-            self.fault = Some(malformed(event.line, "expected an operation, found none"));
+            self.fault = Some(malformed(
+                event.line,
+                "expected an operation, found none (--field function=PATH names its field)",
+            ));
             return;
         };
         let state = &mut self.states[client as usize];

@@ -147,8 +147,11 @@ fn length_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<i128>, String
         "nostream" => Some(0),
         "any" | "streamexists" => None,
         _ => {
+            let number = integer(version).map_err(|problem| {
+                format!("{problem}; the words for a condition are no_stream, stream_exists and any")
+            })?;
             let shift = event.follows(Convention::VersionsFromZero).into();
-            Some(integer(version)?.saturating_add(shift)).filter(|length| *length >= 0)
+            Some(number.saturating_add(shift)).filter(|length| *length >= 0)
         }
     })
 }
