@@ -1125,6 +1125,17 @@ fn the_first_event_may_have_a_list_of_typed_records() {
 }
 
 #[test]
+fn a_flag_counts_beside_a_status() {
+    let table = "op,value,status,success,start,end\nput,a,ok,true,1,2\nput,b,ok,false,3,4\nget,X,ok,true,5,6\n";
+    for (read, code) in [("a", 0), ("b", 1)] {
+        let text = table.replace('X', read);
+        verify("both", &text, "--model revisioned").expect(code, &[]);
+        verify("both", &text, "").expect(3, &["rejected=success=false"]);
+        verify("both", &text, "--outcome rejected=success=false").expect(code, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

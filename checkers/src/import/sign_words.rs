@@ -15,7 +15,7 @@ use super::{
 
 /// Words that say that something was done.
 const SUCCESSES: &str = "accepted acquired added appended applied changed created deleted \
-    inserted modified new released removed replaced saved stored updated written";
+    inserted modified new ok released removed replaced saved stored succeeded success updated written";
 
 /// Parts of words that say that it was not.
 const REFUSALS: &str =

@@ -366,10 +366,9 @@ impl<'o> Reader<'o> {
                     handles.insert(handle.to_owned(), event.key);
                 }
             }
+            // The import has seen neither a nested flag, nor one beside a status.
             event.reject_if(event.fields(RESPONSE).any(|(path, flag)| {
-                path.depth > 0
-                    && matches!(path.role, Some(Role::Status | Role::Accepted))
-                    && flag.0 == "false"
+                matches!(path.role, Some(Role::Status | Role::Accepted)) && flag.0 == "false"
             }));
             visit(operation, &event).break_value()
         })
