@@ -1136,6 +1136,32 @@ fn a_flag_counts_beside_a_status() {
 }
 
 #[test]
+fn a_guess_is_found_in_a_long_file_in_any_order() {
+    let rows = |late: usize, last: &str| {
+        let round = |at: usize| {
+            let (start, phase) = (6 * at, if at >= late { "dropped" } else { "kept" });
+            let read = if at >= late { 2 * at } else { 2 * at + 1 };
+            [
+                format!("put,{},kept,{start},{}\n", 2 * at, start + 1),
+                format!("put,{},{phase},{},{}\n", 2 * at + 1, start + 2, start + 3),
+                format!("get,{read},,{},{}\n", start + 4, start + 5),
+            ]
+        };
+        let mut rows: Vec<_> = (0..3_000).flat_map(round).collect();
+        rows.push(format!("get,{last},,20000,20001\n"));
+        rows
+    };
+    for (late, last, code) in [(0, "5998", 3), (2_990, "5998", 3), (0, "2", 1)] {
+        let mut rows = rows(late, last);
+        for _ in 0..2 {
+            let table = format!("op,value,phase,start,end\n{}", rows.concat());
+            verify("long", &table, "").expect(code, &[]);
+            rows.sort();
+        }
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

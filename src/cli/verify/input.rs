@@ -33,6 +33,16 @@ struct Pipe {
     length: usize,
 }
 
+impl Pipe {
+    fn of(source: Box<dyn Read>) -> RefCell<Self> {
+        RefCell::new(Self {
+            source,
+            kept: Vec::new(),
+            length: 0,
+        })
+    }
+}
+
 /// Reads a pipe from its start.
 struct Replay<'p>(&'p RefCell<Pipe>, usize);
 
@@ -71,15 +81,24 @@ impl Input {
             false if path.is_file() => return Ok(input),
             false => input.file()?,
         };
-        input.pipe = Some(
-            Pipe {
-                source,
-                kept: Vec::new(),
-                length: 0,
-            }
-            .into(),
-        );
+        input.pipe = Some(Pipe::of(source));
         Ok(input)
+    }
+
+    /// The whole lines in the first bytes of the decoded text, and their number. `None` if there is no more.
+    pub(super) fn beginning(&self, bytes: u64) -> Option<(Self, u64)> {
+        let (mut text, _) = self.open().ok()?;
+        let mut first = Vec::new();
+        text.by_ref().take(bytes).read_to_end(&mut first).ok()?;
+        text.fill_buf().ok()?.first()?;
+        first.truncate(first.iter().rposition(|byte| *byte == b'\n')? + 1);
+        let lines = first.split_inclusive(|byte| *byte == b'\n').count() as u64;
+        let input = Self {
+            name: self.name.clone(),
+            path: self.path.clone(),
+            pipe: Some(Pipe::of(Box::new(io::Cursor::new(first)))),
+        };
+        Some((input, lines))
     }
 
     fn file(&self) -> Result<Box<dyn Read>, Failure> {

@@ -8,6 +8,7 @@ mod input;
 mod models;
 mod of_fields;
 mod reversal;
+mod screen;
 mod stricter;
 mod user_model;
 

@@ -1,6 +1,6 @@
 //! Searches the alternatives of a reading for one that reverses its verdict.
 
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{cell::LazyCell, cmp::Reverse, collections::BTreeMap};
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
@@ -14,6 +14,7 @@ use super::{
     alternatives::{Alternative, of_model, of_object, of_remarks, typed},
     input::Input,
     of_fields::{is_lock, of_fields},
+    screen::Screen,
 };
 use crate::cli::{Exit, Failure};
 
@@ -87,13 +88,23 @@ fn round(
     let (mut result, mut best) = (Round::Unchanged, None);
     // For each assumption, a replacement that is violated too, but later. The report then shows that one.
     let mut rivals = BTreeMap::new();
-    for next in &alternatives(&arguments.with(&taken.other), input, base) {
+    let of_base = arguments.with(&taken.other);
+    let screen = LazyCell::new(|| violation.and_then(|_| Screen::of(&of_base, input, base)));
+    for next in &alternatives(&of_base, input, base) {
         let mut alternative = taken.and(next);
         // Keys with values of their own and few operations each would explain any read.
         if alternative.needs_evidence && alternative.names_key() && alternative.preloads() {
             continue;
         }
-        let changed = attempt(&arguments.with(&alternative.other), input)?;
+        let arguments = arguments.with(&alternative.other);
+        if next.needs_evidence
+            && screen
+                .as_ref()
+                .is_some_and(|screen| screen.rules_out(&arguments))
+        {
+            continue;
+        }
+        let changed = attempt(&arguments, input)?;
         let Some(changed) = changed.filter(|changed| {
             changed.last_line() >= base.last_line() && changed.supports(next, base)
         }) else {
