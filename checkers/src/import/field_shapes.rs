@@ -50,7 +50,7 @@ pub(super) fn is_circumstance(path: &str) -> bool {
 pub struct FieldShape {
     /// Some request has it.
     pub is_asked: bool,
-    /// Every request has it, and it has several values, of which some repeat. Its name does not rule that out.
+    /// Every request has it, and it has several values, of which some repeat. It is no flag, and its name allows it.
     pub may_be_key: bool,
     /// Writes return only integers in it, and many different ones.
     pub may_count: bool,
@@ -80,7 +80,10 @@ impl FieldShape {
             is_asked: !asked.is_empty(),
             may_be_key: asked.len() == exchanges.count()
                 && (2..asked.len()).contains(&distinct)
-                && !is_circumstance(path),
+                && !is_circumstance(path)
+                && !asked
+                    .iter()
+                    .any(|value| matches!(&**value, "true" | "false")),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
             may_be_condition: sets_refusals_apart(writes, path),
         }

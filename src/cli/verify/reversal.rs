@@ -53,6 +53,7 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
 fn with_keys(all: Vec<Alternative>) -> Vec<Alternative> {
     let is_guess = |each: &Alternative| each.needs_evidence && !each.names_key();
     let (guesses, mut all): (Vec<_>, Vec<_>) = all.into_iter().partition(is_guess);
+    all.sort_by_key(|each| each.needs_evidence);
     let (mut keys, others): (Vec<_>, Vec<_>) =
         all.iter().cloned().partition(Alternative::names_key);
     keys.truncate(MAX_KEYS);
