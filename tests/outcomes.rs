@@ -328,6 +328,7 @@ fn a_valid_verdict_rests_on_no_unknown_word() {
     for (first, second, code) in [
         ("etag6", "etag7", 0),
         ("etag6", "CONFLICT", 3),
+        ("0a1b2c3d", "fcfaebdc", 0),
         ("NEW", "CHANGED", 0),
         ("PUT_DONE", "PUT_DONE", 0),
         ("EXISTS", "EXISTS", 3),

@@ -48,8 +48,8 @@ pub(super) fn is_circumstance(path: &str) -> bool {
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub struct FieldShape {
-    /// Some request has it.
-    pub is_asked: bool,
+    /// Requests have numbers in it, and its name allows that they are added.
+    pub may_be_amount: bool,
     /// Every request has it, and it has several values, of which some repeat. It is no flag, and its name allows it.
     pub may_be_key: bool,
     /// Writes return only integers in it, and many different ones.
@@ -77,7 +77,10 @@ impl FieldShape {
             .map(|value| value.trim_matches('"').parse().ok())
             .collect();
         Self {
-            is_asked: !asked.is_empty(),
+            may_be_amount: asked
+                .iter()
+                .any(|value| value.trim_matches('"').parse::<f64>().is_ok())
+                && !is_circumstance(path),
             may_be_key: asked.len() == exchanges.count()
                 && (2..asked.len()).contains(&distinct)
                 && !is_circumstance(path)

@@ -121,7 +121,17 @@ pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<
         "0" if is_count => Some(Sign::NoEffect),
         word if is_unknown_word(value) && !says_refusal(word) => {
             let has_digit = word.contains(|c: char| c.is_ascii_digit());
-            Some(if has_digit { Sign::Code } else { Sign::Word })
+            // Some hashes have no digit.
+            let is_hash = word.len() >= 8
+                && word
+                    .trim_matches('"')
+                    .chars()
+                    .all(|c| c.is_ascii_hexdigit());
+            Some(if has_digit || is_hash {
+                Sign::Code
+            } else {
+                Sign::Word
+            })
         }
         _ if is_unknown_word(value) || of_result(value).is_some() => Some(Sign::Refusal),
         "null" if is_result => Some(Sign::Empty),

@@ -52,7 +52,7 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
             _ if is("code statuscode httpstatus") => Some(Role::Status),
             Some(_) if is("fromrevision fromversion") => Some(Role::From),
             _ if is("applied matchedcount rowcount rowsaffected") => Some(Role::Accepted),
-            Some(BuiltIn::Counter) if shape.is_asked && !is_key => Some(Role::Amount),
+            Some(BuiltIn::Counter) if shape.may_be_amount && !is_key => Some(Role::Amount),
             _ => None,
         };
         roles.extend(named.map(|role| (role, true)));
