@@ -1018,6 +1018,8 @@ fn a_model_compares_values_if_the_store_has_no_versions() {
         )
         .expect(code, &[]);
     }
+    let unwritten = edn("1 setnx :value 9 > :ok; 1 cas :expected 8 :value 4 > :ok");
+    verify("values", &unwritten, "--model revisioned").expect(1, &[]);
     let nested = edn(
         "1 put :value 1 > :ok; 1 put :value 2 :expected {:exists true} > :ok; \
          1 put :value 3 :expected {:held X} > :ok; 1 get > :ok :value 3",

@@ -37,7 +37,7 @@ pub(super) struct Versioned {
     restarts: bool,
     keeps_tombstones: bool,
     is_preloaded: bool,
-    /// Whether some response has a version, and whether some bare `expected` has a value that was written before.
+    /// Whether some response has a version, and whether some bare `expected` is of a `cas`, or was written before.
     returns_versions: bool,
     expects_values: bool,
     /// The first text in the user's field for a put if absent.

@@ -108,6 +108,7 @@ impl Versioned {
             return None;
         }
         let expected = value(raw);
+        self.expects_values |= event.function() == "cas";
         self.expects_values |=
             !raw.is_null() && self.written.of(&(event.key, expected.clone())).writes > 0;
         Some((expected, event.is_rejected()))
