@@ -802,6 +802,8 @@ fn a_put_if_absent_may_return_the_value_that_it_has_found() {
     let option = "--convention returns-old-value";
     let (a, c) = (r#""a""#, r#""c""#);
     verify("found", &history([a, c]), "").expect(3, &[option]);
+    let late = edn(r#"1 put :value "a" > :info; 2 put :value "b" > :ok :result "a""#);
+    verify("found", &late, &format!("--model revisioned {option}")).expect(0, &[]);
     let own = |found| history([found, c]).replacen(":result nil", r#":result "a""#, 1);
     verify("found", &own(a), option).expect(0, &[]);
     verify("found", &own(r#""b""#), option).expect(1, &[]);

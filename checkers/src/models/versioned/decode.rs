@@ -179,6 +179,9 @@ impl Versioned {
         let if_absent = is_if_absent(event);
         let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
         let old = old_value(event, if_absent);
+        if let Some(old) = old.clone().filter(|old| *old != written) {
+            self.written.read((event.key, old), event.completed);
+        }
         // Go's `LoadOrStore` returns its own value if it has stored that.
         let may_find_own = if_absent && old.as_ref() == Some(&written);
         let has_found_one = match &old {
