@@ -1040,6 +1040,15 @@ fn one_text_of_a_field_may_mean_if_absent() {
     verify("mode", &right, "--field if-absent=mode").expect(2, &["several texts"]);
     verify("mode", &right, "--field if-absent=mode=add").expect(0, &[]);
     verify("mode", &wrong, "--field if-absent=mode=add").expect(1, &[]);
+    let tags = "op,value,if_match,etag,start,end\nput,a,unset,t1,1,2\nput,b,X,t2,3,4\n";
+    for (tag, code) in [("t1", 0), ("unset", 1), ("t0", 1)] {
+        verify(
+            "mode",
+            &tags.replace('X', tag),
+            "--field if-absent=if_match=unset",
+        )
+        .expect(code, &[]);
+    }
 }
 
 #[test]

@@ -187,6 +187,10 @@ impl<'d> Schema<'d> {
                 }
             })
         };
+        let has_other_texts = self
+            .declared
+            .iter()
+            .any(|field| field.when.is_some() && field.is_at(&text));
         // The version beside the result of a record may be the expected one.
         let is_returned = outer.is_some_and(|outer| outer.role == Some(Role::Output));
         let distance = if is_returned && role(0) == Some(Role::Version) {
@@ -207,7 +211,7 @@ impl<'d> Schema<'d> {
                 matches!(
                     role(0),
                     Some(Role::Condition | Role::Version | Role::Accepted)
-                )
+                ) || has_other_texts
             }),
             rank: roles.first().map_or(0, |(_, rank)| *rank) * (MAX_DEPTH + 2) + distance,
             depth,

@@ -175,7 +175,10 @@ impl Versioned {
         };
         let returned =
             returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
-        let expected = named.or(bare);
+        let is_sign_of_absence = |version: &Version| matches!(version, Version::Tag(tag) if Some(&**tag) == if_absent_text(event));
+        let expected = named
+            .or(bare)
+            .filter(|version| !is_sign_of_absence(version));
         let if_absent = is_if_absent(event);
         let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
         let old = old_value(event, if_absent);
