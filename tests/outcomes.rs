@@ -1176,6 +1176,13 @@ fn a_guess_is_found_in_a_long_file_in_any_order() {
 }
 
 #[test]
+fn a_host_is_no_version() {
+    let table = "op,value,host,start,end\nput,1,a,1,2\nput,2,b,3,4\nput,3,a,5,6\nput,4,b,7,8\nput,5,c,9,10\n\
+                 put,6,a,11,12\nget,6,a,13,14\n";
+    verify("host", table, "").expect(0, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -34,9 +34,9 @@ const CIRCUMSTANCES: &str = "addr address attempt az conn connection coordinator
     endpoint fiber goroutine host latency leader node peer pid region replica retries servedby server session term tid \
     took zone";
 
-/// Whether the name of a field says that it is neither a key nor an outcome. Violations often follow the host, so any such
+/// Whether the name of a field says that it is no key, version or outcome. Violations often follow the host, so any such
 /// role would explain them away.
-pub(super) fn is_circumstance(path: &str) -> bool {
+pub(crate) fn is_circumstance(path: &str) -> bool {
     let name = plain(path.rsplit('.').next().unwrap_or(path));
     let mut endings = CIRCUMSTANCES
         .split(' ')

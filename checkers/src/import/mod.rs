@@ -35,7 +35,7 @@ mod described;
 mod edn;
 mod encoding;
 pub(crate) mod event;
-mod field_shapes;
+pub(crate) mod field_shapes;
 mod finals;
 #[doc(hidden)]
 pub mod initial;

@@ -9,7 +9,9 @@ use super::{
     event::{Event, REQUEST, RESPONSE, Version},
     schema::Schema,
 };
-use crate::import::{FieldRole, OtherRoles, event::Function, roles::Role};
+use crate::import::{
+    FieldRole, OtherRoles, event::Function, field_shapes::is_circumstance, roles::Role,
+};
 
 /// A way in which correct stores differ.
 #[derive(
@@ -214,7 +216,11 @@ impl Sample {
         let versions =
             || (0..schema.paths.len()).filter(|at| schema.paths[*at].role == Some(Role::Version));
         let returned = versions().find(|at| schema.paths[*at].is_read[RESPONSE].get());
-        let mut pairs: BTreeSet<_> = self.pairs().collect();
+        let is_possible = |path: usize| !is_circumstance(&schema.paths[path].text);
+        let pairs = self
+            .pairs()
+            .filter(|(condition, version)| is_possible(*condition) && is_possible(*version));
+        let mut pairs: BTreeSet<_> = pairs.collect();
         pairs.extend(versions().filter_map(|named| Some((named, returned?))));
         for (condition, version) in pairs
             .into_iter()
