@@ -1183,6 +1183,17 @@ fn a_host_is_no_version() {
 }
 
 #[test]
+fn the_version_of_a_record_may_be_the_returned_one() {
+    let table =
+        "op,value,expected_version,version,start,end\nput,a,,1,1,2\nput,b,X,2,3,4\nget,b,,2,5,6\n";
+    let declared = "--model versioned --field version=version";
+    verify("bare", &table.replace('X', "1"), "--model versioned")
+        .expect(3, &["--field version=version"]);
+    verify("bare", &table.replace('X', "1"), declared).expect(0, &[]);
+    verify("bare", &table.replace('X', "0"), declared).expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -111,6 +111,19 @@ impl Usage {
     }
 }
 
+/// The reading in which the `version` of records is what puts have returned, if it was taken for their condition.
+fn returned_version(schema: &Schema<'_>) -> Option<OtherRoles> {
+    let mut paths = schema.paths.iter();
+    paths.clone().find(|path| path.role == Some(Role::Start))?;
+    let bare =
+        paths.find(|path| path.role == Some(Role::Version) && path.is_read[REQUEST].get())?;
+    Some(OtherRoles {
+        assumed: vec![FieldRole::new(Role::Condition, &bare.text)],
+        other: vec![FieldRole::new(Role::Version, &bare.text)],
+        is_stricter: false,
+    })
+}
+
 /// The first operations of a file. A field of requests that repeats what responses have just returned may be a condition.
 #[derive(Default)]
 pub(super) struct Sample {
@@ -211,7 +224,7 @@ impl Sample {
                 .iter()
                 .any(|path| path.role == Some(role) && path.is_used())
         };
-        let mut all = Vec::new();
+        let mut all = Vec::from_iter(returned_version(schema));
         // What a request calls a version may be a condition, whatever its values.
         let versions =
             || (0..schema.paths.len()).filter(|at| schema.paths[*at].role == Some(Role::Version));

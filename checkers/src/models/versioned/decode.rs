@@ -25,6 +25,13 @@ fn if_absent_text<'a>(event: &Event<'a>) -> Option<&'a str> {
         .find_map(|field| field.when.as_deref())
 }
 
+/// Whether the user has said that the `version` of a record is the returned one.
+fn is_only_returned(event: &Event<'_>) -> bool {
+    let mut fields = event.options.fields.iter();
+    fields.any(|field| field.path_with(Role::Version) == Some("version"))
+        && event.peek(REQUEST, Role::Start).is_some()
+}
+
 /// Whether a put requires that its key is absent.
 fn is_if_absent(event: &Event<'_>) -> bool {
     let is_set = |flag: Raw<'_>| {
@@ -158,6 +165,7 @@ impl Versioned {
         let named = self.version(event, REQUEST, Role::Condition);
         let is_bare = self.counts
             && named.is_none()
+            && !is_only_returned(event)
             && event
                 .peek(REQUEST, Role::Version)
                 .is_some_and(|(path, _)| path.name == "version");
