@@ -661,6 +661,8 @@ fn numbers_are_replaced_values_only_if_they_vary() {
             puts.collect::<String>()
         ))
     };
+    let garbage = history(|at| if at == 9 { 778 } else { at - 1 });
+    verify("varying", &garbage, "").expect(3, &["replaced-value=n"]);
     verify("varying", &history(|_| 1), "").expect(0, &[]);
     verify("varying", &history(|at| at - 1), "").expect(0, &[]);
     verify("varying", &history(|at| (at - 1).min(17)), "").expect(3, &["replaced-value=n"]);

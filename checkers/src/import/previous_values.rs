@@ -11,7 +11,10 @@ use crate::sequential::History;
 /// values do.
 const MIN_NUMBERS: usize = 12;
 
-/// The first unused field in which writes return nothing but values of other writes that may have come before.
+/// How many values must fit for each that does not, which may be the violation.
+const FITTING_PER_EXCEPTION: usize = 8;
+
+/// The first unused field in which writes return values of other writes that may have come before, with few exceptions.
 pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Option<String> {
     let writes = || {
         history.operations.iter().filter_map(|operation| {
@@ -24,7 +27,7 @@ pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> O
     for (write, value) in writes() {
         first_invoked.entry(value.0).or_insert(write.invoked);
     }
-    // For each field, the values that it has had; `None` once one does not fit.
+    // For each field, the values that fit, and the number of others.
     let mut fields = BTreeMap::new();
     for (write, own) in writes() {
         let returned = Raw(write.action.response.as_deref().unwrap_or("{}")).fields();
@@ -35,10 +38,11 @@ pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> O
             let is_earlier = first_invoked
                 .get(value.0)
                 .is_some_and(|at| Some(*at) <= write.completed);
-            let values = fields.entry(name).or_insert(Some(Vec::new()));
-            match values {
-                Some(values) if is_earlier => values.push(value),
-                _ => *values = None,
+            let (fitting, others): &mut (Vec<_>, usize) = fields.entry(name).or_default();
+            if is_earlier {
+                fitting.push(value);
+            } else {
+                *others += 1;
             }
         }
     }
@@ -50,9 +54,8 @@ pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> O
             || values.iter().any(|value| value.is_string())
             || values.len() >= MIN_NUMBERS && distinct.len() >= MIN_NUMBERS.min(first_invoked.len())
     };
-    let mut fitting = fields
-        .into_iter()
-        .filter_map(|(name, values)| Some((name, values?)));
-    let (name, _) = fitting.find(|(name, values)| has_evidence(name, values))?;
+    let (name, _) = fields.into_iter().find(|(name, (fitting, others))| {
+        fitting.len() > others * FITTING_PER_EXCEPTION && has_evidence(name, fitting)
+    })?;
     Some(name.into())
 }
