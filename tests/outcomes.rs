@@ -643,6 +643,12 @@ fn the_value_that_a_write_has_replaced_is_checked() {
         .replace('X', "1")
         .replace(":f :put :type  :ok", ":type :ok");
     verify("replaced", &late, "--field expected=prev").expect(3, &["replaced-value=prev"]);
+    let only_cas = "op,value,expected,actual,start,end\nset,a,,,1,2\nset,b,,,3,4\ncas,c,b,b,5,6\n";
+    for flags in ["", "--field replaced-value=actual"] {
+        verify("replaced", only_cas, flags).expect(0, &[]);
+    }
+    let never = "op,value,prev,start,end\nset,a,,1,2\nset,b,,3,4\nget,b,b,5,6\n";
+    verify("replaced", never, "--field replaced-value=prev").expect(1, &[]);
     let lost = "op,value,prev,start,end\nput,a,,1,2\nput,b,,3,4\nput,c,b,5,6\nget,c,,7,8\n";
     let role = "--field replaced-value=prev";
     verify("replaced", lost, "").expect(3, &[role]);

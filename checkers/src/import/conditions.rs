@@ -29,7 +29,18 @@ fn condition(operation: &Operation) -> Option<Raw<'_>> {
 pub(super) fn apply_replaced(Operations { list, .. }: &mut Operations) {
     let empty = Raw("\"\"");
     let reads_empty = list.iter().any(|each| each.answered() == Some(empty));
-    for operation in list {
+    let is_filled = |each: &&Operation| {
+        field(each, RESPONSE, "replaced").is_some_and(|value| !value.is_null() && value != empty)
+    };
+    let reporting: BTreeSet<_> = list
+        .iter()
+        .filter(is_filled)
+        .map(|each| each.function as u8)
+        .collect();
+    // A function that always leaves the field empty, while another fills it, does not return that value.
+    let reports =
+        |function: Function| reporting.is_empty() || reporting.contains(&(function as u8));
+    for operation in list.iter_mut().filter(|each| reports(each.function)) {
         let replaced = field(operation, RESPONSE, "replaced");
         let Some(replaced) = replaced.filter(|_| operation.marks.ending == Ending::Succeeded)
         else {
