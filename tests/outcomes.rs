@@ -333,6 +333,7 @@ fn a_valid_verdict_rests_on_no_unknown_word() {
         ("PUT_DONE", "PUT_DONE", 0),
         ("EXISTS", "EXISTS", 3),
         ("TAKEN", "TAKEN", 3),
+        ("OK", "rejected: disconnected", 3),
         ("Ack", "Ack", 0),
     ] {
         verify("doubted", &table(second).replace("STORED", first), "").expect(code, &[]);

@@ -354,7 +354,7 @@ impl Signs<'_> {
     /// What a sign means, if it is no success.
     fn outcome(&self, text: &str) -> OutcomeWord {
         let rejection = OutcomeWord::rejection(self.path, text);
-        if is_of_transport(text) {
+        if is_of_transport(text) && !self.all.contains(&(text, Sign::Refusal)) {
             rejection.as_unknown()
         } else {
             rejection
