@@ -1029,6 +1029,10 @@ fn a_model_compares_values_if_the_store_has_no_versions() {
         )
         .expect(code, &[]);
     }
+    let version = edn(
+        r#"1 put :value "a" > :ok; 1 cas :expected 1 :value "b" > :ok; 1 get > :ok :value "b""#,
+    );
+    verify("values", &version, "--model revisioned").expect(0, &[]);
     let unwritten = edn("1 setnx :value 9 > :ok; 1 cas :expected 8 :value 4 > :ok");
     verify("values", &unwritten, "--model revisioned").expect(1, &[]);
     let nested = edn(

@@ -115,7 +115,11 @@ impl Versioned {
             return None;
         }
         let expected = value(raw);
-        self.expects_values |= event.function() == "cas";
+        // A number beside a text is no value of the same kind.
+        let is_like_new =
+            |(_, new): (_, Raw<'_>)| raw.is_null() || new.is_string() == raw.is_string();
+        self.expects_values |=
+            event.function() == "cas" && event.peek(REQUEST, Role::Value).is_some_and(is_like_new);
         self.expects_values |=
             !raw.is_null() && self.written.of(&(event.key, expected.clone())).writes > 0;
         Some((expected, event.is_rejected()))
