@@ -11,6 +11,12 @@ use super::{
 };
 use crate::sequential::{Exchange, History};
 
+/// The reads of a history, and its other operations.
+fn reads_and_writes(history: &History) -> (Vec<&Exchange>, Vec<&Exchange>) {
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    exchanges.partition(|exchange| is_read(exchange))
+}
+
 /// The value of an event, or its items if it is a list.
 fn values(event: &str) -> impl Iterator<Item = Json> {
     let value = Raw(event).field("value").unwrap_or(Raw::NULL);
@@ -55,8 +61,7 @@ pub fn reads_wrap_values(history: &History, is_model: bool) -> bool {
 
 /// Whether every read that finds something returns a list, although no list was written, and some have a written value in it.
 pub fn reads_list_values(history: &History) -> bool {
-    let exchanges = history.operations.iter().map(|operation| &operation.action);
-    let (reads, writes): (Vec<_>, Vec<_>) = exchanges.partition(|exchange| is_read(exchange));
+    let (reads, writes) = reads_and_writes(history);
     let written = writes
         .iter()
         .filter_map(|write| Raw(&write.request).field("value"));
@@ -78,8 +83,7 @@ pub fn reads_list_values(history: &History) -> bool {
 
 /// An unused field in which reads have written values, if they return nothing but flags that nobody wrote.
 pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
-    let exchanges = history.operations.iter().map(|operation| &operation.action);
-    let (reads, writes): (Vec<_>, Vec<_>) = exchanges.partition(|exchange| is_read(exchange));
+    let (reads, writes) = reads_and_writes(history);
     let responses = reads.iter().filter_map(|read| read.response.as_deref());
     let returned = || {
         responses
@@ -112,8 +116,7 @@ pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
 
 /// The result field of records, if no read has a written value there, but some have one in their field for values.
 pub fn result_beside_values(history: &History) -> Option<String> {
-    let exchanges = history.operations.iter().map(|operation| &operation.action);
-    let (reads, writes): (Vec<_>, Vec<_>) = exchanges.partition(|exchange| is_read(exchange));
+    let (reads, writes) = reads_and_writes(history);
     let values = writes
         .iter()
         .filter_map(|write| Raw(&write.request).field("value"));
