@@ -92,20 +92,14 @@ fn height(text: &str) -> usize {
 
 #[test]
 fn a_proof_of_few_operations_fits_the_screen_with_its_outcome_and_its_place() {
-    let mut small = 0;
     for flaw in Flaw::ALL.into_iter().step_by(3) {
         let store = format!("faulty:{}", flaw.name());
-        let command = format!("sibcheck check --store {store} --seed 4 --shrink-for 300ms");
+        // Shrinking ends by itself, so the proof does not depend on the machine's speed.
+        let command = format!("sibcheck check --store {store} --seed 4 --shrink-for 1h");
         let report = printed(flaw.name(), &command, "");
         let (_, proof) = report.rsplit_once("\n\n").unwrap();
         let (proof, _) = proof.split_once("exit code 1").unwrap();
-        // On a busy machine, shrinking may end before the run is small.
-        let shrunk = proof.split_once(" operations to ");
-        let left = shrunk.and_then(|(_, left)| left.split(' ').next()?.parse::<u32>().ok());
-        if left.is_some_and(|left| left <= 6) {
-            assert!(height(proof) <= 24, "{proof}");
-            small += 1;
-        }
+        assert!(height(proof) <= 24, "{proof}");
         assert!(
             proof.contains("  report      sibcheck-results/faulty-"),
             "{proof}"
@@ -116,7 +110,6 @@ fn a_proof_of_few_operations_fits_the_screen_with_its_outcome_and_its_place() {
             assert!(line.chars().count() <= COLUMNS, "{line}");
         }
     }
-    assert!(small > 0);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::fmt::{self, Write};
 
 use sibcheck_checkers::{
-    AnyJudged, ObjectModel, Outcome, judged::Violated, shown, verdict::Reason,
+    AnyJudged, ObjectModel, Outcome, explanation::What, judged::Violated, shown, verdict::Reason,
 };
 
 use crate::levels::{self, Levels};
@@ -96,7 +96,7 @@ pub(super) fn write_violations(
         return Ok(());
     };
     for paragraph in paragraphs(&lead, "  ", width) {
-        writeln!(out, "{paragraph}")?;
+        writeln!(out, "{}", paragraph.text)?;
     }
     others.write(out, &lead, &rest, width)
 }
@@ -108,14 +108,29 @@ pub(super) fn lead_and_others(judged: &dyn AnyJudged) -> Option<(Violated<'_>, V
     Some((lead, violations))
 }
 
+/// A wrapped part of a proof.
+pub(super) struct Paragraph {
+    pub(super) text: String,
+    /// Whether it describes a fault, which only gives context to the operations.
+    pub(super) is_fault: bool,
+}
+
+impl From<String> for Paragraph {
+    fn from(text: String) -> Self {
+        let is_fault = false;
+        Self { text, is_fault }
+    }
+}
+
 /// A violation in paragraphs: its headline after `indent`, details, steps, and its usual cause.
-pub(super) fn paragraphs(violation: &Violated<'_>, indent: &str, width: usize) -> Vec<String> {
+pub(super) fn paragraphs(violation: &Violated<'_>, indent: &str, width: usize) -> Vec<Paragraph> {
     let explanation = violation.explanation();
     let (name, red) = (explanation.kind.name, color(Outcome::Violated));
     // The colour is added after wrapping, since it takes no columns.
     let headline = wrapped(&explanation.to_string(), indent, "  ", width);
-    let mut all = vec![headline.replacen(name, &format!("{red}{name}{red:#}"), 1)];
-    let paragraph = |text: &String| wrapped(text, "  ", "    ", width);
+    let headline = headline.replacen(name, &format!("{red}{name}{red:#}"), 1);
+    let mut all = vec![Paragraph::from(headline)];
+    let paragraph = |text: &String| Paragraph::from(wrapped(text, "  ", "    ", width));
     all.extend(explanation.details.iter().map(paragraph));
     all.extend(steps(violation, width));
     let cause = explanation.kind.usual_cause;
@@ -139,14 +154,15 @@ fn invariant(violation: &Violated<'_>) -> String {
 }
 
 /// The operations of the proof, the faults between them and their relations, a paragraph each.
-fn steps(violation: &Violated<'_>, width: usize) -> Vec<String> {
+fn steps(violation: &Violated<'_>, width: usize) -> Vec<Paragraph> {
     let timeline = violation.timeline();
-    let moments = timeline.moments.iter();
-    let mut paragraphs: Vec<String> = moments
-        .map(|moment| wrapped(&moment.line(), "    ", "       ", width))
-        .collect();
+    let moments = timeline.moments.iter().map(|moment| Paragraph {
+        text: wrapped(&moment.line(), "    ", "       ", width),
+        is_fault: matches!(moment.what, What::Fault(_)),
+    });
+    let mut paragraphs: Vec<_> = moments.collect();
     if !timeline.links.is_empty() {
-        paragraphs.push(wrapped(&timeline.links, "    ", "    ", width));
+        paragraphs.push(wrapped(&timeline.links, "    ", "    ", width).into());
     }
     paragraphs
 }

@@ -11,7 +11,7 @@ use sibcheck_simulator::plans::Time;
 
 use crate::{Basis, Checked, Proof};
 
-use super::judged::{Others, lead_and_others, paragraphs};
+use super::judged::{Others, Paragraph, lead_and_others, paragraphs};
 use super::text::{count, first_lines, height, indented, row, wrapped};
 
 /// The proof of a finding: what is wrong, the operations that show it, and where it is saved. If
@@ -44,20 +44,28 @@ pub(super) fn write_proof(
         )?;
     }
     write_origin(&mut end, proof, checked, width)?;
-    let height_of = |text: &str| height(text, width);
-    let fits = |lines: usize, room: usize| {
-        let heights = paragraphs
-            .iter()
-            .map(|text| height_of(&first_lines(text, lines, width)));
-        heights.sum::<usize>() + height_of(&end) <= room
-    };
-    let lines = room.and_then(|room| (2..8).rev().find(|lines| fits(*lines, room)));
-    let lines = lines.unwrap_or(if room.is_some() { 2 } else { usize::MAX });
-    for paragraph in &paragraphs {
-        writeln!(out, "{}", first_lines(paragraph, lines, width))?;
-    }
+    let room = room.map(|room| room.saturating_sub(height(&end, width)));
+    out.push_str(&fitted(&paragraphs, room, width));
     out.push_str(&end);
     Ok(())
+}
+
+/// The paragraphs, shortened as little as `room` allows: all to two lines at most, and as a last resort faults to one.
+fn fitted(paragraphs: &[Paragraph], room: Option<usize>, width: usize) -> String {
+    let shortened = |lines: usize, fault_lines: usize| -> String {
+        let texts = paragraphs.iter().map(|Paragraph { text, is_fault }| {
+            first_lines(text, if *is_fault { fault_lines } else { lines }, width) + "\n"
+        });
+        texts.collect()
+    };
+    let Some(room) = room else {
+        return shortened(usize::MAX, usize::MAX);
+    };
+    let limits = (2..8).rev().map(|lines| (lines, lines)).chain([(2, 1)]);
+    limits
+        .map(|(lines, fault_lines)| shortened(lines, fault_lines))
+        .find(|text| height(text, width) <= room)
+        .unwrap_or_else(|| shortened(2, 2))
 }
 
 /// Writes how a node failed, and after which operations.
