@@ -645,9 +645,7 @@ fn the_value_that_a_write_has_replaced_is_checked() {
         .replace(":f :put :type  :ok", ":type :ok");
     verify("replaced", &late, "--field expected=prev").expect(3, &["replaced-value=prev"]);
     let only_cas = "op,value,expected,actual,start,end\nset,a,,,1,2\nset,b,,,3,4\ncas,c,b,b,5,6\n";
-    for flags in ["", "--field replaced-value=actual"] {
-        verify("replaced", only_cas, flags).expect(0, &[]);
-    }
+    verify("replaced", only_cas, "").expect(0, &[]);
     let never = "op,value,prev,start,end\nset,a,,1,2\nset,b,,3,4\nget,b,b,5,6\n";
     verify("replaced", never, "--field replaced-value=prev").expect(1, &[]);
     let lost = "op,value,prev,start,end\nput,a,,1,2\nput,b,,3,4\nput,c,b,5,6\nget,c,,7,8\n";
@@ -1204,6 +1202,33 @@ fn the_version_of_a_record_may_be_the_returned_one() {
         .expect(3, &["--field version=version"]);
     verify("bare", &table.replace('X', "1"), declared).expect(0, &[]);
     verify("bare", &table.replace('X', "0"), declared).expect(1, &[]);
+}
+
+#[test]
+fn some_functions_may_return_no_replaced_value() {
+    let table = |last| {
+        format!("op,value,expected,prev,start,end\nset,a,,X,1,2\nset,b,,X,3,4\n{last},5,6\n")
+    };
+    for (function, last) in [
+        ("delete", "delete,,,b"),
+        ("cas", "cas,c,b,b"),
+        ("getset", "getset,c,,b"),
+    ] {
+        for silence in ["", "OK"] {
+            let text = table(last).replace('X', silence);
+            let role = "--function put=getset --expects-absent no --field replaced-value=prev";
+            let only = format!("--field {function}:replaced-value=prev");
+            let also = "--field set:replaced-value=prev";
+            verify("some", &text, role).expect(3, &[&only, also]);
+            verify("some", &text, &format!("{role} {only}")).expect(0, &[]);
+            verify("some", &text, &format!("{role} {only} {also}")).expect(1, &[]);
+        }
+    }
+    let stale = table("getset,c,,a").replace('X', "");
+    let both = table("delete,,,b").replace('X', "");
+    verify("some", &both, "--field replaced-value=prev").expect(3, &["--expects-absent no"]);
+    let only = "--function put=getset --expects-absent no --field getset:replaced-value=prev";
+    verify("some", &stale, only).expect(1, &[]);
 }
 
 #[test]

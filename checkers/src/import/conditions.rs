@@ -1,9 +1,9 @@
-//! Turns puts and deletes that expect a value, or return the one that they have replaced, into compare-and-sets.
+//! Turns puts and deletes that expect a value into compare-and-sets.
 
 use std::collections::BTreeSet;
 
 use compact_str::format_compact;
-use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     FieldRole, OtherRoles, Remark, Role,
@@ -11,51 +11,9 @@ use super::{
     pairing::{Operation, Operations},
 };
 
-/// The sides of [`Operation::versions`].
-const REQUEST: usize = 0;
-const RESPONSE: usize = 1;
-
-/// A field of an operation's request or of its response.
-fn field<'o>(operation: &'o Operation, side: usize, name: &str) -> Option<Raw<'o>> {
-    Raw(operation.versions.as_ref()?[side].as_deref()?).field(name)
-}
-
 /// The value that an operation has expected.
 fn condition(operation: &Operation) -> Option<Raw<'_>> {
-    field(operation, REQUEST, "expected")
-}
-
-/// Lets each successful write that returns what it has replaced expect that value.
-pub(super) fn apply_replaced(Operations { list, .. }: &mut Operations) {
-    let empty = Raw("\"\"");
-    let reads_empty = list.iter().any(|each| each.answered() == Some(empty));
-    let is_filled = |each: &&Operation| {
-        field(each, RESPONSE, "replaced").is_some_and(|value| !value.is_null() && value != empty)
-    };
-    let reporting: BTreeSet<_> = list
-        .iter()
-        .filter(is_filled)
-        .map(|each| each.function as u8)
-        .collect();
-    // A function that always leaves the field empty, while another fills it, does not return that value.
-    let reports =
-        |function: Function| reporting.is_empty() || reporting.contains(&(function as u8));
-    for operation in list.iter_mut().filter(|each| reports(each.function)) {
-        let replaced = field(operation, RESPONSE, "replaced");
-        let Some(replaced) = replaced.filter(|_| operation.marks.ending == Ending::Succeeded)
-        else {
-            continue;
-        };
-        let new = match (operation.function, operation.asked()) {
-            (Function::Write, Some(new)) => new,
-            (Function::Delete, _) => Raw::NULL,
-            _ => continue,
-        };
-        let is_absent = replaced == empty && !reads_empty;
-        let old = if is_absent { Raw::NULL } else { replaced };
-        operation.asked = Some(format_compact!("[{},{}]", old.0, new.0));
-        operation.function = Function::CompareAndSet;
-    }
+    operation.request_field("expected")
 }
 
 /// A remark if the response to a write has an expected value that its request has not.
@@ -63,7 +21,10 @@ pub(super) fn late_conditions(operations: &Operations, declared: &[FieldRole]) -
     let mut late = operations.list.iter().filter(|each| {
         matches!(each.function, Function::Write | Function::Delete) && condition(each).is_none()
     });
-    late.find_map(|each| field(each, RESPONSE, "expected").filter(|value| !value.is_null()))?;
+    late.find_map(|each| {
+        each.response_field("expected")
+            .filter(|value| !value.is_null())
+    })?;
     let text = "an expected value that only a completion has is no condition".to_owned();
     let path = declared
         .iter()

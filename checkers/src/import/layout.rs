@@ -1,6 +1,9 @@
 //! Rewrites the fields of each event by what the user has declared: roles, functions and outcomes.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::{
+    borrow::Cow,
+    sync::atomic::{AtomicBool, Ordering},
+};
 
 use sibcheck_checkers_core::raw_json::Raw;
 
@@ -10,6 +13,7 @@ use super::{
     event::Function,
     outcome::Kind,
     outcome_words::{is_in_result, is_result_field},
+    replaced::Replacing,
     roles::{FieldRole, Meaning, Role, find},
 };
 use crate::outside::Outside;
@@ -19,43 +23,63 @@ fn object_of(fields: &Fields) -> Option<String> {
     Some(format!("{{{}}}", fields.verbatim.as_deref()?.get(1..)?))
 }
 
-/// The first of the declared fields of an event that has a role.
-fn declared_as<'t>(role: Role, found: &[(&FieldRole, Raw<'t>)]) -> Option<Raw<'t>> {
-    let mut found = found.iter();
-    found.find_map(|(field, value)| field.path_with(role).and(Some(*value)))
+/// The input of one of Porcupine's operations, within which the parts of the request stay.
+fn input_of(given: &Fields) -> Option<Raw<'_>> {
+    given.get(Column::Value).filter(|input| {
+        input.is_object()
+            && given.get(Column::Function).is_none()
+            && given.spelling(Column::Value) == Some("input")
+    })
 }
 
-/// The type of an event; `None` for a record.
-fn kind_of(given: &Fields, found: &[(&FieldRole, Raw<'_>)]) -> Option<Kind> {
-    let said = declared_as(Role::Type, found).or(given.get(Column::Type))?;
-    Kind::of_event(said, given)
+/// An event with the values of its declared fields.
+struct Event<'e> {
+    given: &'e Fields,
+    found: Vec<(&'e FieldRole, Raw<'e>)>,
+    function: Option<Raw<'e>>,
+    key: Option<Raw<'e>>,
+    is_read: bool,
 }
 
-/// The key of a request after its declared parts, as one JSON string.
-fn whole_key(key: Option<Raw<'_>>, found: &[(&FieldRole, Raw<'_>)]) -> String {
-    let parts = found
-        .iter()
-        .filter(|(field, _)| field.role == Role::KeyPart);
-    let parts = parts.map(|(_, part)| *part).chain(key);
-    let escaped = |part: Raw<'_>| part.as_name().replace('%', "%25").replace('/', "%2F");
-    serde_json::json!(parts.map(escaped).collect::<Vec<_>>().join("/")).to_string()
-}
+impl<'e> Event<'e> {
+    /// The first of its declared fields that has a role.
+    fn declared_as(&self, role: Role) -> Option<Raw<'e>> {
+        let mut found = self.found.iter();
+        found.find_map(|(field, value)| field.path_with(role).and(Some(*value)))
+    }
 
-/// Gives a completion the status of the first declared outcome that one of its fields has.
-fn add_outcome(
-    fields: &mut Fields,
-    given: &Fields,
-    found: &[(&FieldRole, Raw<'_>)],
-    is_of_read: bool,
-) {
-    let status = found
-        .iter()
-        .find_map(|(field, value)| field.outcome()?.status(*value, is_of_read));
-    let kind = kind_of(given, found);
-    if let Some(status) = status.filter(|_| kind != Some(Kind::Invoke)) {
-        fields.add("status", status);
-        if kind.is_some() {
-            fields.add("type", Raw("\"ok\""));
+    fn is_record(&self) -> bool {
+        self.given.columns().has(Column::Start)
+    }
+
+    /// Its type; `None` for a record.
+    fn kind(&self) -> Option<Kind> {
+        let said = self.declared_as(Role::Type);
+        Kind::of_event(said.or(self.given.get(Column::Type))?, self.given)
+    }
+
+    /// Its key after the declared parts, as one JSON string. A completion may repeat only some parts, and gets null.
+    fn whole_key(&self) -> String {
+        if !self.is_record() && self.kind() != Some(Kind::Invoke) {
+            return "null".to_owned();
+        }
+        let found = self.found.iter();
+        let parts = found.filter(|(field, _)| field.role == Role::KeyPart);
+        let parts = parts.map(|(_, part)| *part).chain(self.key);
+        let escaped = |part: Raw<'_>| part.as_name().replace('%', "%25").replace('/', "%2F");
+        serde_json::json!(parts.map(escaped).collect::<Vec<_>>().join("/")).to_string()
+    }
+
+    /// Gives a completion the status of the first declared outcome that one of its fields has.
+    fn add_outcome(&self, fields: &mut Fields) {
+        let mut found = self.found.iter();
+        let status = found.find_map(|(field, value)| field.outcome()?.status(*value, self.is_read));
+        let kind = self.kind();
+        if let Some(status) = status.filter(|_| kind != Some(Kind::Invoke)) {
+            fields.add("status", status);
+            if kind.is_some() {
+                fields.add("type", Raw("\"ok\""));
+            }
         }
     }
 }
@@ -67,20 +91,32 @@ pub(super) struct Layout {
     pub(super) is_verbatim: bool,
     /// The user's roles, each with whether an event had its field.
     declared: Vec<(FieldRole, AtomicBool)>,
-    /// Whether an event without a function had the field of an outcome that is declared for one.
+    /// Whether an event without a function had a field that is declared for one.
     lacks_function: AtomicBool,
+    pub(super) replacing: Replacing,
 }
 
 impl Layout {
     pub(super) fn new(is_verbatim: bool, declared: &[FieldRole]) -> Self {
+        // A role that is given for some functions is not for the others.
+        let is_narrowed = |field: &FieldRole| {
+            let is_narrower =
+                |other: &FieldRole| other.role == field.role && other.function.is_some();
+            field.function.is_none() && declared.iter().any(is_narrower)
+        };
         Self {
             is_verbatim,
             declared: declared
                 .iter()
+                .filter(|field| !is_narrowed(field))
                 .map(|field| (field.clone(), false.into()))
                 .collect(),
-            lacks_function: false.into(),
+            ..Self::default()
         }
+    }
+
+    fn declared(&self) -> impl Iterator<Item = &FieldRole> {
+        self.declared.iter().map(|(field, _)| field)
     }
 
     /// A buffer for the fields of events.
@@ -99,22 +135,53 @@ impl Layout {
     pub(super) fn rewritten(&self, given: &Fields) -> Option<Fields> {
         self.declared.first()?;
         let text = object_of(given)?;
-        let objects = [Some(Raw(&text)), given.get(Column::Value)];
-        let mut fields = Fields::new(true);
-        // In Porcupine's operations, the parts of the request stay within the input.
-        let input = given.get(Column::Value).filter(|input| {
-            input.is_object()
-                && given.get(Column::Function).is_none()
-                && given.spelling(Column::Value) == Some("input")
-        });
-        let mut request = Fields::new(true);
+        let values = self.declared_values(given, Raw(&text));
+        let input = input_of(given);
+        let inner = input.map(Fields::of);
+        let event = self.event(given, inner.as_ref().unwrap_or(given), &values);
+        let (mut fields, mut request) = (Fields::new(true), input.map(|_| Fields::new(true)));
+        event.add_outcome(&mut fields);
+        if self.declared().any(|field| field.role == Role::KeyPart) {
+            let target = request.as_mut().unwrap_or(&mut fields);
+            target.add("key", Raw(&event.whole_key()));
+        }
+        for &(field, value) in &event.found {
+            let is_of_request = !is_in_result(&field.path)
+                && matches!(field.role, Role::Function | Role::Key | Role::Value);
+            let target = request.as_mut().filter(|_| is_of_request);
+            self.add_declared(target.unwrap_or(&mut fields), &event, field, value);
+        }
+        if let Some((input, mut request)) = input.zip(request) {
+            self.add_others(&mut request, input, &event);
+            fields.add("input", Raw(&object_of(&request)?));
+        }
+        let taken = fields.columns();
+        self.add_others(&mut fields, Raw(&text), &event);
+        // A response leaves out a nested value that does not exist.
+        let is_nested_value = |field: &FieldRole| {
+            matches!(field.role, Role::Value | Role::Output) && field.path.contains('.')
+        };
+        if self.declared().any(is_nested_value)
+            && !taken.has(Column::Output)
+            && !fields.columns().has(Column::Value)
+        {
+            fields.add("value", Raw::NULL);
+        }
+        Some(fields)
+    }
+
+    /// The declared fields that an event has, at its top or within its value or output.
+    fn declared_values<'t>(
+        &self,
+        given: &'t Fields,
+        object: Raw<'t>,
+    ) -> Vec<(&FieldRole, Cow<'t, str>)> {
         let is_record = given.columns().has(Column::Start);
-        let found = self.declared.iter().filter_map(|(field, is_found)| {
-            let value = objects
+        let values = self.declared.iter().filter_map(|(field, is_found)| {
+            let output = given.get(Column::Output);
+            let output = output.filter(|_| !field.role.is_condition());
+            let value = [Some(object), given.get(Column::Value), output]
                 .into_iter()
-                .chain([given
-                    .get(Column::Output)
-                    .filter(|_| !field.role.is_condition())])
                 .flatten()
                 .find_map(|object| find(object, &field.path))
                 .or_else(|| {
@@ -124,74 +191,62 @@ impl Layout {
             is_found.store(true, Ordering::Relaxed);
             Some((field, value))
         });
-        let texts: Vec<_> = found.collect();
-        let mut found: Vec<_> = texts
-            .iter()
-            .map(|(field, text)| (*field, Raw(text)))
-            .collect();
-        let inner = input.map(Fields::of);
-        let of_request = |role, column| {
-            declared_as(role, &found).or(inner.as_ref().unwrap_or(given).get(column))
+        values.collect()
+    }
+
+    /// An event with those declared values that apply to its function. `request` has the fields of its request.
+    fn event<'e>(
+        &self,
+        given: &'e Fields,
+        request: &'e Fields,
+        values: &'e [(&FieldRole, Cow<'_, str>)],
+    ) -> Event<'e> {
+        let found = values.iter().map(|(field, text)| (*field, Raw(text)));
+        let mut event = Event {
+            given,
+            found: found.collect(),
+            function: request.get(Column::Function),
+            key: request.get(Column::Key),
+            is_read: false,
         };
-        let (function, key) = (
-            of_request(Role::Function, Column::Function),
-            of_request(Role::Key, Column::Key),
-        );
-        let is_read = function.is_some_and(|name| self.is_read(name));
-        found.retain(|(field, _)| self.is_for(field, function));
-        add_outcome(&mut fields, given, &found, is_read);
-        if self
-            .declared
-            .iter()
-            .any(|(field, _)| field.role == Role::KeyPart)
-        {
-            let key = whole_key(key, &found);
-            // A completion may repeat only some parts.
-            let is_request = is_record || kind_of(given, &found) == Some(Kind::Invoke);
-            let target = if input.is_some() {
-                &mut request
-            } else {
-                &mut fields
-            };
-            target.add("key", if is_request { Raw(&key) } else { Raw::NULL });
+        event.function = event.declared_as(Role::Function).or(event.function);
+        event.key = event.declared_as(Role::Key).or(event.key);
+        let function = event.function;
+        event.is_read = function.is_some_and(|name| self.is_read(name));
+        let mut fields = values.iter().map(|(field, _)| field);
+        if function.is_none() && fields.any(|field| field.only_function().is_some()) {
+            self.lacks_function.store(true, Ordering::Relaxed);
         }
-        for &(field, value) in found.iter().filter(|(field, _)| field.applies(is_read)) {
-            let is_of_input = input.is_some()
-                && !is_in_result(&field.path)
-                && matches!(field.role, Role::Function | Role::Key | Role::Value);
-            let target = if is_of_input {
-                &mut request
-            } else {
-                &mut fields
-            };
-            // The result of a record comes before its value, so a part of the result has to replace that.
-            let is_output = is_record && field.role == Role::Value && is_in_result(&field.path);
-            let role = if is_output { Role::Output } else { field.role };
-            match role.column() {
-                Some((column, _)) if !target.columns().has(column) => {
-                    self.add(target, role.into(), value);
-                }
-                None if field.needs_model() => _ = target.add_as(&field.path, None, value),
-                _ => {}
+        event
+            .found
+            .retain(|(field, _)| self.is_for(field, function));
+        event
+    }
+
+    /// Adds a declared field under the name of its role, unless another has taken that.
+    fn add_declared(
+        &self,
+        fields: &mut Fields,
+        event: &Event<'_>,
+        field: &FieldRole,
+        value: Raw<'_>,
+    ) {
+        if !field.applies(event.is_read) {
+            return;
+        }
+        if let (Role::ReplacedValue, Some(name)) = (field.role, event.function) {
+            self.replacing.note(name, self.function(name), value);
+        }
+        // The result of a record comes before its value, so a part of the result has to replace that.
+        let is_output = event.is_record() && field.role == Role::Value && is_in_result(&field.path);
+        let role = if is_output { Role::Output } else { field.role };
+        match role.column() {
+            Some((column, _)) if !fields.columns().has(column) => {
+                self.add(fields, role.into(), value);
             }
+            None if field.needs_model() => _ = fields.add_as(&field.path, None, value),
+            _ => {}
         }
-        if let Some(input) = input {
-            self.add_others(&mut request, input, is_read);
-            fields.add("input", Raw(&object_of(&request)?));
-        }
-        let taken = fields.columns();
-        self.add_others(&mut fields, Raw(&text), is_read);
-        // A response leaves out a nested value that does not exist.
-        let is_nested_value = |(field, _): &(FieldRole, _)| {
-            matches!(field.role, Role::Value | Role::Output) && field.path.contains('.')
-        };
-        if self.declared.iter().any(is_nested_value)
-            && !taken.has(Column::Output)
-            && !fields.columns().has(Column::Value)
-        {
-            fields.add("value", Raw::NULL);
-        }
-        Some(fields)
     }
 
     /// The function that the user has declared a name to stand for.
@@ -215,14 +270,11 @@ impl Layout {
 
     /// Whether a declaration applies to an event. If it is for one function, the event has to name that.
     fn is_for(&self, field: &FieldRole, function: Option<Raw<'_>>) -> bool {
-        let Some(only) = field.outcome().and_then(|word| word.function.as_deref()) else {
-            return true;
-        };
-        let Some(name) = function else {
-            self.lacks_function.store(true, Ordering::Relaxed);
-            return false;
-        };
-        name.as_name().trim_start_matches(':') == only || self.function(name) == Some(only)
+        field.only_function().is_none_or(|only| {
+            function.is_some_and(|name| {
+                name.as_name().trim_start_matches(':') == only || self.function(name) == Some(only)
+            })
+        })
     }
 
     /// Adds a field. A function gets the name that it stands for.
@@ -236,14 +288,19 @@ impl Layout {
 
     /// Adds the fields of an object that have no role of the user's, nor one that another field has taken. One that says
     /// whether its operation was accepted may say more, as a token does.
-    fn add_others(&self, fields: &mut Fields, object: Raw<'_>, is_read: bool) {
+    fn add_others(&self, fields: &mut Fields, object: Raw<'_>, event: &Event<'_>) {
         let taken = fields.columns();
         for (name, value) in object.fields() {
             let column = Column::named(&name);
             let says_more = |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
             let is_declared = self.declared.iter().any(|(field, _)| match &field.meaning {
                 Some(Meaning::Outcome(word)) => word.explains(&name, value) && column.is_none(),
-                _ => field.is_at(&name) && field.applies(is_read) && !says_more(field.role),
+                _ => {
+                    field.is_at(&name)
+                        && field.applies(event.is_read)
+                        && self.is_for(field, event.function)
+                        && !says_more(field.role)
+                }
             });
             // An object that lacks the declared condition is none itself.
             if value.is_object()
@@ -272,7 +329,7 @@ impl Layout {
         if self.lacks_function.load(Ordering::Relaxed) {
             return Err(ImportError::Fault(super::Fault {
                 line: 1,
-                problem: "an --outcome is for one function, but completions do not name theirs"
+                problem: "an option is for one function, but completions do not name theirs"
                     .to_owned(),
                 remedy: "repeat the function in each completion",
             }));

@@ -60,6 +60,7 @@ mod provenance;
 mod read_signs;
 mod records;
 mod registers;
+mod replaced;
 pub(crate) mod roles;
 mod scan;
 mod sessions;

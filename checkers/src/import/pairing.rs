@@ -60,6 +60,18 @@ impl Operation {
         self.answered.as_deref().map(Raw)
     }
 
+    /// A field among the [versions](Self::versions) of the invocation.
+    pub(super) fn request_field(&self, name: &str) -> Option<Raw<'_>> {
+        let [request, _] = self.versions.as_deref()?;
+        Raw(request.as_deref()?).field(name)
+    }
+
+    /// The same for the completion.
+    pub(super) fn response_field(&self, name: &str) -> Option<Raw<'_>> {
+        let [_, response] = self.versions.as_deref()?;
+        Raw(response.as_deref()?).field(name)
+    }
+
     /// True for an operation that had no effect and observed nothing.
     pub(super) fn tells_nothing(&self) -> bool {
         self.status == Status::Fail || self.function == Function::Read && self.status != Status::Ok

@@ -18,7 +18,7 @@ use super::{
     outcome_words::is_result_field,
     pairing::Operations,
     plain::{self, HeaderLine, Numbers},
-    records, registers,
+    records, registers, replaced,
     roles::FieldRole,
     scan::scan,
     sessions, siblings,
@@ -244,7 +244,10 @@ pub(super) fn read(
             }
             remarks.extend(conditions::late_conditions(operations, declared));
             remarks.extend(conditions::apply(operations, choices.expects_absent));
-            conditions::apply_replaced(operations);
+            if paired.extras.columns.has(Column::Replaced) {
+                remarks.extend(layout.replacing.remark(declared));
+                replaced::apply(operations);
+            }
             let (history, more) = registers::interpret(operations, &settings, &mut remarks)?;
             notes.extend(more);
             let is_empty = history.operations.is_empty();

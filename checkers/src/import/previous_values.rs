@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::{outcome::plain, verbatim::write_function};
-use crate::sequential::History;
+use super::{event::Function, outcome::plain, verbatim::write_function};
+use crate::sequential::{Exchange, History};
 
 /// How many numbers must fit, unless the name of their field says what they are. They must differ, as far as the written
 /// values do.
@@ -29,7 +29,12 @@ pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> O
     }
     // For each field, the values that fit, and the number of others.
     let mut fields = BTreeMap::new();
-    for (write, own) in writes() {
+    // The role does not apply to a compare-and-set.
+    let swaps = |write: &Exchange| {
+        let function = write_function(write).and_then(|name| Function::named(&Raw(name).as_name()));
+        matches!(function, Some((Function::CompareAndSet, _)))
+    };
+    for (write, own) in writes().filter(|(write, _)| !swaps(&write.action)) {
         let returned = Raw(write.action.response.as_deref().unwrap_or("{}")).fields();
         for (name, value) in returned.filter(|(_, value)| !value.is_null() && *value != own) {
             if name == "value" || !is_unused(&name) {

@@ -90,6 +90,8 @@ pub struct FieldRole {
     pub(crate) path: String,
     /// The only text with which a flag is set, as in `if-absent=mode=add`.
     pub(crate) when: Option<String>,
+    /// The only function for which it has the role, as in `getset:replaced-value=reply`.
+    pub(super) function: Option<String>,
     /// What some value of the field means, if that is all that is said.
     pub(super) meaning: Option<Meaning>,
 }
@@ -121,6 +123,7 @@ impl FieldRole {
             role,
             path: path.to_owned(),
             when: None,
+            function: None,
             meaning: None,
         }
     }
@@ -153,6 +156,12 @@ impl FieldRole {
         }
     }
 
+    /// The only function to which it applies, if it has one.
+    pub(super) fn only_function(&self) -> Option<&str> {
+        let of_outcome = self.outcome().and_then(|word| word.function.as_deref());
+        self.function.as_deref().or(of_outcome)
+    }
+
     /// Whether it is about the field at a path.
     pub(crate) fn is_at(&self, path: &str) -> bool {
         self.meaning.is_none() && names_field(&self.path, path)
@@ -175,10 +184,15 @@ impl FromStr for FieldRole {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let parsed = text.split_once('=').and_then(|(role, path)| {
+            let (function, role) = match role.rsplit_once(':') {
+                Some((function, role @ "replaced-value")) => (Some(function), role),
+                _ => (None, role),
+            };
             let role = role.parse().ok()?;
             let flag = path.split_once('=').filter(|_| role == Role::IfAbsent);
             Some(Self {
                 when: flag.map(|(_, text)| text.to_owned()),
+                function: function.map(without_colons),
                 ..Self::new(role, &without_colons(flag.map_or(path, |(path, _)| path)))
             })
         });
@@ -195,6 +209,9 @@ impl FromStr for FieldRole {
 
 impl fmt::Display for FieldRole {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(function) = &self.function {
+            write!(f, "{function}:")?;
+        }
         write!(f, "{}={}", self.role, self.path)
     }
 }

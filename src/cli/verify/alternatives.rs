@@ -66,7 +66,8 @@ impl fmt::Display for Flag {
             Self::Field(field) => {
                 let text = field.to_string();
                 let (role, path) = text.split_once('=').unwrap_or_default();
-                write!(f, "--field {role}={}", Outside(shell_words::quote(path)))
+                let [role, path] = [role, path].map(|part| Outside(shell_words::quote(part)));
+                write!(f, "--field {role}={path}")
             }
         }
     }

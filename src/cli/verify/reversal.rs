@@ -43,7 +43,14 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
         (None, Some(judged)) => of_object(arguments, reading, judged),
         (None, None) => Vec::new(),
     };
-    all.extend(of_remarks(reading));
+    // Two assumptions may each explain the violation of one operation.
+    let of_import: Vec<_> = of_remarks(reading).collect();
+    let pairs = all
+        .iter()
+        .filter(|_| is_violated)
+        .flat_map(|first| of_import.iter().map(|next| first.and(next)));
+    let pairs: Vec<_> = pairs.collect();
+    all.extend(of_import.into_iter().chain(pairs));
     all.extend(of_fields(arguments, input, reading));
     if is_violated { with_keys(all) } else { all }
 }

@@ -1,0 +1,84 @@
+//! Turns puts and deletes that return the value which they have replaced into compare-and-sets.
+
+use std::{collections::BTreeMap, sync::Mutex};
+
+use compact_str::format_compact;
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+
+use super::{
+    FieldRole, OtherRoles, Remark, Role, event::Function, outcome::of_result, pairing::Operations,
+};
+use crate::outside::Outside;
+
+const EMPTY: Raw<'_> = Raw("\"\"");
+
+/// The functions that have the field for replaced values, by their names in the file, and whether they ever have a value in it.
+#[derive(Debug, Default)]
+pub(super) struct Replacing(Mutex<BTreeMap<String, bool>>);
+
+impl Replacing {
+    /// Notes the field of one event. `meaning` is the function that the user has declared its name to stand for.
+    pub(super) fn note(&self, function: Raw<'_>, meaning: Option<&str>, field: Raw<'_>) {
+        let name = function.as_name();
+        let has_value = !field.is_null() && field != EMPTY && of_result(field).is_none();
+        let is_checked = matches!(
+            Function::named(meaning.unwrap_or(&name)),
+            Some((Function::Write | Function::Delete, _))
+        );
+        if (has_value || is_checked)
+            && let Ok(mut functions) = self.0.lock()
+        {
+            let name = name.trim_start_matches(':').to_owned();
+            *functions.entry(name).or_default() |= has_value;
+        }
+    }
+
+    /// A remark if the role is declared for all functions, but only some have values. The others may not return any.
+    pub(super) fn remark(&self, declared: &[FieldRole]) -> Option<Remark> {
+        let fields = declared.iter();
+        let fields = fields.filter(|field| field.role == Role::ReplacedValue);
+        let functions = self.0.lock().ok()?;
+        let (silent, _) = functions.iter().find(|(_, has_value)| !**has_value)?;
+        let only_for = |(name, _): (&String, _)| {
+            let function = Some(name.clone());
+            fields.clone().map(move |field| FieldRole {
+                function: function.clone(),
+                ..field.clone()
+            })
+        };
+        let with_values = functions.iter().filter(|(_, has_value)| **has_value);
+        let roles = OtherRoles {
+            assumed: functions.iter().flat_map(only_for).collect(),
+            other: with_values.flat_map(only_for).collect(),
+            is_stricter: false,
+        };
+        let is_open =
+            !roles.other.is_empty() && fields.clone().all(|field| field.function.is_none());
+        let text = format!(
+            "{} returns what it has replaced, although that is never a value",
+            Outside(silent)
+        );
+        is_open.then(|| Remark::assumption("empty_replaced_values", text, roles))
+    }
+}
+
+/// Lets each successful write that returns what it has replaced expect that value.
+pub(super) fn apply(Operations { list, .. }: &mut Operations) {
+    let reads_empty = list.iter().any(|each| each.answered() == Some(EMPTY));
+    for operation in list {
+        let replaced = operation.response_field("replaced");
+        let Some(replaced) = replaced.filter(|_| operation.marks.ending == Ending::Succeeded)
+        else {
+            continue;
+        };
+        let new = match (operation.function, operation.asked()) {
+            (Function::Write, Some(new)) => new,
+            (Function::Delete, _) => Raw::NULL,
+            _ => continue,
+        };
+        let is_absent = replaced == EMPTY && !reads_empty;
+        let old = if is_absent { Raw::NULL } else { replaced };
+        operation.asked = Some(format_compact!("[{},{}]", old.0, new.0));
+        operation.function = Function::CompareAndSet;
+    }
+}
