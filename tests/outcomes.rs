@@ -812,8 +812,22 @@ fn a_put_if_absent_may_return_the_value_that_it_has_found() {
     let late = edn(r#"1 put :value "a" > :info; 2 put :value "b" > :ok :result "a""#);
     verify("found", &late, &format!("--model revisioned {option}")).expect(0, &[]);
     let own = |found| history([found, c]).replacen(":result nil", r#":result "a""#, 1);
-    verify("found", &own(a), option).expect(0, &[]);
-    verify("found", &own(r#""b""#), option).expect(1, &[]);
+    let stored = "--convention returns-stored-value";
+    for flags in ["", option] {
+        verify("found", &own(a), flags).expect(3, &[stored]);
+    }
+    verify(
+        "found",
+        &own(a),
+        &format!("--model revisioned {option},usual"),
+    )
+    .expect(1, &[]);
+    verify("found", &own(a), &format!("{option} {stored}")).expect(0, &[]);
+    verify("found", &own(r#""b""#), &format!("{option} {stored}")).expect(1, &[]);
+    let mixed = edn(
+        r#"1 setnx :key 1 :value "a" > :ok :result nil; 1 setnx :key 2 :value "b" > :ok :result "b""#,
+    );
+    verify("found", &mixed, &format!("--model revisioned {option}")).expect(1, &[]);
     for (results, code) in [([a, c], 0), (["nil", c], 1), ([c, c], 1), ([a, a], 1)] {
         verify("found", &history(results), option).expect(code, &[]);
     }

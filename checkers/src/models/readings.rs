@@ -34,6 +34,8 @@ pub enum Convention {
     OmitsFalse,
     /// An addition or a write returns the value before it.
     ReturnsOldValue,
+    /// A put if absent returns the value that its key has afterwards, as Go's `LoadOrStore` does.
+    ReturnsStoredValue,
     /// The result of an addition is not the counter's value; that of a change does not say whether a set has changed.
     ReturnsNoValue,
     /// An attempt on a lock that returns 0 has failed.
@@ -68,12 +70,14 @@ pub struct Options {
 }
 
 impl Options {
-    /// Whether the user has not said if a convention holds. A list of the store's says nothing about the sense of a flag.
+    /// Whether the user has not said if a convention holds. Those that qualify another option are easily left out of a list.
     pub(super) fn leaves_open(&self, convention: Convention) -> bool {
-        let settles = |given: &Convention| {
-            convention != Convention::InvertsIfAbsent
-                || [convention, Convention::Usual].contains(given)
-        };
+        let qualifies = matches!(
+            convention,
+            Convention::InvertsIfAbsent | Convention::ReturnsStoredValue
+        );
+        let settles =
+            |given: &Convention| !qualifies || [convention, Convention::Usual].contains(given);
         !self.conventions.iter().any(settles)
     }
 }

@@ -42,6 +42,9 @@ pub(super) struct Versioned {
     expects_values: bool,
     /// The first text in the user's field for a put if absent.
     first_mode: Option<Value>,
+    /// Whether some put if absent has returned its own value, and whether some has returned null.
+    has_own_results: bool,
+    has_null_results: bool,
     /// Whether a value was read that no operation writes.
     has_unwritten: bool,
     /// What the file has: versions that are numbers, tags, a version 1, deletes, flags of success, and several keys.

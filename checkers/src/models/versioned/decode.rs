@@ -54,7 +54,8 @@ fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
     let result = event.result().filter(is_data)?;
     // Only the outcome of a put if absent depends on it.
     let returns_old = if if_absent {
-        event.follows(Convention::ReturnsOldValue)
+        let conventions = [Convention::ReturnsOldValue, Convention::ReturnsStoredValue];
+        conventions.map(|each| event.follows(each)).contains(&true)
     } else {
         event
             .options
@@ -165,7 +166,12 @@ impl Versioned {
         Ok(request)
     }
 
-    fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
+    /// The version that a put expects, and the returned one unless that only repeats the request.
+    fn versions_of_put(
+        &mut self,
+        event: &Event<'_>,
+        returned: Option<Version>,
+    ) -> (Option<Version>, Option<Version>) {
         let named = self.version(event, REQUEST, Role::Condition);
         let is_bare = self.counts
             && named.is_none()
@@ -191,14 +197,38 @@ impl Versioned {
         let expected = named
             .or(bare)
             .filter(|version| !is_sign_of_absence(version));
+        (expected, returned)
+    }
+
+    /// Rejects a conditional write whose response has no flag of success, if the store leaves out a false one.
+    fn demand_flag(&mut self, event: &Event<'_>, written: &Value) {
+        let is_yes = |(path, flag): (&Path, Raw<'_>)| {
+            matches!(
+                path.role,
+                Some(Role::Status | Role::Accepted | Role::Output | Role::Value)
+            ) && matches!(flag.0, "true" | "\"OK\"")
+                && flag.0 != written
+        };
+        let has_flag = event.fields(RESPONSE).any(is_yes);
+        self.has_flags |= has_flag;
+        event.reject_if(!has_flag && event.follows(Convention::OmitsFalse));
+    }
+
+    fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
+        let (expected, returned) = self.versions_of_put(event, returned);
         let if_absent = is_if_absent(event);
         let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
         let old = old_value(event, if_absent);
         if let Some(old) = old.clone().filter(|old| *old != written) {
             self.written.read((event.key, old), event.completed);
         }
-        // Go's `LoadOrStore` returns its own value if it has stored that.
-        let may_find_own = if_absent && old.as_ref() == Some(&written);
+        if let Some(result) = event.result().filter(|_| if_absent) {
+            self.has_own_results |= value(result) == written;
+            self.has_null_results |= result.is_null() && event.ending.get() == Ending::Succeeded;
+        }
+        let may_find_own = if_absent
+            && old.as_ref() == Some(&written)
+            && event.follows(Convention::ReturnsStoredValue);
         let has_found_one = match &old {
             Some(old) => *old != NULL && !may_find_own,
             None => event
@@ -207,16 +237,7 @@ impl Versioned {
         };
         event.reject_if(event.flag() == Some(false) || if_absent && has_found_one);
         if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
-            let is_yes = |(path, flag): (&Path, Raw<'_>)| {
-                matches!(
-                    path.role,
-                    Some(Role::Status | Role::Accepted | Role::Output | Role::Value)
-                ) && matches!(flag.0, "true" | "\"OK\"")
-                    && flag.0 != written
-            };
-            let has_flag = event.fields(RESPONSE).any(is_yes);
-            self.has_flags |= has_flag;
-            event.reject_if(!has_flag && event.follows(Convention::OmitsFalse));
+            self.demand_flag(event, &written);
         }
         let mut request = Request::default();
         if event.is_missing() || event.is_rejected() && if_present {
@@ -342,6 +363,7 @@ impl Decode for Versioned {
             Convention::VersionsRestart => self.has_first && !self.counts,
             Convention::StoreRevision => self.has_keys,
             Convention::OmitsFalse => self.has_flags,
+            Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
             Convention::Preloaded => self.has_unwritten && !self.counts,
             _ => true,
         }
