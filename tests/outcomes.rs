@@ -1046,7 +1046,18 @@ fn a_model_compares_values_if_the_store_has_no_versions() {
     );
     verify("values", &version, "--model revisioned").expect(0, &[]);
     let unwritten = edn("1 setnx :value 9 > :ok; 1 cas :expected 8 :value 4 > :ok");
-    verify("values", &unwritten, "--model revisioned").expect(1, &[]);
+    let [value, version] = ["--field expected=expected", "--field condition=expected"];
+    verify("values", &unwritten, "--model revisioned").expect(3, &[value, version]);
+    for (option, code) in [(value, 1), (version, 0)] {
+        verify(
+            "values",
+            &unwritten,
+            &format!("--model revisioned {option}"),
+        )
+        .expect(code, &[]);
+    }
+    let put = edn("1 put :value 1 > :ok; 1 put :value 2 :expected 3 > :ok");
+    verify("values", &put, &format!("--model revisioned {value}")).expect(1, &[]);
     let nested = edn(
         "1 put :value 1 > :ok; 1 put :value 2 :expected {:exists true} > :ok; \
          1 put :value 3 :expected {:held X} > :ok; 1 get > :ok :value 3",

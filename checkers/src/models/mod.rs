@@ -75,6 +75,11 @@ trait Decode: Model {
     /// Completes or drops a call by what all operations have shown.
     fn refine(&mut self, _call: &mut Option<Call<Self>>) {}
 
+    /// Other roles for the fields that it has read.
+    fn other_roles(&self, _schema: &Schema<'_>) -> Option<OtherRoles> {
+        None
+    }
+
     /// Whether the whole file allows a convention that one of its operations does.
     fn allows(&self, _convention: Convention) -> bool {
         true
@@ -231,10 +236,8 @@ impl BuiltIn {
             .paths
             .iter()
             .filter(|path| path.is_unused(REQUEST) || path.is_unused(RESPONSE));
-        let bare = schema
-            .paths
-            .iter()
-            .find(|path| path.role == Some(Role::Version) && path.is_read[REQUEST].get());
+        let mut other_roles = sample.other_roles(self, &schema);
+        other_roles.extend(model.other_roles(&schema));
         let has_errors = schema.paths.iter().any(|path| path.name == "err");
         let mut conventions = reader.possible.into_inner();
         conventions
@@ -246,14 +249,14 @@ impl BuiltIn {
                 .map(|path| name_in_file(path, &schema).to_owned())
                 .collect(),
             conventions,
-            other_roles: sample.other_roles(self, &schema),
+            other_roles,
             has_pairs,
             has_results: has_words
                 || schema
                     .paths
                     .iter()
                     .any(|path| path.role == Some(Role::Output)),
-            bare_condition: bare
+            bare_condition: readings::bare_condition(&schema)
                 .filter(|_| !has_errors)
                 .map(|path| FieldRole::new(Role::Condition, &path.text)),
             explanation: if options.explains {

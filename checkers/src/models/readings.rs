@@ -7,7 +7,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     BuiltIn,
     event::{Event, REQUEST, RESPONSE, Version},
-    schema::Schema,
+    schema::{Path, Schema},
 };
 use crate::import::{
     FieldRole, OtherRoles, event::Function, field_shapes::is_circumstance, roles::Role,
@@ -115,12 +115,17 @@ impl Usage {
     }
 }
 
+/// The field for versions that a model has taken for the condition of requests.
+pub(super) fn bare_condition<'s>(schema: &'s Schema<'_>) -> Option<&'s Path> {
+    let mut paths = schema.paths.iter();
+    paths.find(|path| path.role == Some(Role::Version) && path.is_read[REQUEST].get())
+}
+
 /// The reading in which the `version` of records is what puts have returned, if it was taken for their condition.
 fn returned_version(schema: &Schema<'_>) -> Option<OtherRoles> {
     let mut paths = schema.paths.iter();
-    paths.clone().find(|path| path.role == Some(Role::Start))?;
-    let bare =
-        paths.find(|path| path.role == Some(Role::Version) && path.is_read[REQUEST].get())?;
+    paths.find(|path| path.role == Some(Role::Start))?;
+    let bare = bare_condition(schema)?;
     Some(OtherRoles {
         assumed: vec![FieldRole::new(Role::Condition, &bare.text)],
         other: vec![FieldRole::new(Role::Version, &bare.text)],

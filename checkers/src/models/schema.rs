@@ -173,7 +173,8 @@ impl<'d> Schema<'d> {
             .declared
             .iter()
             .zip(0..)
-            .filter(|(field, _)| field.is_at(&text))
+            // The import has renamed an expected value, which is then a condition by its name.
+            .filter(|(field, _)| field.is_at(&text) && field.role != Role::Expected)
             .map(|(field, rank)| (field.role, rank));
         let roles: Vec<_> = declared
             .chain(self.suggested(&name, spelling, outer))

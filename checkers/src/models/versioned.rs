@@ -40,6 +40,8 @@ pub(super) struct Versioned {
     /// Whether some response has a version, and whether some bare `expected` is of a `cas`, or was written before.
     returns_versions: bool,
     expects_values: bool,
+    /// The path of the first bare `expected`.
+    expected_field: Option<String>,
     /// The first text in the user's field for a put if absent.
     first_mode: Option<Value>,
     /// Whether some put if absent has returned its own value, and whether some has returned null.

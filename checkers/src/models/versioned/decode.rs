@@ -5,13 +5,14 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{ABSENT, Request, UNREAD, Versioned};
 use crate::{
     import::{
+        FieldRole, OtherRoles,
         outcome::{is_false, of_result},
         roles::Role,
     },
     models::{
         Convention, Decode,
         event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
-        schema::Path,
+        schema::{Path, Schema},
     },
     sequential::Call,
 };
@@ -116,9 +117,11 @@ impl Versioned {
             return None;
         }
         let expected = value(raw);
+        self.expected_field.get_or_insert_with(|| path.text.clone());
         // A number beside a text is no value of the same kind.
         let is_like_new =
             |(_, new): (_, Raw<'_>)| raw.is_null() || new.is_string() == raw.is_string();
+        self.expects_values |= event.schema.declares(Role::Expected);
         self.expects_values |=
             event.function() == "cas" && event.peek(REQUEST, Role::Value).is_some_and(is_like_new);
         self.expects_values |=
@@ -356,6 +359,18 @@ impl Decode for Versioned {
                 *value = UNREAD;
             }
         }
+    }
+
+    fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
+        // Clients may know how the store numbers its versions.
+        let is_open =
+            self.compares_values() && self.is_ordered() && !schema.declares(Role::Expected);
+        let path = self.expected_field.as_ref().filter(|_| is_open)?;
+        Some(OtherRoles {
+            assumed: vec![FieldRole::new(Role::Expected, path)],
+            other: vec![FieldRole::new(Role::Condition, path)],
+            is_stricter: false,
+        })
     }
 
     fn allows(&self, convention: Convention) -> bool {
