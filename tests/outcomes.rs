@@ -1177,11 +1177,15 @@ fn the_first_event_may_have_a_list_of_typed_records() {
 #[test]
 fn a_flag_counts_beside_a_status() {
     let table = "op,value,status,success,start,end\nput,a,ok,true,1,2\nput,b,ok,false,3,4\nget,X,ok,true,5,6\n";
-    for (read, code) in [("a", 0), ("b", 1)] {
+    for (read, code, of_model) in [("a", 0, 0), ("b", 1, 3)] {
         let text = table.replace('X', read);
-        verify("both", &text, "--model revisioned").expect(code, &[]);
         verify("both", &text, "").expect(3, &["rejected=success=false"]);
-        verify("both", &text, "--outcome rejected=success=false").expect(code, &[]);
+        verify("both", &text, "--model revisioned").expect(of_model, &[]);
+        for model in ["", "--model revisioned"] {
+            let flags = |outcome| format!("{model} --outcome {outcome}=success=false");
+            verify("both", &text, &flags("rejected")).expect(code, &[]);
+            verify("both", &text, &flags("unknown")).expect(0, &[]);
+        }
     }
 }
 

@@ -31,7 +31,7 @@ pub struct OutcomeWord {
 }
 
 impl OutcomeWord {
-    pub(super) fn rejection(path: &str, text: &str) -> Self {
+    pub(crate) fn rejection(path: &str, text: &str) -> Self {
         Self {
             outcome: OUTCOMES[1],
             path: path.to_owned(),

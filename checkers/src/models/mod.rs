@@ -238,6 +238,7 @@ impl BuiltIn {
             .filter(|path| path.is_unused(REQUEST) || path.is_unused(RESPONSE));
         let mut other_roles = sample.other_roles(self, &schema);
         other_roles.extend(model.other_roles(&schema));
+        other_roles.extend(reader.record_flag.as_deref().map(readings::open_outcome));
         let has_errors = schema.paths.iter().any(|path| path.name == "err");
         let mut conventions = reader.possible.into_inner();
         conventions
@@ -309,6 +310,8 @@ struct Reader<'o> {
     keys: NameTable,
     is_lock: bool,
     possible: RefCell<Vec<Convention>>,
+    /// The first flag of success that was false beside the status of a record.
+    record_flag: Option<String>,
 }
 
 impl<'o> Reader<'o> {
@@ -319,6 +322,7 @@ impl<'o> Reader<'o> {
             is_lock,
             keys: NameTable::default(),
             possible: RefCell::default(),
+            record_flag: None,
         }
     }
 
@@ -370,9 +374,16 @@ impl<'o> Reader<'o> {
                 }
             }
             // The import has seen neither a nested flag, nor one beside a status.
-            event.reject_if(event.fields(RESPONSE).any(|(path, flag)| {
+            let declined = event.fields(RESPONSE).find(|(path, flag)| {
                 matches!(path.role, Some(Role::Status | Role::Accepted)) && flag.0 == "false"
-            }));
+            });
+            if let Some((path, _)) = declined.filter(|_| ending == Ending::Succeeded) {
+                event.reject_if(true);
+                let is_record = event.peek(REQUEST, Role::Start).is_some();
+                if is_record && path.depth == 0 && path.role == Some(Role::Status) {
+                    self.record_flag.get_or_insert_with(|| path.text.clone());
+                }
+            }
             visit(operation, &event).break_value()
         })
     }

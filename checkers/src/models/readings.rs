@@ -10,7 +10,7 @@ use super::{
     schema::{Path, Schema},
 };
 use crate::import::{
-    FieldRole, OtherRoles, event::Function, field_shapes::is_circumstance, roles::Role,
+    FieldRole, OtherRoles, OutcomeWord, event::Function, field_shapes::is_circumstance, roles::Role,
 };
 
 /// A way in which correct stores differ.
@@ -131,6 +131,16 @@ fn returned_version(schema: &Schema<'_>) -> Option<OtherRoles> {
         other: vec![FieldRole::new(Role::Version, &bare.text)],
         is_stricter: false,
     })
+}
+
+/// The reading in which a false flag leaves the outcome open, as it does in a record without a status.
+pub(super) fn open_outcome(flag: &str) -> OtherRoles {
+    let rejection = OutcomeWord::rejection(flag, "false");
+    OtherRoles {
+        other: vec![rejection.as_unknown().into()],
+        assumed: vec![rejection.into()],
+        is_stricter: false,
+    }
 }
 
 /// The first operations of a file. A field of requests that repeats what responses have just returned may be a condition.
