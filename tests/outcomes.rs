@@ -1261,6 +1261,16 @@ fn some_functions_may_return_no_replaced_value() {
 }
 
 #[test]
+fn a_flag_may_be_the_key() {
+    let history = "1 put :value 1 :side true > :ok; 1 put :value 2 :side false > :ok; \
+                   1 get :side false > :ok :value 2; 1 get :side true > :ok :value X";
+    let [right, wrong] = ["1", "nil"].map(|value| edn(&history.replace('X', value)));
+    verify("side", &right, "").expect(3, &["--field key=side"]);
+    verify("side", &right, "--field key=side").expect(0, &[]);
+    verify("side", &wrong, "").expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

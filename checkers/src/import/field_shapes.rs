@@ -50,7 +50,7 @@ pub(crate) fn is_circumstance(path: &str) -> bool {
 pub struct FieldShape {
     /// Requests have numbers in it, and its name allows that they are added.
     pub may_be_amount: bool,
-    /// Every request has it, and it has several values, of which some repeat. It is no flag, and its name allows it.
+    /// Every request has it, and it has several values, of which some repeat. Its name allows it.
     pub may_be_key: bool,
     /// Writes return only integers in it, and many different ones.
     pub may_count: bool,
@@ -83,10 +83,7 @@ impl FieldShape {
                 && !is_circumstance(path),
             may_be_key: asked.len() == exchanges.count()
                 && (2..asked.len()).contains(&distinct)
-                && !is_circumstance(path)
-                && !asked
-                    .iter()
-                    .any(|value| matches!(&**value, "true" | "false")),
+                && !is_circumstance(path),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
             may_be_condition: sets_refusals_apart(writes, path),
         }
