@@ -30,17 +30,15 @@ const MIN_REFUSALS: usize = 8;
 const MAX_MEMBERS: usize = 8;
 
 /// Names for where an operation ran, for whom, how often and how long.
-const CIRCUMSTANCES: &str = "addr address attempt az conn connection coordinator datacenter dc duration elapsed \
+const METADATA: &str = "addr address attempt az conn connection coordinator datacenter dc duration elapsed \
     endpoint fiber goroutine host latency leader node peer pid region replica retries servedby server session term tid \
     took zone";
 
 /// Whether the name of a field says that it is no key, version or outcome. Violations often follow the host, so any such
 /// role would explain them away.
-pub(crate) fn is_circumstance(path: &str) -> bool {
+pub(crate) fn is_metadata(path: &str) -> bool {
     let name = plain(path.rsplit('.').next().unwrap_or(path));
-    let mut endings = CIRCUMSTANCES
-        .split(' ')
-        .filter_map(|own| name.strip_prefix(own));
+    let mut endings = METADATA.split(' ').filter_map(|own| name.strip_prefix(own));
     endings.any(|ending| matches!(ending, "" | "id" | "name" | "s" | "ms" | "us" | "ns"))
 }
 
@@ -80,10 +78,10 @@ impl FieldShape {
             may_be_amount: asked
                 .iter()
                 .any(|value| value.trim_matches('"').parse::<f64>().is_ok())
-                && !is_circumstance(path),
+                && !is_metadata(path),
             may_be_key: asked.len() == exchanges.count()
                 && (2..asked.len()).contains(&distinct)
-                && !is_circumstance(path),
+                && !is_metadata(path),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
             may_be_condition: sets_refusals_apart(writes, path),
         }
@@ -116,7 +114,7 @@ fn sets_refusals_apart<'h>(
     };
     refused.len() >= MIN_REFUSALS
         && is_chosen
-        && !is_circumstance(path)
+        && !is_metadata(path)
         && refused.iter().any(Option::is_some)
         && accepted.len() > 1
         && accepted.iter().any(is_always_accepted)

@@ -6,7 +6,7 @@ use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
-    columns::Column, field_shapes::is_circumstance, outcome::is_unknown_word,
+    columns::Column, field_shapes::is_metadata, outcome::is_unknown_word,
     outcome_words::is_result_field, verbatim::is_read,
 };
 use crate::sequential::{Exchange, History};
@@ -109,7 +109,7 @@ pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
                 .items()
                 .chain([*value])
                 .any(|item| written.contains(item.0))
-            && !is_circumstance(name)
+            && !is_metadata(name)
     })?;
     Some(name.into())
 }

@@ -16,7 +16,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     columns::Column,
-    field_shapes::is_circumstance,
+    field_shapes::is_metadata,
     outcome::is_of_transport,
     outcome_words::{OutcomeWord, is_result_field},
     roles::names_field,
@@ -286,7 +286,7 @@ impl<'h> Responses<'h> {
         };
         let is_weak = match marked.form {
             Sign::Weak | Sign::Empty => true,
-            _ if is_circumstance(path)
+            _ if is_metadata(path)
                 || !is_result && path != "value" && !self.doubted.has_ignored(path) =>
             {
                 false

@@ -10,7 +10,7 @@ use super::{
     schema::{Path, Schema},
 };
 use crate::import::{
-    FieldRole, OtherRoles, OutcomeWord, event::Function, field_shapes::is_circumstance, roles::Role,
+    FieldRole, OtherRoles, OutcomeWord, event::Function, field_shapes::is_metadata, roles::Role,
 };
 
 /// A way in which correct stores differ.
@@ -248,7 +248,7 @@ impl Sample {
         let versions =
             || (0..schema.paths.len()).filter(|at| schema.paths[*at].role == Some(Role::Version));
         let returned = versions().find(|at| schema.paths[*at].is_read[RESPONSE].get());
-        let is_possible = |path: usize| !is_circumstance(&schema.paths[path].text);
+        let is_possible = |path: usize| !is_metadata(&schema.paths[path].text);
         let pairs = self
             .pairs()
             .filter(|(condition, version)| is_possible(*condition) && is_possible(*version));

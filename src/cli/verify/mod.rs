@@ -7,8 +7,8 @@ mod explain;
 mod input;
 mod models;
 mod of_fields;
+mod prefix;
 mod reversal;
-mod screen;
 mod stricter;
 mod user_model;
 

@@ -14,7 +14,7 @@ use super::{
     alternatives::{Alternative, of_model, of_object, of_remarks, typed},
     input::Input,
     of_fields::{is_lock, of_fields},
-    screen::Screen,
+    prefix::Prefix,
 };
 use crate::cli::{Exit, Failure};
 
@@ -97,7 +97,7 @@ fn round(
     // For each assumption, a replacement that is violated too, but later. The report then shows that one.
     let mut rivals = BTreeMap::new();
     let of_base = arguments.with(&taken.other);
-    let screen = LazyCell::new(|| violation.and_then(|_| Screen::of(&of_base, input, base)));
+    let prefix = LazyCell::new(|| violation.and_then(|_| Prefix::of(&of_base, input, base)));
     for next in &alternatives(&of_base, input, base) {
         let mut alternative = taken.and(next);
         // Keys with values of their own and few operations each would explain any read.
@@ -106,9 +106,9 @@ fn round(
         }
         let arguments = arguments.with(&alternative.other);
         if next.needs_evidence
-            && screen
+            && prefix
                 .as_ref()
-                .is_some_and(|screen| screen.rules_out(&arguments))
+                .is_some_and(|prefix| prefix.rules_out(&arguments))
         {
             continue;
         }

@@ -8,7 +8,7 @@ use super::{Arguments, Reading, input::Input};
 const BYTES: u64 = 128 << 10;
 
 /// The beginning of a file, with what the doubted reading has found in it.
-pub(super) struct Screen {
+pub(super) struct Prefix {
     input: Input,
     /// How many operations are so early that the rest of the file can hardly matter to them.
     early: u32,
@@ -38,8 +38,8 @@ fn first_violation(arguments: &Arguments, input: &Input) -> Option<u32> {
     ends.map(|op| op.0).min()
 }
 
-impl Screen {
-    /// The screen for a reading, unless its file is short or not in the order of time.
+impl Prefix {
+    /// The prefix of a reading, unless its file is short or not in the order of time.
     pub(super) fn of(arguments: &Arguments, whole: &Input, reading: &Reading) -> Option<Self> {
         let (input, lines) = whole.beginning(BYTES)?;
         let operations = operations_before(reading.all_fields(arguments, whole)?, lines)?;
