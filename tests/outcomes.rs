@@ -1271,6 +1271,41 @@ fn a_flag_may_be_the_key() {
 }
 
 #[test]
+fn a_request_may_say_in_words_that_its_key_must_be_absent() {
+    let history = |condition: &str, read| {
+        edn(&format!(
+            "1 put :value 1 > :ok; 1 put :value 2 {condition} > :ok; 1 get > :ok :value {read}"
+        ))
+    };
+    for (condition, option) in [
+        (
+            r#":existence "EXPECT_NOT_EXIST""#,
+            "--field if-absent=existence",
+        ),
+        (":create-only true", "--field if-absent=create-only"),
+    ] {
+        verify("words", &history(condition, 2), "").expect(3, &[option]);
+        verify(
+            "words",
+            &history(condition, 2),
+            &format!("{option} --convention usual"),
+        )
+        .expect(1, &[]);
+    }
+    for other in [r#":existence "IGNORE""#, ":create-only false"] {
+        verify("words", &history(other, 2), "").expect(0, &[]);
+    }
+}
+
+#[test]
+fn locks_that_are_taken_once_may_have_their_names_in_a_field() {
+    let history = edn(r#"1 lock :lock-name "a" > :ok; 2 lock :lock-name X > :ok"#);
+    for (name, code) in [(r#""b""#, 3), (r#""a""#, 1)] {
+        verify("once", &history.replace('X', name), "--model mutex").expect(code, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

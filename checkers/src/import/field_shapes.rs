@@ -34,6 +34,9 @@ const METADATA: &str = "addr address attempt az conn connection coordinator data
     endpoint fiber goroutine host latency leader node peer pid region replica retries servedby server session term tid \
     took zone";
 
+/// Parts of the words with which a put requires that its key is absent.
+const ABSENCE: &str = "createonly ifabsent ifmissing ifnew noexist nooverwrite notexist";
+
 /// Whether the name of a field says that it is no key, version or outcome. Violations often follow the host, so any such
 /// role would explain them away.
 pub(crate) fn is_metadata(path: &str) -> bool {
@@ -52,7 +55,8 @@ pub struct FieldShape {
     pub may_be_key: bool,
     /// Writes return only integers in it, and many different ones.
     pub may_count: bool,
-    /// Many writes were refused, but none without it, or none with one of its common values.
+    /// Puts say in it that their key must be absent. Or many writes were refused, but none without it, or none with one of
+    /// its common values.
     pub may_be_condition: bool,
 }
 
@@ -83,9 +87,24 @@ impl FieldShape {
                 && (2..asked.len()).contains(&distinct)
                 && !is_metadata(path),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
-            may_be_condition: sets_refusals_apart(writes, path),
+            may_be_condition: writes
+                .clone()
+                .any(|write| demands_absence(&write.action, path))
+                || sets_refusals_apart(writes, path),
         }
     }
+}
+
+/// Whether a successful put has a text such as `IF_NOT_EXISTS` at a path, or a flag with such a name.
+fn demands_absence(write: &Exchange, path: &str) -> bool {
+    let request = Raw(&write.request);
+    let says_so = |value: &str| {
+        let text = plain(if value == "true" { path } else { value });
+        text == "nx" || ABSENCE.split(' ').any(|part| text.contains(part))
+    };
+    write.ending == Some(Ending::Succeeded)
+        && request.field("value").is_some_and(|value| !value.is_null())
+        && find(request, path).is_some_and(|value| says_so(&value))
 }
 
 /// See [`FieldShape::may_be_condition`].

@@ -38,7 +38,8 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
     let is = |names: &str| names.split(' ').any(|own| own == name);
     let model = reading.model.as_ref().map(|reading| reading.model);
     let is_lock = is_lock(reading);
-    let is_key = is("name lock resource path pk row") || path.ends_with("_id") && is("id");
+    let is_key = is("name lock lockhandle lockkey lockname lockpath resource path pk row")
+        || path.ends_with("_id") && is("id");
     let mut roles = Vec::new();
     if reading.outcome() == Outcome::Violated {
         let key = match reading.judged() {
