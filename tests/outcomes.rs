@@ -1306,6 +1306,26 @@ fn locks_that_are_taken_once_may_have_their_names_in_a_field() {
 }
 
 #[test]
+fn values_that_are_pairs_may_have_a_condition_or_a_replaced_value() {
+    for (last, flags) in [
+        ("put :value [7 2] :expected X > :ok", ""),
+        ("put :value [7 2] :expected [7 X] > :ok", "--keyed yes"),
+        ("delete :value [7 nil] :expected X > :ok", ""),
+        (
+            "put :value [7 2] > :ok :prev X",
+            "--field replaced-value=prev",
+        ),
+    ] {
+        let history = edn(&format!(
+            "1 write :value [7 1] > :ok; 1 write :value [7 3] > :ok; 1 write :value [8 1] > :ok; 1 {last}"
+        ));
+        for (found, code) in [("3", 0), ("1", 1)] {
+            verify("pairs", &history.replace('X', found), flags).expect(code, &[]);
+        }
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

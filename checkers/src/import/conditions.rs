@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use compact_str::format_compact;
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     FieldRole, OtherRoles, Remark, Role,
     event::Function,
+    keys,
     pairing::{Operation, Operations},
 };
 
@@ -42,6 +42,7 @@ pub(super) fn late_conditions(operations: &Operations, declared: &[FieldRole]) -
 pub(super) fn apply(
     Operations { list, .. }: &mut Operations,
     expects_absent: Option<bool>,
+    are_pairs: bool,
 ) -> Option<Remark> {
     // Beside compare-and-sets, the field may be theirs, and have a default in other records.
     let has_swaps = list
@@ -77,19 +78,15 @@ pub(super) fn apply(
     }
     let mut is_assumed = false;
     for operation in list {
-        let (expected, new) = match (condition(operation), operation.function, operation.asked()) {
-            (Some(expected), Function::Delete, _) if !is_empty(&expected) => (expected, Raw::NULL),
-            (Some(expected), Function::Write, Some(new)) if !is_empty(&expected) => (expected, new),
-            (Some(_), Function::Write, Some(new)) if expects_absent.unwrap_or(!has_swaps) => {
-                (Raw::NULL, new)
-            }
+        let expected = match (condition(operation), operation.function) {
+            (Some(expected), _) if !is_empty(&expected) => expected,
+            (Some(_), Function::Write) if expects_absent.unwrap_or(!has_swaps) => Raw::NULL,
             _ => continue,
         };
-        is_assumed |= expected.is_null() && expects_absent.is_none();
-        (operation.asked, operation.function) = (
-            Some(format_compact!("[{},{}]", expected.0, new.0)),
-            Function::CompareAndSet,
-        );
+        if let Some(swap) = keys::swap_of(operation, expected, are_pairs) {
+            is_assumed |= expected.is_null() && expects_absent.is_none();
+            (operation.asked, operation.function) = (Some(swap), Function::CompareAndSet);
+        }
     }
     let text = "a put with an empty expected value requires that its key is absent";
     is_assumed.then(|| Remark::new(Remark::EXPECTS_ABSENT, "assumed", text.to_owned()))

@@ -15,11 +15,12 @@
 //! and reads that were not answered, are weak evidence: a client may have failed before it knew its
 //! key.
 
+use compact_str::format_compact;
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     ImportError,
-    event::Function,
+    event::{Function, Text},
     pairing::{Operation, Operations},
 };
 use crate::history::Status;
@@ -79,4 +80,24 @@ pub(super) fn split(operation: &Operation) -> Option<(Raw<'_>, [Raw<'_>; 2])> {
         .tuple()
         .and_then(|[key, values]| Some((key, values.tuple()?)));
     nested.or_else(|| asked.tuple().map(|[key, from, to]| (key, [from, to])))
+}
+
+/// The value of the compare-and-set that a put or a delete is if it expects `old`. Beside a pair, `old` may have the key too.
+pub(super) fn swap_of(operation: &Operation, old: Raw<'_>, are_pairs: bool) -> Option<Text> {
+    let (key, written) = if are_pairs {
+        split(operation).map(|(key, [value, _])| (Some(key), Some(value)))?
+    } else {
+        (None, operation.asked())
+    };
+    let Raw(new) = match operation.function {
+        Function::Write => written?,
+        Function::Delete => Raw::NULL,
+        _ => return None,
+    };
+    let Some(key) = key else {
+        return Some(format_compact!("[{},{new}]", old.0));
+    };
+    let own = old.tuple().filter(|[its_key, _]| *its_key == key);
+    let Raw(old) = own.map_or(old, |[_, value]| value);
+    Some(format_compact!("[{},[{old},{new}]]", key.0))
 }

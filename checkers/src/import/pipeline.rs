@@ -12,7 +12,7 @@ use super::{
     columns::Column,
     conditions,
     event::malformed,
-    json,
+    json, keys,
     layout::Layout,
     object::{Functions, Object},
     outcome_words::is_result_field,
@@ -242,13 +242,21 @@ pub(super) fn read(
                     .unknown
                     .retain(|name| !is_result_field(name.as_str()));
             }
+            let are_pairs = settings
+                .are_pairs
+                .map_or_else(|| keys::are_pairs(operations), Ok)?;
             remarks.extend(conditions::late_conditions(operations, declared));
-            remarks.extend(conditions::apply(operations, choices.expects_absent));
+            remarks.extend(conditions::apply(
+                operations,
+                choices.expects_absent,
+                are_pairs,
+            ));
             if paired.extras.columns.has(Column::Replaced) {
                 remarks.extend(layout.replacing.remark(declared));
-                replaced::apply(operations);
+                replaced::apply(operations, are_pairs);
             }
-            let (history, more) = registers::interpret(operations, &settings, &mut remarks)?;
+            let (history, more) =
+                registers::interpret(operations, are_pairs, &settings, &mut remarks)?;
             notes.extend(more);
             let is_empty = history.operations.is_empty();
             (AnyHistory::Registers(history), is_empty)

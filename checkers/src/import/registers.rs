@@ -54,15 +54,13 @@ struct Registers {
 ///
 /// # Errors
 ///
-/// When it is unclear whether values are pairs, or this is the history of another object.
+/// When this is the history of another object.
 pub(super) fn interpret(
     operations: &mut Operations,
+    are_pairs: bool,
     settings: &Settings<'_>,
     remarks: &mut Vec<Remark>,
 ) -> Result<(History, Vec<Note>), ImportError> {
-    let are_pairs = settings
-        .are_pairs
-        .map_or_else(|| keys::are_pairs(operations), Ok)?;
     let new = || Registers {
         are_pairs,
         is_chosen: settings.known.options.keyed.is_some(),

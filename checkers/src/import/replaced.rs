@@ -2,11 +2,14 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
-use compact_str::format_compact;
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
-    FieldRole, OtherRoles, Remark, Role, event::Function, outcome::of_result, pairing::Operations,
+    FieldRole, OtherRoles, Remark, Role,
+    event::Function,
+    keys,
+    outcome::of_result,
+    pairing::{Operation, Operations},
 };
 use crate::outside::Outside;
 
@@ -63,22 +66,20 @@ impl Replacing {
 }
 
 /// Lets each successful write that returns what it has replaced expect that value.
-pub(super) fn apply(Operations { list, .. }: &mut Operations) {
-    let reads_empty = list.iter().any(|each| each.answered() == Some(EMPTY));
+pub(super) fn apply(Operations { list, .. }: &mut Operations, are_pairs: bool) {
+    let mut answers = list.iter().filter_map(Operation::answered);
+    let reads_empty =
+        answers.any(|answer| answer.items().chain([answer]).any(|value| value == EMPTY));
     for operation in list {
         let replaced = operation.response_field("replaced");
         let Some(replaced) = replaced.filter(|_| operation.marks.ending == Ending::Succeeded)
         else {
             continue;
         };
-        let new = match (operation.function, operation.asked()) {
-            (Function::Write, Some(new)) => new,
-            (Function::Delete, _) => Raw::NULL,
-            _ => continue,
-        };
         let is_absent = replaced == EMPTY && !reads_empty;
         let old = if is_absent { Raw::NULL } else { replaced };
-        operation.asked = Some(format_compact!("[{},{}]", old.0, new.0));
-        operation.function = Function::CompareAndSet;
+        if let Some(swap) = keys::swap_of(operation, old, are_pairs) {
+            (operation.asked, operation.function) = (Some(swap), Function::CompareAndSet);
+        }
     }
 }
