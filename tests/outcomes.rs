@@ -1326,6 +1326,52 @@ fn values_that_are_pairs_may_have_a_condition_or_a_replaced_value() {
 }
 
 #[test]
+fn a_star_may_require_an_absent_key() {
+    let history = edn(
+        r#"1 put :value 1 :base "*" > :ok :etag "a"; 1 put :value 2 :base "a" > :ok :etag "b";
+        1 put :value 3 :base X > :ok :etag "c""#,
+    );
+    let [condition, text] = [
+        "--model revisioned --field condition=base",
+        "--field if-absent=base=*",
+    ];
+    let convention = "--convention star-is-absent";
+    let [right, wrong, again] = [r#""b""#, r#""a""#, r#""*""#].map(|tag| history.replace('X', tag));
+    verify("star", &right, condition).expect(3, &[convention]);
+    verify("star", &right, text).expect(2, &["--field condition=base"]);
+    for option in [text, convention] {
+        for (history, code) in [(&right, 0), (&wrong, 1), (&again, 1)] {
+            verify("star", history, &format!("{condition} {option}")).expect(code, &[]);
+        }
+    }
+}
+
+#[test]
+fn a_read_of_a_stream_may_select_its_records() {
+    let history = |read: &str| edn(&format!("1 append :value [1 2 3] > :ok; 1 read {read}"));
+    for (request, right, wrong, options) in [
+        (":lowest 1", "[2 3]", "[2]", "--field from=lowest"),
+        (
+            ":lowest 2",
+            "[2 3]",
+            "[1 2 3]",
+            "--field from=lowest --convention offsets-from-one",
+        ),
+        (":from 1", "[1 2 3]", "[3]", "--convention offsets-from-one"),
+        (":page 2", "[1 2]", "[1]", "--field limit=page"),
+    ] {
+        let [right, wrong] =
+            [right, wrong].map(|list| history(&format!("{request} > :ok :value {list}")));
+        verify("select", &right, "--model stream").expect(3, &[options]);
+        let flags = format!("--model stream {options}");
+        verify("select", &right, &flags).expect(0, &[]);
+        verify("select", &wrong, &flags).expect(1, &[]);
+    }
+    let start = history(":from 0 :limit 5 > :ok :value [1 2 3]");
+    verify("select", &start, "--convention offsets-from-one").expect(0, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

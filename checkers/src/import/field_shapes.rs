@@ -10,7 +10,7 @@ use sibcheck_checkers_core::{
 use super::{
     outcome::plain,
     roles::{FieldRole, find},
-    verbatim::write_function,
+    verbatim::{is_read, write_function},
 };
 use crate::{
     history::Operation,
@@ -53,6 +53,8 @@ pub struct FieldShape {
     pub may_be_amount: bool,
     /// Every request has it, and it has several values, of which some repeat. Its name allows it.
     pub may_be_key: bool,
+    /// Some reads have a positive integer in it, and its name allows that this selects records.
+    pub may_select: bool,
     /// Writes return only integers in it, and many different ones.
     pub may_count: bool,
     /// Puts say in it that their key must be absent. Or many writes were refused, but none without it, or none with one of
@@ -83,9 +85,15 @@ impl FieldShape {
                 .iter()
                 .any(|value| value.trim_matches('"').parse::<f64>().is_ok())
                 && !is_metadata(path),
-            may_be_key: asked.len() == exchanges.count()
+            may_be_key: asked.len() == exchanges.clone().count()
                 && (2..asked.len()).contains(&distinct)
+                && !plain(path).contains("status")
                 && !is_metadata(path),
+            may_select: !is_metadata(path)
+                && exchanges.clone().filter(|each| is_read(each)).any(|read| {
+                    find(Raw(&read.request), path)
+                        .is_some_and(|value| Raw(&value).as_u64() > Some(0))
+                }),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
             may_be_condition: writes
                 .clone()

@@ -55,6 +55,7 @@ pub enum Role {
     Offset,
     ExpectedLength,
     From,
+    Limit,
     Ignore,
 }
 

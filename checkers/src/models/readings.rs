@@ -48,6 +48,10 @@ pub enum Convention {
     StartsAtZero,
     /// A key may start with a value that no operation writes, and any version.
     Preloaded,
+    /// A condition of `*` requires an absent key, unlike that of `If-Match`.
+    StarIsAbsent,
+    /// The first record of a stream has offset 1.
+    OffsetsFromOne,
     /// The flag that the user has named says whether a put may overwrite a value.
     InvertsIfAbsent,
 }

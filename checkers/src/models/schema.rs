@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The names of the roles that models read. Of several in one event, the first counts.
-const NAMES: [(Role, &str); 14] = [
+const NAMES: [(Role, &str); 15] = [
     (Role::Function, "f op"),
     (Role::Client, "process"),
     (Role::Key, "key"),
@@ -38,6 +38,7 @@ const NAMES: [(Role, &str); 14] = [
         "expectedlength expectedoffset expectedseq matchseqnum",
     ),
     (Role::From, "from"),
+    (Role::Limit, "limit maxcount"),
     (Role::Output, "deleted"),
 ];
 

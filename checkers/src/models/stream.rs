@@ -137,7 +137,13 @@ impl Stream {
             self.written.read((event.key, record), event.completed);
             end = end.saturating_add(1);
         }
-        Ok(Request::Length(if end == from { 0 } else { end }, end))
+        let limit = event.given(REQUEST, Role::Limit).map(integer).transpose()?;
+        let is_full = limit.is_some_and(|limit| limit > 0 && limit == end - from);
+        let least = if end == from { 0 } else { end };
+        Ok(Request::Length(
+            least,
+            if is_full { i128::MAX } else { end },
+        ))
     }
 }
 
@@ -154,6 +160,12 @@ fn length_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<i128>, String
             Some(number.saturating_add(shift)).filter(|length| *length >= 0)
         }
     })
+}
+
+/// The offset with a role, counted from 0.
+fn offset(event: &Event<'_>, side: usize, role: Role) -> Result<Option<i128>, String> {
+    let given = event.given(side, role).map(integer).transpose()?;
+    Ok(given.map(|number| number.saturating_sub(event.follows(Convention::OffsetsFromOne).into())))
 }
 
 /// The length that an append expects.
@@ -181,7 +193,6 @@ fn new_length(event: &Event<'_>) -> Result<Option<i128>, String> {
 
 impl Decode for Stream {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
-        let number = |side, role| event.given(side, role).map(integer).transpose();
         let request = match &*event.function() {
             "append" => {
                 let expected = expected_length(event)?;
@@ -200,7 +211,7 @@ impl Decode for Stream {
                 for record in &records {
                     self.written.write((event.key, record.clone()));
                 }
-                let offset = number(RESPONSE, Role::Offset)?
+                let offset = offset(event, RESPONSE, Role::Offset)?
                     .or(new_length(event)?
                         .map(|length| length.saturating_sub(records.len() as i128)));
                 Request::Append(event.key, records, [expected, offset, None])
@@ -209,7 +220,12 @@ impl Decode for Stream {
             "read" if event.given(REQUEST, Role::From) == Some(Raw("\"start\"")) => {
                 self.read(0, event)?
             }
-            "read" => self.read(number(REQUEST, Role::From)?.unwrap_or(0), event)?,
+            "read" => {
+                let from = offset(event, REQUEST, Role::From)?;
+                // Where offsets begin at 1, 0 also means the beginning.
+                let is_start = event.given(REQUEST, Role::From) == Some(Raw("0"));
+                self.read(from.filter(|_| !is_start).unwrap_or(0), event)?
+            }
             "length" | "tail" | "checktail" => {
                 let length = if event.is_missing() {
                     0

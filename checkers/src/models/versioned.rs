@@ -8,6 +8,8 @@
 
 mod decode;
 
+use std::collections::BTreeSet;
+
 use super::{
     Convention, Options,
     event::{NULL, Value, Version},
@@ -44,6 +46,8 @@ pub(super) struct Versioned {
     expected_field: Option<String>,
     /// The first text in the user's field for a put if absent.
     first_mode: Option<Value>,
+    /// The versions that were returned so far, if the user has named one such text.
+    returned: BTreeSet<Version>,
     /// Whether some put if absent has returned its own value, and whether some has returned null.
     has_own_results: bool,
     has_null_results: bool,

@@ -51,12 +51,15 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
         roles.extend(key.map(|role| (role, is_key && role == Role::Key)));
         let named = match model {
             _ if is("code statuscode httpstatus") => Some(Role::Status),
-            Some(_) if is("fromrevision fromversion") => Some(Role::From),
             _ if is("applied matchedcount rowcount rowsaffected") => Some(Role::Accepted),
             Some(BuiltIn::Counter) if shape.may_be_amount && !is_key => Some(Role::Amount),
             _ => None,
         };
         roles.extend(named.map(|role| (role, true)));
+        if model == Some(BuiltIn::Stream) && shape.may_select {
+            roles.push((Role::From, is("fromrevision fromversion")));
+            roles.push((Role::Limit, false));
+        }
     } else {
         let role = match model {
             _ if is_lock && is_key => Some((Role::Key, true)),
@@ -79,12 +82,22 @@ fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<
             let model = model.map(|reading| Flag::Model(reading.model));
             model.into_iter().chain([Flag::field(role, path)]).collect()
         };
-        let roles = possible_roles(reading, path, FieldShape::of(history, path)).into_iter();
-        all.extend(roles.map(|(role, is_suggested)| Alternative {
-            assumed: flags(Role::Ignore),
-            other: flags(role),
-            needs_evidence: !is_suggested,
-        }));
+        for (role, is_suggested) in possible_roles(reading, path, FieldShape::of(history, path)) {
+            let alternative = Alternative {
+                assumed: flags(Role::Ignore),
+                other: flags(role),
+                needs_evidence: !is_suggested,
+            };
+            // With the wrong base, the role alone explains nothing.
+            let mut from_one = alternative.clone();
+            from_one
+                .other
+                .push(Flag::Convention(Convention::OffsetsFromOne));
+            all.push(alternative);
+            all.extend(
+                (role == Role::From && arguments.conventions.is_empty()).then_some(from_one),
+            );
+        }
     }
     all.sort_by_key(|alternative| alternative.needs_evidence);
     all

@@ -14,8 +14,12 @@ use crate::{
         event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
         schema::{Path, Schema},
     },
+    outside::Outside,
     sequential::Call,
 };
+
+/// The greatest number that may be a mode of a put, although it is also a version.
+const MAX_MODE: u64 = 4;
 
 /// The text that the user has named as the sign of a put if absent.
 fn if_absent_text<'a>(event: &Event<'a>) -> Option<&'a str> {
@@ -46,6 +50,13 @@ fn is_if_absent(event: &Event<'_>) -> bool {
             || is_declared && !is_false(flag) && flag.0 != "\"\""
     };
     event.given(REQUEST, Role::IfAbsent).is_some_and(is_set) || event.function() == "setnx"
+}
+
+/// Whether a condition of `*` means the opposite of `If-Match: *`.
+fn is_star_for_absence(event: &Event<'_>) -> bool {
+    let condition = event.peek(REQUEST, Role::Condition);
+    condition.is_some_and(|(path, _)| path.name != "ifmatch")
+        && event.follows(Convention::StarIsAbsent)
 }
 
 /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
@@ -103,6 +114,31 @@ impl Versioned {
             ),
             _ => Ok(()),
         }
+    }
+
+    /// Refuses a field for a put if absent whose other texts are versions, unless it is the condition too.
+    fn demand_condition(
+        &mut self,
+        event: &Event<'_>,
+        returned: Option<&Version>,
+    ) -> Result<(), String> {
+        if if_absent_text(event).is_none() {
+            return Ok(());
+        }
+        if let Some((path, mode)) = event.peek(REQUEST, Role::IfAbsent)
+            && event.peek(REQUEST, Role::Condition).is_none()
+            && !is_if_absent(event)
+            && let Some(version) = self.returned.get(&Version::of(mode))
+            // A small number may also be a mode.
+            && version.number().is_none_or(|number| number > MAX_MODE)
+        {
+            return Err(format!(
+                "the field for if-absent also has versions; add --field condition={}",
+                Outside(&path.text)
+            ));
+        }
+        self.returned.extend(returned.cloned());
+        Ok(())
     }
 
     /// See [`Request::expected`]. Only a `cas` can expect null.
@@ -219,8 +255,9 @@ impl Versioned {
 
     fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
         let (expected, returned) = self.versions_of_put(event, returned);
-        let if_absent = is_if_absent(event);
-        let if_present = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
+        let has_star = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
+        let if_absent = is_if_absent(event) || has_star && is_star_for_absence(event);
+        let if_present = has_star && !if_absent;
         let old = old_value(event, if_absent);
         if let Some(old) = old.clone().filter(|old| *old != written) {
             self.written.read((event.key, old), event.completed);
@@ -283,6 +320,7 @@ impl Decode for Versioned {
         self.has_keys |= event.key > 0;
         self.demand_one_mode(event)?;
         let returned = self.version(event, RESPONSE, Role::Version);
+        self.demand_condition(event, returned.as_ref())?;
         self.returns_versions |= returned.is_some();
         let request = match &*event.function() {
             "get" | "read" | "range" | "0" if !event.has_read() => return Ok(None),
