@@ -1372,6 +1372,18 @@ fn a_read_of_a_stream_may_select_its_records() {
 }
 
 #[test]
+fn an_error_may_say_that_a_condition_was_false() {
+    let table = "op,value,if_version,version,err,start,end\nput,a,,5,,1,2\nput,b,X,,precondition failed: key k,3,4\nget,a,,5,,5,6\n";
+    let [right, wrong] = ["4", "5"].map(|version| table.replace('X', version));
+    let [rejected, unknown] =
+        ["rejected", "unknown"].map(|outcome| format!("--outcome '{outcome}=err=precondition'"));
+    verify("refusal", &right, "").expect(0, &[]);
+    verify("refusal", &wrong, "").expect(3, &[&rejected, &unknown]);
+    verify("refusal", &wrong, &rejected).expect(1, &[]);
+    verify("refusal", &wrong, &unknown).expect(0, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -4,11 +4,11 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use super::{
     Fault, ImportError,
-    absence::OpenErrors,
     columns::{Column, Columns, Fields},
     event::{Event, Function, Kind, has_amount, is_nemesis},
     layout::Layout,
     numbering::Numbering,
+    open_errors::OpenErrors,
     outcome::Source,
     records, verbatim,
 };

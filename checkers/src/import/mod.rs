@@ -25,7 +25,6 @@
     )
 )]
 
-mod absence;
 mod batch;
 mod call_list;
 mod calls;
@@ -50,6 +49,7 @@ mod nested_values;
 mod notes;
 pub(crate) mod numbering;
 mod object;
+mod open_errors;
 pub(crate) mod outcome;
 mod outcome_words;
 mod pairing;

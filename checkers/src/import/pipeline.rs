@@ -233,7 +233,7 @@ pub(super) fn read(
         .map_err(|error| paired.extras.in_own_words(error))?;
     let mut notes = order(operations, format)?;
     let mut remarks = Vec::from_iter(records::no_read_values(operations));
-    remarks.extend(paired.extras.errors.remark(operations));
+    remarks.extend(paired.extras.errors.remarks(operations));
     let (history, is_empty) = match object {
         Object::Registers => {
             if records::settle_results(operations) {
@@ -325,7 +325,7 @@ pub(super) fn read_verbatim(
         ..
     } = paired;
     let mut notes = order(&mut operations, format)?;
-    let remarks = Vec::from_iter(extras.errors.remark(&operations));
+    let remarks = extras.errors.remarks(&operations);
     let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
     notes.extend(are_pairs.then_some(Note::Keyed));

@@ -1,5 +1,5 @@
-//! Finds an error that may be a store's way to say that a key does not exist. Such a read could show a lost write, while one
-//! that has timed out shows nothing.
+//! Finds errors that may be a store's way to say that a key does not exist, or that a condition was false. Such a response
+//! could show a violation, while an operation that has timed out shows nothing.
 
 use std::collections::BTreeMap;
 
@@ -16,19 +16,36 @@ use super::{
 /// The most errors that are kept. Keys are absent at the beginning of a history.
 const MAX_ERRORS: usize = 64;
 
+/// The most words for refusals that are kept, and parts of such words.
+const MAX_REFUSALS: usize = 4;
+const REFUSALS: &str = "already concurrency condition conflict duplicate mismatch wrongexpected";
+
 /// The errors of a file whose meaning is not known.
 #[derive(Debug, Default)]
 pub(super) struct OpenErrors {
     /// The first that has words for absence. They may also be about a host or a table.
     worded: Option<OutcomeWord>,
+    /// The first that have words for a refusal, and have left the outcome open.
+    refusals: Vec<OutcomeWord>,
     /// The first others, by their lines.
     others: BTreeMap<u64, OutcomeWord>,
+}
+
+fn words(error: &str) -> impl Iterator<Item = &str> {
+    error.split(|c: char| !c.is_alphanumeric() && c != '_')
+}
+
+/// The word of an error that speaks of a false condition.
+fn word_of_refusal(error: &str) -> Option<&str> {
+    words(error).find(|word| {
+        let word = plain(word);
+        REFUSALS.split(' ').any(|part| word.contains(part))
+    })
 }
 
 /// The words of an error that speak of absence.
 fn words_of_absence(error: &str) -> Option<&str> {
     let phrases = ["not found", "Not Found", "not exist", "no such"];
-    let mut words = error.split(|c: char| !c.is_alphanumeric() && c != '_');
     let is_name = |word: &&str| {
         let word = plain(word);
         matches!(&*word, "miss" | "absent")
@@ -37,13 +54,13 @@ fn words_of_absence(error: &str) -> Option<&str> {
                 .any(|part| word.contains(part))
     };
     let phrase = phrases.into_iter().find(|phrase| error.contains(phrase));
-    phrase.or_else(|| words.find(is_name))
+    phrase.or_else(|| words(error).find(is_name))
 }
 
 impl OpenErrors {
     /// Notes the error of a completion, unless its meaning was declared or understood.
     pub(super) fn note(&mut self, line: u64, fields: &Fields, ending: Ending) {
-        if self.worded.is_some() || !matches!(ending, Ending::Unknown | Ending::Failed) {
+        if !matches!(ending, Ending::Unknown | Ending::Failed) {
             return;
         }
         let is_declared = [Column::Type, Column::Status]
@@ -54,17 +71,31 @@ impl OpenErrors {
         let Some((name, error)) = fields.spelling(Column::Error).zip(error) else {
             return;
         };
-        if let Some(words) = words_of_absence(error.0) {
-            self.worded = Some(OutcomeWord::absence(name, words));
+        if let Some(word) = word_of_refusal(error.0) {
+            self.add_refusal(
+                (ending == Ending::Unknown).then(|| OutcomeWord::rejection(name, word)),
+            );
+        } else if let Some(words) = words_of_absence(error.0) {
+            self.worded
+                .get_or_insert_with(|| OutcomeWord::absence(name, words));
         } else if self.others.len() < MAX_ERRORS && !is_of_transport(error.0) {
             let word = OutcomeWord::absence(name, &error.as_name());
             self.others.insert(line, word);
         }
     }
 
+    fn add_refusal(&mut self, word: Option<OutcomeWord>) {
+        let has_room = self.refusals.len() < MAX_REFUSALS;
+        let new = word.filter(|word| has_room && !self.refusals.contains(word));
+        self.refusals.extend(new);
+    }
+
     /// Adds those of a later part of the file.
     pub(super) fn add(&mut self, later: &Self) {
         self.worded = self.worded.take().or_else(|| later.worded.clone());
+        for word in &later.refusals {
+            self.add_refusal(Some(word.clone()));
+        }
         let room = MAX_ERRORS - self.others.len();
         let others = later.others.iter().take(room);
         self.others
@@ -99,18 +130,25 @@ impl OpenErrors {
         })
     }
 
-    /// The remark on an error that may say that a key does not exist.
-    pub(super) fn remark(&self, operations: &Operations) -> Option<Remark> {
-        let word = self.worded.as_ref();
-        let word = word.or_else(|| self.before_any_write(operations))?;
-        let text = format!("an error shows nothing, although it may mean {word}");
-        let roles = OtherRoles {
-            assumed: vec![word.as_unknown().into()],
-            other: vec![word.clone().into()],
-            is_stricter: true,
-        };
-        Some(Remark::assumption("possible_absence", text, roles))
+    /// The remarks on errors that may say more than a timeout.
+    pub(super) fn remarks(&self, operations: &Operations) -> Vec<Remark> {
+        let absence = self.worded.as_ref();
+        let absence = absence.or_else(|| self.before_any_write(operations));
+        let absence = absence.map(|word| remark("possible_absence", word));
+        let refusals = self.refusals.iter();
+        let refusals = refusals.map(|word| remark("possible_refusal", word));
+        absence.into_iter().chain(refusals).collect()
     }
+}
+
+fn remark(kind: &'static str, word: &OutcomeWord) -> Remark {
+    let text = format!("an error shows nothing, although it may mean {word}");
+    let roles = OtherRoles {
+        assumed: vec![word.as_unknown().into()],
+        other: vec![word.clone().into()],
+        is_stricter: true,
+    };
+    Remark::assumption(kind, text, roles)
 }
 
 /// An operation on a key, whether it was imported for an object or for a model.
