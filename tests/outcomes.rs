@@ -1384,6 +1384,27 @@ fn an_error_may_say_that_a_condition_was_false() {
 }
 
 #[test]
+fn a_call_may_have_a_list_of_arguments() {
+    let history = edn(
+        "1 put :args [1] > :ok :args [1]; 1 cas :args [1 2] > :ok :args [1 2] :ret true; 1 get :args [] > :ok :args [] :ret X",
+    );
+    let [right, wrong] = ["2", "1"].map(|value| history.replace('X', value));
+    let [output, value] = ["--field output=ret", "--field put:value=args.0"];
+    verify("arguments", &right, "").expect(3, &[output]);
+    verify("arguments", &right, output).expect(3, &[value]);
+    for cas in [
+        "",
+        "--field cas:expected=args.0 --field cas:value=args.1",
+        "--model revisioned --field cas:expected=args.0 --field cas:value=args.1",
+    ] {
+        let flags = format!("{output} {value} {cas}");
+        verify("arguments", &right, &flags).expect(0, &[]);
+        verify("arguments", &wrong, &flags).expect(1, &[]);
+    }
+    verify("arguments", &right, "--field put:client=ret").expect(2, &["FUNCTION:"]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

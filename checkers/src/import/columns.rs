@@ -407,6 +407,16 @@ impl Fields {
         self.columns
     }
 
+    /// The value of a completion. Beside an output, the arguments only repeat the request.
+    pub(super) fn returned_value(&self) -> Option<Raw<'_>> {
+        let is_argument = matches!(
+            self.spelling(Column::Value),
+            Some("input" | "arg" | "args" | "argument")
+        );
+        self.get(Column::Value)
+            .filter(|_| !is_argument || !self.columns.has(Column::Output))
+    }
+
     pub(super) fn unknown(&self) -> &[Name] {
         &self.unknown
     }

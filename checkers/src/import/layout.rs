@@ -98,17 +98,20 @@ pub(super) struct Layout {
 
 impl Layout {
     pub(super) fn new(is_verbatim: bool, declared: &[FieldRole]) -> Self {
-        // A role that is given for some functions is not for the others.
+        // A field that has a role for some functions does not have it for the others.
         let is_narrowed = |field: &FieldRole| {
-            let is_narrower =
-                |other: &FieldRole| other.role == field.role && other.function.is_some();
+            let is_narrower = |other: &FieldRole| {
+                (other.role, &other.path) == (field.role, &field.path) && other.function.is_some()
+            };
             field.function.is_none() && declared.iter().any(is_narrower)
         };
+        let (of_one, of_all): (Vec<_>, Vec<_>) =
+            declared.iter().partition(|field| field.function.is_some());
         Self {
             is_verbatim,
-            declared: declared
-                .iter()
-                .filter(|field| !is_narrowed(field))
+            declared: of_one
+                .into_iter()
+                .chain(of_all.into_iter().filter(|field| !is_narrowed(field)))
                 .map(|field| (field.clone(), false.into()))
                 .collect(),
             ..Self::default()

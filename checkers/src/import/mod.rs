@@ -89,6 +89,7 @@ pub use field_shapes::{FieldShape, unused_paths};
 #[doc(hidden)]
 pub use nested_values::{
     reads_list_values, reads_wrap_values, result_beside_values, values_elsewhere,
+    writes_list_values,
 };
 pub use notes::{Note, Remark};
 #[doc(hidden)]

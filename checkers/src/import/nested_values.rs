@@ -81,22 +81,42 @@ pub fn reads_list_values(history: &History) -> bool {
             .any(|item| written.contains(item.0))
 }
 
-/// An unused field in which reads have written values, if they return nothing but flags that nobody wrote.
+/// Whether every write has a list, although no read returns one, and some return an item of one.
+pub fn writes_list_values(history: &History) -> bool {
+    let (reads, writes) = reads_and_writes(history);
+    let given = |event| Raw(event).field("value").filter(|value| !value.is_null());
+    let written = || writes.iter().filter_map(|write| given(&write.request));
+    let found = || {
+        reads
+            .iter()
+            .filter_map(|read| given(read.response.as_deref()?))
+    };
+    let items: BTreeSet<_> = written().flat_map(Raw::items).map(|item| item.0).collect();
+    written().all(Raw::is_array)
+        && !found().any(Raw::is_array)
+        && found().any(|value| items.contains(value.0))
+}
+
+/// An unused field in which reads have written values, if they return nothing but their arguments, or flags that nobody wrote.
 pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
     let (reads, writes) = reads_and_writes(history);
-    let responses = reads.iter().filter_map(|read| read.response.as_deref());
     let returned = || {
-        responses
-            .clone()
-            .flat_map(|response| Raw(response).fields())
-            .filter(|(_, value)| !value.is_null())
+        reads.iter().flat_map(|read| {
+            // Any other value of a request may be the result of a record.
+            let arguments = Raw(&read.request)
+                .field("value")
+                .filter(|value| value.0 == "[]");
+            let fields = Raw(read.response.as_deref().unwrap_or("null")).fields();
+            fields.filter(move |(_, value)| !value.is_null() && Some(*value) != arguments)
+        })
     };
     let asked = writes.iter().flat_map(|write| Raw(&write.request).fields());
     let is_value =
         |name: &str| matches!(Column::named(name), Some((Column::Value | Column::New, _)));
     let written: BTreeSet<_> = asked
         .filter(|(name, _)| is_value(name))
-        .map(|(_, value)| value.0)
+        .flat_map(|(_, value)| value.items().chain([value]))
+        .map(|value| value.0)
         .collect();
     if returned().any(|(name, value)| {
         name == "value" && (!matches!(value.0, "true" | "false") || written.contains(value.0))

@@ -73,6 +73,14 @@ impl Role {
         )
     }
 
+    /// Whether it is an argument or a result, which each function may have in another place.
+    const fn is_of_data(self) -> bool {
+        matches!(
+            self,
+            Self::Value | Self::Output | Self::Expected | Self::ReplacedValue
+        )
+    }
+
     /// The role that a field has by its name, among those of all objects. `Ignore` stands for the envelope of an event.
     pub(crate) fn of_column(name: &str) -> Option<Self> {
         match Column::named(name)?.0 {
@@ -92,7 +100,7 @@ pub struct FieldRole {
     /// The only text with which a flag is set, as in `if-absent=mode=add`.
     pub(crate) when: Option<String>,
     /// The only function for which it has the role, as in `getset:replaced-value=reply`.
-    pub(super) function: Option<String>,
+    pub(crate) function: Option<String>,
     /// What some value of the field means, if that is all that is said.
     pub(super) meaning: Option<Meaning>,
 }
@@ -185,11 +193,13 @@ impl FromStr for FieldRole {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let parsed = text.split_once('=').and_then(|(role, path)| {
-            let (function, role) = match role.rsplit_once(':') {
-                Some((function, role @ "replaced-value")) => (Some(function), role),
-                _ => (None, role),
-            };
-            let role = role.parse().ok()?;
+            let (function, role) = role
+                .rsplit_once(':')
+                .map_or((None, role), |(function, role)| (Some(function), role));
+            let role = role
+                .parse()
+                .ok()
+                .filter(|role: &Role| function.is_none() || role.is_of_data())?;
             let flag = path.split_once('=').filter(|_| role == Role::IfAbsent);
             Some(Self {
                 when: flag.map(|(_, text)| text.to_owned()),
@@ -201,7 +211,7 @@ impl FromStr for FieldRole {
             .filter(|field| !field.path.is_empty())
             .ok_or_else(|| {
                 format!(
-                    "expected ROLE=PATH, such as version=header.revision; the roles are {}",
+                    "expected ROLE=PATH, such as version=header.revision; the roles are {}; value, output, expected and replaced-value may follow FUNCTION:",
                     Self::ROLES.join(", ")
                 )
             })

@@ -214,7 +214,9 @@ pub(super) fn events(
     let is_status = said.and(value).and(output).and_then(Kind::of).is_some();
     let returned = match value {
         _ if is_missing => Some(Raw::NULL),
-        Some(value) if !is_record && !value.is_null() => Some(value),
+        Some(value) if !is_record && !value.is_null() && fields.returned_value().is_some() => {
+            Some(value)
+        }
         _ => output
             .filter(|_| !is_flag && !is_status)
             .or(value.filter(|_| input.is_none()))

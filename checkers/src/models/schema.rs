@@ -176,6 +176,7 @@ impl<'d> Schema<'d> {
             .zip(0..)
             // The import has renamed an expected value, which is then a condition by its name.
             .filter(|(field, _)| field.is_at(&text) && field.role != Role::Expected)
+            .filter(|(field, _)| field.function.is_none())
             .map(|(field, rank)| (field.role, rank));
         let roles: Vec<_> = declared
             .chain(self.suggested(&name, spelling, outer))

@@ -4,7 +4,7 @@ use sibcheck_checkers::{
     AnyJudged, Outcome,
     import::{
         FieldShape, Format, Note, Remark, Role, reads_list_values, reads_wrap_values,
-        result_beside_values, unused_paths, values_elsewhere,
+        result_beside_values, unused_paths, values_elsewhere, writes_list_values,
     },
     judged::Conditional,
     models::BuiltIn,
@@ -61,6 +61,8 @@ fn unread_values(
     let find = |history: &History| {
         if has_one_value && reads_list_values(history) {
             return Some("reads return what was written within a list; name its place, as in --field output=result.0".to_owned());
+        } else if (has_one_value || model.is_none()) && writes_list_values(history) {
+            return Some("writes have what is read within a list; name its place, as in --field put:value=args.0".to_owned());
         } else if reads_wrap_values(history, model.is_some()) {
             return Some("reads return what was written within other fields; name it, as in --field value=records.*.body".to_owned());
         }
