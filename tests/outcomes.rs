@@ -1405,6 +1405,23 @@ fn a_call_may_have_a_list_of_arguments() {
 }
 
 #[test]
+fn a_refused_attempt_may_show_that_a_lock_is_held() {
+    let option = "--convention fails-only-if-held";
+    for (before, code) in [
+        ("1 acquire > :ok", 0),
+        ("1 acquire > :info", 0),
+        ("1 acquire > :ok; 1 release > :info", 0),
+        ("1 acquire > :ok; 1 release > :ok", 1),
+    ] {
+        let history = edn(&format!(
+            "3 acquire > :ok; 3 release > :ok; {before}; 2 acquire > :ok :acquired false"
+        ));
+        verify("held", &history, "--model mutex").expect(0, &["fails-only-if-held"]);
+        verify("held", &history, &format!("--model mutex {option}")).expect(code, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

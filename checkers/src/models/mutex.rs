@@ -2,7 +2,7 @@
 //!
 //! It is acquired only while it is free, and released only by its holder. Each acquisition has a greater token than those
 //! before it, whether its response shows that, its release, or nothing. A token that is no number only names its holder. An
-//! attempt may fail although the lock is free.
+//! attempt may fail although the lock is free, unless the user rules that out.
 
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
@@ -35,6 +35,8 @@ pub(super) struct State {
 #[derive(PartialEq, Eq, Hash)]
 pub(super) struct Request {
     acquires: bool,
+    /// Whether it is an attempt that has found the lock held.
+    is_refused: bool,
     is_reentrant: bool,
     owner: Option<Value>,
     /// The token that an acquisition got, or that a release presents.
@@ -73,6 +75,8 @@ impl Model for Mutex {
 
     fn step(&mut self, state: &State, request: &Request, _: Option<&()>) -> Step<State> {
         let mut next = match (request.acquires, state.depth) {
+            (_, 0) if request.is_refused => return Step::refuse("the lock is free"),
+            _ if request.is_refused => return Step::Next(state.clone()),
             (true, 0) => State {
                 depth: 1,
                 owner: request.owner.clone(),
@@ -120,8 +124,8 @@ impl Model for Mutex {
         )
     }
 
-    fn is_read_only(&self, _: &Request, _: Option<&()>) -> Option<bool> {
-        Some(false)
+    fn is_read_only(&self, request: &Request, _: Option<&()>) -> Option<bool> {
+        Some(request.is_refused)
     }
 
     fn is_too_late(&self, state: &State, request: &Request, _: Option<&()>) -> bool {
@@ -168,13 +172,18 @@ impl Decode for Mutex {
             let is_null = !has_answer && roles.any(|role| event.peek(RESPONSE, role).is_some());
             event.reject_if(is_null && event.follows(Convention::NullIsFalse));
         }
+        let is_refused = event.is_rejected();
+        if is_refused && !(acquires && event.follows(Convention::FailsOnlyIfHeld)) {
+            return Ok(None);
+        }
         let request = Request {
             acquires,
+            is_refused,
             is_reentrant,
             owner: owner.map(value),
-            token: token.map(Version::of),
+            token: token.filter(|_| !is_refused).map(Version::of),
         };
-        Ok((!event.is_rejected()).then_some((request, event.response())))
+        Ok(Some((request, event.response())))
     }
 
     fn allows(&self, convention: Convention) -> bool {

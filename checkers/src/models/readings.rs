@@ -42,6 +42,8 @@ pub enum Convention {
     ZeroIsFalse,
     /// An attempt on a lock that returns null has failed.
     NullIsFalse,
+    /// An attempt on a lock fails only while that is held.
+    FailsOnlyIfHeld,
     /// The holder of a lock may acquire it again.
     Reentrant,
     /// Registers start at 0, although some are read as empty.

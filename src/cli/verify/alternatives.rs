@@ -182,6 +182,8 @@ pub(super) fn of_model(
     let conventions = reading
         .conventions
         .iter()
+        // It only adds a demand, so it explains no violation.
+        .filter(|convention| **convention != Convention::FailsOnlyIfHeld)
         .filter(|convention| is_violated && (is_guess || **convention != Convention::Reentrant));
     all.extend(conventions.map(|convention| {
         Alternative::new(

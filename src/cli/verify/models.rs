@@ -163,6 +163,10 @@ fn judge(
                 );
                 remarks.push(Remark::new("failures_say_nothing", "assumed", text));
             }
+            if checked.conventions.contains(&Convention::FailsOnlyIfHeld) {
+                let text = "an attempt may fail although the lock is free; if not, give --convention fails-only-if-held";
+                remarks.push(Remark::new("spurious_failures", "assumed", text.to_owned()));
+            }
             built_in = Some(ModelReading {
                 model: *model,
                 fails_at_once: checked.fails_at_once(),
