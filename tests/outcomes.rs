@@ -1379,7 +1379,7 @@ fn an_error_may_say_that_a_condition_was_false() {
         ["rejected", "unknown"].map(|outcome| format!("--outcome '{outcome}=err=precondition'"));
     verify("refusal", &right, "").expect(0, &[]);
     verify("refusal", &wrong, "").expect(3, &[&rejected, &unknown]);
-    verify("refusal", &wrong, &rejected).expect(1, &[]);
+    verify("refusal", &wrong, &rejected).expect(1, &["→ rejected"]);
     verify("refusal", &wrong, &unknown).expect(0, &[]);
 }
 

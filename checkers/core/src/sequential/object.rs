@@ -8,6 +8,7 @@ use serde_json::{Value as Json, json};
 use super::{Exchange, History, ModelError};
 use crate::{
     Claim, Invariant, Promise,
+    ending::{Ending, Rejection},
     explanation::{Explanation, kinds, moment},
     history::{Clock, OpId, Operation, Status},
     object::{Numbers, Object},
@@ -74,6 +75,7 @@ pub(super) fn in_words(operation: &Operation<Exchange>) -> [String; 2] {
         request,
         response,
         line,
+        ending,
         ..
     } = &operation.action;
     let words = |text: &str, known: &str| {
@@ -104,7 +106,10 @@ pub(super) fn in_words(operation: &Operation<Exchange>) -> [String; 2] {
         });
         words.collect()
     };
+    // A read that has found nothing is no rejection to its user.
+    let is_rejected = matches!(ending, Some(Ending::Rejected(why)) if *why != Rejection::Missing);
     let status = match operation.status {
+        Status::Ok if is_rejected => "rejected",
         Status::Ok => "ok",
         Status::Fail => "failed",
         Status::Info => "unknown",
