@@ -1422,6 +1422,21 @@ fn a_refused_attempt_may_show_that_a_lock_is_held() {
 }
 
 #[test]
+fn a_written_value_may_be_deep_within_a_response() {
+    let wrapped =
+        edn("1 put :value [1 2] > :ok; 1 get > :ok :value {:set {:members [1 2]} :lock 7}");
+    verify("deep", &wrapped, "").expect(3, &["within other fields"]);
+    let records = r#"[{"op":"append","value":"a","start":1,"end":2}, {"op":"read","events":[{"n":1,"payload":"a"}],"start":3,"end":4}]"#;
+    verify("deep", records, "--model stream").expect(3, &["output='events.*.payload'"]);
+    verify(
+        "deep",
+        records,
+        "--model stream --field output=events.*.payload",
+    )
+    .expect(0, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

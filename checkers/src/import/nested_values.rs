@@ -11,23 +11,60 @@ use super::{
 };
 use crate::sequential::{Exchange, History};
 
+/// How deep a written value is looked for in a response.
+const MAX_DEPTH: usize = 4;
+
 /// The reads of a history, and its other operations.
 fn reads_and_writes(history: &History) -> (Vec<&Exchange>, Vec<&Exchange>) {
     let exchanges = history.operations.iter().map(|operation| &operation.action);
     exchanges.partition(|exchange| is_read(exchange))
 }
 
+/// The values of writes and their items, without null.
+fn written_values(writes: &[&Exchange]) -> BTreeSet<String> {
+    let is_value =
+        |name: &str| matches!(Column::named(name), Some((Column::Value | Column::New, _)));
+    let asked = writes.iter().flat_map(|write| Raw(&write.request).fields());
+    asked
+        .filter(|(name, _)| is_value(name))
+        .flat_map(|(_, value)| value.items().chain([value]))
+        .filter(|value| !value.is_null())
+        .map(canonical)
+        .collect()
+}
+
+fn canonical(value: Raw<'_>) -> String {
+    value.to_json().to_string()
+}
+
+/// The path from a value to a written one within it, which is empty if it is one itself or a list of them.
+fn path_of_written(value: Raw<'_>, written: &BTreeSet<String>, depth: usize) -> Option<String> {
+    if value
+        .items()
+        .chain([value])
+        .any(|own| written.contains(&canonical(own)))
+    {
+        return Some(String::new());
+    }
+    let depth = depth.checked_sub(1)?;
+    let items = value.items().map(|item| ("*".into(), item));
+    value.fields().chain(items).find_map(|(name, inner)| {
+        let rest = path_of_written(inner, written, depth)?;
+        Some(format!(".{}{rest}", name.trim_start_matches(':')))
+    })
+}
+
 /// The value of an event, or its items if it is a list.
-fn values(event: &str) -> impl Iterator<Item = Json> {
+fn values(event: &str) -> impl Iterator<Item = Raw<'_>> {
     let value = Raw(event).field("value").unwrap_or(Raw::NULL);
     let single = Some(value).filter(|value| !value.is_array() && !value.is_null());
-    value.items().chain(single).map(Raw::to_json)
+    value.items().chain(single)
 }
 
 /// Whether no read returns a value as it was written, but some return an object that contains one.
 /// A model finds the `value` in a result itself.
 pub fn reads_wrap_values(history: &History, is_model: bool) -> bool {
-    let exchanges = || history.operations.iter().map(|operation| &operation.action);
+    let (reads, writes) = reads_and_writes(history);
     let is_opened = |read: &Exchange| {
         let mut fields = Raw(read.response.as_deref().unwrap_or("null")).fields();
         is_model
@@ -35,28 +72,30 @@ pub fn reads_wrap_values(history: &History, is_model: bool) -> bool {
                 .any(|(name, result)| is_result_field(&name) && result.field("value").is_some())
     };
     let read = || {
-        exchanges()
-            .filter(|exchange| is_read(exchange) && !is_opened(exchange))
-            .flat_map(|read| values(read.response.as_deref().unwrap_or("null")))
+        let closed = reads.iter().filter(|read| !is_opened(read));
+        closed.flat_map(|read| values(read.response.as_deref().unwrap_or("null")))
     };
-    let written = || {
-        exchanges()
-            .filter(|exchange| !is_read(exchange))
-            .flat_map(|write| values(&write.request))
-    };
-    if !read().all(|value| value.is_object()) {
+    if !read().all(Raw::is_object) {
         return false;
     }
-    let texts: BTreeSet<_> = written().map(|value| value.to_string()).collect();
-    let is_written = |value: &Json| texts.contains(&value.to_string());
-    let first = written().next().unwrap_or_default();
-    let contains_one = |object: &Map<String, Json>| {
-        let mut written_fields = object.clone();
-        written_fields.retain(|name, _| first.get(name).is_some());
-        object.values().any(is_written) || is_written(&written_fields.into())
+    let written = written_values(&writes);
+    let first = writes
+        .iter()
+        .find_map(|write| values(&write.request).next());
+    // The store may have added fields to a written object.
+    let extends_one = |object: Raw<'_>| {
+        let own = object
+            .fields()
+            .filter(|(name, _)| first.is_some_and(|first| first.field(name).is_some()));
+        let own: Map<_, _> = own
+            .map(|(name, value)| (name.into(), value.to_json()))
+            .collect();
+        written.contains(&Json::from(own).to_string())
     };
-    !read().any(|value| is_written(&value))
-        && read().any(|value| value.as_object().is_some_and(contains_one))
+    !read().any(|object| written.contains(&canonical(object)))
+        && read().any(|object| {
+            path_of_written(object, &written, MAX_DEPTH).is_some() || extends_one(object)
+        })
 }
 
 /// Whether every read that finds something returns a list, although no list was written, and some have a written value in it.
@@ -97,7 +136,7 @@ pub fn writes_list_values(history: &History) -> bool {
         && found().any(|value| items.contains(value.0))
 }
 
-/// An unused field in which reads have written values, if they return nothing but their arguments, or flags that nobody wrote.
+/// The path of an unused field in which reads have written values, if they return nothing but their arguments, or flags that nobody wrote.
 pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
     let (reads, writes) = reads_and_writes(history);
     let returned = || {
@@ -110,28 +149,24 @@ pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
             fields.filter(move |(_, value)| !value.is_null() && Some(*value) != arguments)
         })
     };
-    let asked = writes.iter().flat_map(|write| Raw(&write.request).fields());
-    let is_value =
-        |name: &str| matches!(Column::named(name), Some((Column::Value | Column::New, _)));
-    let written: BTreeSet<_> = asked
-        .filter(|(name, _)| is_value(name))
-        .flat_map(|(_, value)| value.items().chain([value]))
-        .map(|value| value.0)
-        .collect();
+    let written = written_values(&writes);
     if returned().any(|(name, value)| {
         name == "value" && (!matches!(value.0, "true" | "false") || written.contains(value.0))
     }) {
         return None;
     }
-    let (name, _) = returned().find(|(name, value)| {
-        unused.contains(&&**name)
-            && value
-                .items()
-                .chain([*value])
-                .any(|item| written.contains(item.0))
-            && !is_metadata(name)
-    })?;
-    Some(name.into())
+    let is_unused = |name: &str| {
+        unused
+            .iter()
+            .any(|path| path.split('.').next() == Some(name))
+    };
+    let mut candidates = returned().filter(|(name, _)| is_unused(name) && !is_metadata(name));
+    candidates.find_map(|(name, value)| {
+        Some(format!(
+            "{name}{}",
+            path_of_written(value, &written, MAX_DEPTH)?
+        ))
+    })
 }
 
 /// The result field of records, if no read has a written value there, but some have one in their field for values.
