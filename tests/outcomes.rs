@@ -968,7 +968,8 @@ fn a_declared_mismatch_shows_what_a_register_did_not_hold() {
     for (expected, outcome, code) in [
         ("2", "mismatch", 0),
         ("1", "mismatch", 1),
-        ("1", "rejected", 0),
+        ("1", "rejected", 3),
+        ("1", "failed", 0),
     ] {
         let flags = format!("--outcome {outcome}=error=cas-failed");
         verify("mismatch", &history.replace('X', expected), &flags).expect(code, &[]);
@@ -1434,6 +1435,28 @@ fn a_written_value_may_be_deep_within_a_response() {
         "--model stream --field output=events.*.payload",
     )
     .expect(0, &[]);
+}
+
+#[test]
+fn a_rejected_condition_may_be_about_the_value() {
+    let table =
+        "op,if_value,value,reply,start,end\ncas,,v1,OK,1,2\nget,,v1,OK,3,4\ncas,X,v2,NO,5,6\n";
+    let [right, wrong] = ["v0", "v1"].map(|value| table.replace('X', value));
+    let [expected, condition] = ["expected", "condition"]
+        .map(|role| format!("--field {role}=if_value --outcome rejected=reply=NO"));
+    for flags in [&expected, &condition] {
+        verify("about", &right, flags).expect(0, &[]);
+    }
+    verify("about", &wrong, &condition).expect(1, &[]);
+    verify("about", &wrong, &expected).expect(3, &["mismatch=reply=NO", "failed=reply=NO"]);
+    for (outcome, code) in [("mismatch", 1), ("failed", 0)] {
+        verify(
+            "about",
+            &wrong,
+            &format!("{expected} --outcome {outcome}=reply=NO"),
+        )
+        .expect(code, &[]);
+    }
 }
 
 #[test]

@@ -298,6 +298,10 @@ impl Layout {
             let says_more = |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
             let is_declared = self.declared.iter().any(|(field, _)| match &field.meaning {
                 Some(Meaning::Outcome(word)) => word.explains(&name, value) && column.is_none(),
+                // A table has its columns in all rows.
+                _ if value.is_null() && column.is_none() && !says_more(field.role) => {
+                    field.is_at(&name)
+                }
                 _ => {
                     field.is_at(&name)
                         && field.applies(event.is_read)

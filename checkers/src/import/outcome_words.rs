@@ -99,6 +99,14 @@ impl OutcomeWord {
         }
     }
 
+    /// The same text as a sign that a compare-and-set has found another value, if it is declared as a rejection.
+    pub fn as_mismatch(&self) -> Option<Self> {
+        (self.outcome == OUTCOMES[1]).then(|| Self {
+            outcome: OUTCOMES[5],
+            ..self.clone()
+        })
+    }
+
     /// The same text as a sign of success.
     #[must_use]
     pub fn as_success(&self) -> Self {

@@ -248,6 +248,14 @@ pub(super) fn of_object(
     if judged.outcome() == Outcome::Valid && reading.has(Remark::DROPPED_TOMBSTONES) {
         add(Flag::ShowsTombstones(false), Flag::ShowsTombstones(true));
     }
+    // A rejection may be about a version, which says nothing of the value.
+    if judged.outcome() == Outcome::Valid && reading.has_failed_swaps() {
+        for word in arguments.outcomes() {
+            if let Some(mismatch) = word.as_mismatch() {
+                add(Flag::Outcome(word.as_failure()), Flag::Outcome(mismatch));
+            }
+        }
+    }
     if is_violated
         && !arguments.preloaded
         && let [assumed, others @ ..] = &reading.initials[..]

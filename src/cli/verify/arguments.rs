@@ -201,8 +201,17 @@ impl Arguments {
 
     /// The roles of fields, the names of functions, and the words for outcomes.
     pub(super) fn roles(&self) -> Vec<FieldRole> {
-        let outcomes: Vec<_> = self.outcomes.iter().cloned().map(FieldRole::from).collect();
+        let outcomes: Vec<_> = self.outcomes().cloned().map(FieldRole::from).collect();
         [&self.fields[..], &self.functions, &outcomes].concat()
+    }
+
+    /// The declared outcomes. Of two for one text, the later counts.
+    pub(super) fn outcomes(&self) -> impl Iterator<Item = &OutcomeWord> {
+        self.outcomes.iter().map(|word| {
+            let mut all = self.outcomes.iter();
+            all.rfind(|other| other.as_success() == word.as_success())
+                .unwrap_or(word)
+        })
     }
 
     /// What the command line says to a built-in model.

@@ -151,7 +151,7 @@ fn doubt(
     {
         let name = shell_words::quote(&name);
         return Ok(Some(format!(
-            "{name} may be a condition, and was not checked; name the expected version with --field condition=PATH and the returned one with --field version=PATH, or give --field if-absent={name}, or --field ignore={name}"
+            "{name} may be a condition, and was not checked; name the expected version with --field condition=PATH and the returned one with --field version=PATH, or give --field expected={name} for a value, --field if-absent={name}, or --field ignore={name}"
         )));
     }
     if reading.outcome() == Outcome::Unknown
@@ -191,6 +191,16 @@ impl Reading {
             source.fault.is_some()
                 && (source.format == Format::Records || source.notes.contains(&Note::Sorted))
         })
+    }
+
+    /// Whether it has concluded nothing from some failed compare-and-sets.
+    pub(super) fn has_failed_swaps(&self) -> bool {
+        let mut notes = self
+            .judgement
+            .source
+            .iter()
+            .flat_map(|source| &source.notes);
+        notes.any(|note| matches!(note, Note::FailuresSayNothing { .. }))
     }
 
     /// Whether a register has returned a value that nobody wrote.

@@ -144,9 +144,13 @@ impl Versioned {
     /// See [`Request::expected`]. Only a `cas` can expect null.
     fn bare_expected(&mut self, event: &Event<'_>) -> Option<(Value, bool)> {
         let (path, raw) = event.peek(REQUEST, Role::Condition)?;
+        let is_bare = path.name == "expected" && !event.schema.declares(Role::Condition);
+        // Under any other name, only a text can be a value.
+        let is_text = raw.is_string()
+            && !matches!(raw.0, "\"\"" | "\"*\"")
+            && Version::of(raw).number().is_none();
         if self.counts
-            || path.name != "expected"
-            || event.schema.declares(Role::Condition)
+            || !is_bare && !is_text
             || event.is_missing()
             || raw.is_null() && event.function() != "cas"
         {
@@ -157,9 +161,10 @@ impl Versioned {
         // A number beside a text is no value of the same kind.
         let is_like_new =
             |(_, new): (_, Raw<'_>)| raw.is_null() || new.is_string() == raw.is_string();
-        self.expects_values |= event.schema.declares(Role::Expected);
-        self.expects_values |=
-            event.function() == "cas" && event.peek(REQUEST, Role::Value).is_some_and(is_like_new);
+        self.expects_values |= is_bare && event.schema.declares(Role::Expected);
+        self.expects_values |= is_bare
+            && event.function() == "cas"
+            && event.peek(REQUEST, Role::Value).is_some_and(is_like_new);
         self.expects_values |=
             !raw.is_null() && self.written.of(&(event.key, expected.clone())).writes > 0;
         Some((expected, event.is_rejected()))
