@@ -1460,6 +1460,34 @@ fn a_rejected_condition_may_be_about_the_value() {
 }
 
 #[test]
+fn a_set_may_answer_in_any_field() {
+    let table = |name, last| {
+        let round = |at: usize| {
+            format!(
+                "add,{at},1,{0},{0}\nadd,{at},0,{1},{1}\n",
+                2 * at,
+                2 * at + 1
+            )
+        };
+        let rounds: String = (0..8).map(round).collect();
+        format!(
+            "op,value,{name},start,end\n{rounds}add,0,{last},20,20\nread,\"[0,1,2,3,4,5,6,7]\",,22,22\n"
+        )
+    };
+    for name in ["changes", "n"] {
+        let option = format!("--model set --field output={name}");
+        verify("answers", &table(name, 0), "--model set").expect(0, &[]);
+        verify("answers", &table(name, 1), "--model set").expect(3, &[&option]);
+        verify(
+            "answers",
+            &table(name, 1),
+            &format!("{option} --convention usual"),
+        )
+        .expect(1, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -1,6 +1,9 @@
 //! What the values of an unused field allow it to be. Trying a role costs a whole check, and may fit by chance.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use sibcheck_checkers_core::{
     ending::{Ending, Rejection},
@@ -57,6 +60,8 @@ pub struct FieldShape {
     pub may_select: bool,
     /// Writes return only integers in it, and many different ones.
     pub may_count: bool,
+    /// Writes return only 1 and 0, or true and false, in it.
+    pub may_answer: bool,
     /// Puts say in it that their key must be absent. Or many writes were refused, but none without it, or none with one of
     /// its common values.
     pub may_be_condition: bool,
@@ -77,6 +82,9 @@ impl FieldShape {
             .clone()
             .filter_map(|write| find(Raw(write.action.response.as_deref()?), path));
         let counts = returned.filter(|value| value != "null");
+        let is_answer = |value: Cow<'_, str>| matches!(&*value, "0" | "1" | "true" | "false");
+        let may_answer =
+            counts.clone().next().is_some() && counts.clone().all(is_answer) && !is_metadata(path);
         let counts: Option<BTreeSet<i128>> = counts
             .map(|value| value.trim_matches('"').parse().ok())
             .collect();
@@ -95,6 +103,7 @@ impl FieldShape {
                         .is_some_and(|value| Raw(&value).as_u64() > Some(0))
                 }),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
+            may_answer,
             may_be_condition: writes
                 .clone()
                 .any(|write| demands_absence(&write.action, path))

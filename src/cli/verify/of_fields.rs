@@ -68,6 +68,12 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
             _ => None,
         };
         roles.extend(role.filter(|(_, is_suggested)| *is_suggested || shape.may_count));
+        if model == Some(BuiltIn::Set) && shape.may_answer {
+            roles.push((
+                Role::Output,
+                is("added changed changes inserted removed rowcount rowsaffected"),
+            ));
+        }
     }
     roles
 }
