@@ -1488,6 +1488,13 @@ fn a_set_may_answer_in_any_field() {
 }
 
 #[test]
+fn a_field_with_a_declared_outcome_stays_in_its_response() {
+    let history = edn(r#"1 lock > :ok; 2 lock > :ok :why "GRANTED""#);
+    let said = verify("stays", &history, "--model mutex --outcome ok=why=GRANTED");
+    said.expect(1, &[r#"→ ok why="GRANTED""#]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

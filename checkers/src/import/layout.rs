@@ -297,7 +297,10 @@ impl Layout {
             let column = Column::named(&name);
             let says_more = |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
             let is_declared = self.declared.iter().any(|(field, _)| match &field.meaning {
-                Some(Meaning::Outcome(word)) => word.explains(&name, value) && column.is_none(),
+                // A model gets all fields.
+                Some(Meaning::Outcome(word)) => {
+                    word.explains(&name, value) && column.is_none() && !self.is_verbatim
+                }
                 // A table has its columns in all rows.
                 _ if value.is_null() && column.is_none() && !says_more(field.role) => {
                     field.is_at(&name)

@@ -71,7 +71,7 @@ impl OutcomeWord {
     }
 
     /// Whether it leaves no doubt about a value of a field: that has the text, or is a flag.
-    pub(super) fn explains(&self, name: &str, value: Raw<'_>) -> bool {
+    pub(crate) fn explains(&self, name: &str, value: Raw<'_>) -> bool {
         let is_flag = matches!(value.0, "true" | "false");
         self.path == name && (is_flag || self.status(value, false).is_some())
     }

@@ -239,7 +239,12 @@ impl<'a> Event<'a> {
                         )
                     )
                     || matches!(value.0, "null" | "\"\"" | "\"ok\"" | "\"OK\"" | "[]")
-                    || path.name == "input";
+                    || path.name == "input"
+                    || self
+                        .options
+                        .outcomes
+                        .iter()
+                        .any(|word| word.explains(&path.text, value));
                 let repeats = |side| {
                     self.fields(side).any(|(other, its)| {
                         other.is_read[side].get() && other.role == path.role && its == value

@@ -69,6 +69,8 @@ impl Convention {
 pub struct Options {
     /// The roles of fields.
     pub fields: Vec<FieldRole>,
+    /// The declared outcomes, which the import has applied.
+    pub outcomes: Vec<OutcomeWord>,
     /// All conventions that the store follows; empty if they are not known.
     pub conventions: Vec<Convention>,
     /// Whether the reading is described.

@@ -218,6 +218,7 @@ impl Arguments {
     pub(super) fn model_options(&self) -> models::Options {
         let mut options = models::Options::default();
         options.fields.clone_from(&self.fields);
+        options.outcomes.clone_from(&self.outcomes);
         options.conventions.clone_from(&self.conventions);
         options.explains = self.explain;
         options
