@@ -178,6 +178,8 @@ pub(super) struct Event {
     pub(super) versions: Option<Box<str>>,
 }
 
+const NO_TYPE: &str = "expected a \"type\" of invoke, ok, fail or info (for whole operations, --field start=NAME and --field end=NAME name their times)";
+
 /// The fault of an event that does not have the form of one.
 pub(super) fn malformed(line: u64, problem: impl Into<String>) -> Fault {
     Fault {
@@ -216,7 +218,7 @@ impl Event {
         let kind = fields
             .get(Column::Type)
             .and_then(|said| Kind::of_event(said, fields));
-        let kind = kind.ok_or_else(|| wrong("expected a \"type\" of invoke, ok, fail or info"))?;
+        let kind = kind.ok_or_else(|| wrong(NO_TYPE))?;
         // Elle's histories may lack the function and the client.
         let client = fields
             .get(Column::Client)

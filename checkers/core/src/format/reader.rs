@@ -18,8 +18,7 @@ use crate::{
 };
 
 /// What to do with a file that has no header.
-const OTHER_FORMATS: &str =
-    "docs/reference/foreign-formats.md shows which other files can be checked";
+const OTHER_FORMATS: &str = "docs/reference/foreign-formats.md shows which other files can be checked, and how --field names their fields";
 
 /// Reads a history of any version that this build knows.
 ///
