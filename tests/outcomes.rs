@@ -1495,6 +1495,20 @@ fn a_field_with_a_declared_outcome_stays_in_its_response() {
 }
 
 #[test]
+fn a_flag_may_switch_a_condition_off() {
+    let history = edn(
+        "1 put :value 1 > :ok :version 4; 1 put :value 2 :if-version 3 :clobber X > :ok :version 5",
+    );
+    let [right, wrong] = ["true", "false"].map(|flag| history.replace('X', flag));
+    let [model, option] = ["--model revisioned", "--field force=clobber"];
+    verify("force", &right, model).expect(3, &[option]);
+    verify("force", &wrong, model).expect(1, &[]);
+    for (text, code) in [(right, 0), (wrong, 1)] {
+        verify("force", &text, &format!("{model} {option}")).expect(code, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

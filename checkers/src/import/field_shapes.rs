@@ -62,6 +62,8 @@ pub struct FieldShape {
     pub may_count: bool,
     /// Writes return only 1 and 0, or true and false, in it.
     pub may_answer: bool,
+    /// Some writes have a true flag in it.
+    pub may_force: bool,
     /// Puts say in it that their key must be absent. Or many writes were refused, but none without it, or none with one of
     /// its common values.
     pub may_be_condition: bool,
@@ -104,6 +106,9 @@ impl FieldShape {
                 }),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
             may_answer,
+            may_force: writes.clone().any(|write| {
+                find(Raw(&write.action.request), path).is_some_and(|flag| flag == "true")
+            }),
             may_be_condition: writes
                 .clone()
                 .any(|write| demands_absence(&write.action, path))

@@ -49,6 +49,7 @@ pub enum Role {
     Etag,
     Condition,
     IfAbsent,
+    Force,
     Token,
     Owner,
     Amount,

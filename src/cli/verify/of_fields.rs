@@ -56,6 +56,9 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
             _ => None,
         };
         roles.extend(named.map(|role| (role, true)));
+        if matches!(model, Some(BuiltIn::Versioned | BuiltIn::Revisioned)) && shape.may_force {
+            roles.push((Role::Force, is("force overwrite")));
+        }
         if model == Some(BuiltIn::Stream) && shape.may_select {
             roles.push((Role::From, is("fromrevision fromversion")));
             roles.push((Role::Limit, false));

@@ -241,6 +241,10 @@ impl Versioned {
         let expected = named
             .or(bare)
             .filter(|version| !is_sign_of_absence(version));
+        let is_forced = event
+            .given(REQUEST, Role::Force)
+            .is_some_and(|flag| !is_false(flag));
+        let expected = expected.filter(|_| !is_forced);
         (expected, returned)
     }
 
