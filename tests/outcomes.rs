@@ -1509,6 +1509,23 @@ fn a_flag_may_switch_a_condition_off() {
 }
 
 #[test]
+fn a_set_may_answer_with_an_exit_code() {
+    let history = edn(
+        "1 contains :value 1 > :ok :rc 1; 1 add :value 1 > :ok :rc 0; 1 add :value 1 > :ok :rc 1; 1 contains :value 1 > :ok :rc X",
+    );
+    let [right, wrong] = ["0", "1"].map(|code| history.replace('X', code));
+    verify("exit", &right, "--model set --field output=rc").expect(3, &["zero-is-true"]);
+    for flags in [
+        "--field output=rc --convention zero-is-true",
+        "--outcome rejected=rc=1 --outcome ok=rc=0",
+        "--field output=rc --outcome rejected=rc=1",
+    ] {
+        verify("exit", &right, &format!("--model set {flags}")).expect(0, &[]);
+        verify("exit", &wrong, &format!("--model set {flags}")).expect(1, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

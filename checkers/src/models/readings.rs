@@ -40,6 +40,8 @@ pub enum Convention {
     ReturnsNoValue,
     /// An attempt on a lock that returns 0 has failed.
     ZeroIsFalse,
+    /// A set says yes with 0, as an exit code does.
+    ZeroIsTrue,
     /// An attempt on a lock that returns null has failed.
     NullIsFalse,
     /// An attempt on a lock fails only while that is held.

@@ -215,7 +215,7 @@ impl Decode for Set {
         self.has_keys |= event.key > 0;
         let mut element = || event.value(REQUEST).map(|element| self.number(element));
         let (request, found) = match &*event.function() {
-            "contains" | "read" | "get" if !event.has_read() => return Ok(None),
+            "contains" | "read" | "get" if !event.has_read() && flag.is_none() => return Ok(None),
             "read" | "get" => {
                 let mut all: Vec<_> = event.list()?.map(|element| self.number(element)).collect();
                 all.sort_unstable();

@@ -57,15 +57,24 @@ impl Answers {
         let (function, result) = (event.function(), event.get(RESPONSE, Role::Output));
         if let Some(flag) = event.flag().filter(|_| event.has_read()) {
             return Some(flag);
-        } else if function == "contains" {
-            return result
-                .filter(|count| matches!(count.0, "0" | "1"))
-                .and_then(is_yes);
         }
         let said = event.response().and(self.0.get(&function))?;
+        // Only a field that the user has named may hold exit codes.
+        let is_inverted =
+            || event.schema.declares(Role::Output) && event.follows(Convention::ZeroIsTrue);
+        let says_yes =
+            |result: Raw<'_>| Some(is_yes(result)? != (result.as_u64().is_some() && is_inverted()));
+        if function == "contains" && (said.yes || !said.rejects) {
+            return result
+                .filter(|count| event.has_read() && matches!(count.0, "0" | "1"))
+                .and_then(says_yes);
+        } else if function == "contains" {
+            return Some(!event.is_rejected());
+        }
         let answer = match result {
+            _ if matches!(&*function, "read" | "get") => return None,
             _ if event.is_rejected() => false,
-            Some(result) if said.yes && (said.no || said.rejects) => is_yes(result)?,
+            Some(result) if said.yes && (said.no || said.rejects) => says_yes(result)?,
             _ => said.rejects.then_some(true)?,
         };
         if result.is_some() {
