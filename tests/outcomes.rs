@@ -1526,6 +1526,24 @@ fn a_set_may_answer_with_an_exit_code() {
 }
 
 #[test]
+fn a_read_may_return_a_value_that_stands_for_absence() {
+    let history = edn(
+        "1 get > :ok :body {:id -1}; 1 cas :expected nil :value 7 > :ok; 1 get > :ok :body {:id X}",
+    );
+    let [right, wrong] = ["7", "-1"].map(|value| history.replace('X', value));
+    let [output, option] = [
+        "--field output=body.id",
+        "--outcome 'get:missing=body.id=-1'",
+    ];
+    verify("sentinel", &right, output).expect(3, &[option]);
+    verify("sentinel", &right, &format!("{output} --initial -1")).expect(3, &[option]);
+    verify("sentinel", &right, &format!("{output} {option}")).expect(0, &[]);
+    for flags in ["", option] {
+        verify("sentinel", &wrong, &format!("{output} {flags}")).expect(1, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

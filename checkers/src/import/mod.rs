@@ -98,7 +98,7 @@ pub use plain::write_registers;
 #[doc(hidden)]
 pub use previous_values::previous_values;
 #[doc(hidden)]
-pub use read_signs::other_read_outcomes;
+pub use read_signs::{absence_by_value, other_read_outcomes};
 #[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 #[doc(hidden)]

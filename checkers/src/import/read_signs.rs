@@ -16,6 +16,9 @@ use crate::sequential::History;
 /// The most errors, and the most values of flags, that are tried.
 const MAX_TRIED: usize = 4;
 
+/// Values with which stores say that there is none.
+const SENTINELS: [&str; 7] = ["-1", "0", "nil", "(nil)", "none", "null", "undefined"];
+
 /// The other outcomes of reads: all their errors as unknown ones, and then each value of a flag as absence.
 pub fn other_read_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<OtherOutcomes> {
     let (mut errors, mut flags) = (BTreeSet::new(), BTreeSet::new());
@@ -63,4 +66,50 @@ pub fn other_read_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<Other
         });
     }
     all
+}
+
+/// The outcomes under which a value such as -1 stands for absence, if nobody wrote it and no read returns null. `paths` are
+/// those that the user has named for values; in the usual fields, it is rather garbage.
+pub fn absence_by_value(history: &History, paths: &[&str]) -> Vec<OtherOutcomes> {
+    let exchanges = || history.operations.iter().map(|operation| &operation.action);
+    let reads = || {
+        let succeeded = exchanges().filter(|each| each.ending == Some(Ending::Succeeded));
+        succeeded.filter(|each| is_read(each)).filter_map(|each| {
+            let response = Raw(each.response.as_deref()?);
+            Some((response, response.field("value")?))
+        })
+    };
+    let is_sentinel = |value: Raw<'_>| {
+        SENTINELS
+            .iter()
+            .any(|own| own.eq_ignore_ascii_case(&value.as_name()))
+    };
+    let is_written = |value: Raw<'_>| {
+        let mut writes = exchanges().filter(|each| !is_read(each));
+        writes.any(|write| {
+            Raw(&write.request)
+                .field("value")
+                .is_some_and(|own| own.items().chain([own]).any(|own| own == value))
+        })
+    };
+    let first = paths
+        .first()
+        .and_then(|_| reads().find(|(_, value)| is_sentinel(*value)));
+    let Some((response, value)) = first else {
+        return Vec::new();
+    };
+    if is_written(value) || reads().any(|(_, value)| value.is_null()) {
+        return Vec::new();
+    }
+    paths
+        .iter()
+        .map(|path| {
+            let mut word = OutcomeWord::absence(path, &value.as_name());
+            word.function = response.field("f").map(|name| name.as_name().into());
+            OtherOutcomes {
+                words: vec![word],
+                is_guess: true,
+            }
+        })
+        .collect()
 }

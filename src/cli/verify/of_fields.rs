@@ -3,8 +3,9 @@
 use sibcheck_checkers::{
     Outcome,
     import::{
-        Doubted, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role, is_result_field,
-        names_field, other_outcomes, other_read_outcomes, previous_values, unused_paths,
+        Doubted, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role, absence_by_value,
+        is_result_field, names_field, other_outcomes, other_read_outcomes, previous_values,
+        unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -138,6 +139,18 @@ fn of_previous_values(
     Some(Alternative::new(Flag::Object("register"), replaced))
 }
 
+/// The paths that the user has named for values and results.
+fn value_paths(arguments: &Arguments) -> Vec<&str> {
+    let fields = arguments.fields.iter();
+    fields
+        .filter_map(|field| {
+            field
+                .path_with(Role::Output)
+                .or(field.path_with(Role::Value))
+        })
+        .collect()
+}
+
 /// The other outcomes that responses may show.
 fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<Alternative> {
     let (unused, model) = (unused_fields(&reading.remarks), reading.model.as_ref());
@@ -175,6 +188,13 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
     if tries_weak_signs {
         let of_reads = other_read_outcomes(history, doubted);
         all.extend(of_reads.iter().map(|way| alternative(way, Clone::clone)));
+        for way in absence_by_value(history, &value_paths(arguments)) {
+            let mut absence = alternative(&way, Clone::clone);
+            // The user may have taken that value for the initial one.
+            let initial = arguments.initial.as_ref().map(|_| "null".to_owned());
+            absence.other.extend(initial.map(Flag::Initial));
+            all.push(absence);
+        }
     }
     // A set's rejection says what it holds, which an error does not.
     if tries_weak_signs && model.is_some_and(|reading| reading.model == BuiltIn::Set) {
