@@ -1544,6 +1544,16 @@ fn a_read_may_return_a_value_that_stands_for_absence() {
 }
 
 #[test]
+fn a_declared_expected_value_may_be_a_hash() {
+    let history = edn(
+        r#"1 put :value "a" > :ok; 1 cas :value "b" :md5 "0cc1" > :ok; 1 get > :ok :value "b""#,
+    );
+    verify("hash", &history, "--field expected=md5").expect(3, &["--field condition=md5"]);
+    verify("hash", &history, "--field condition=md5").expect(0, &[]);
+    verify("hash", &history, "--field expected=md5 --object register").expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -88,7 +88,7 @@ pub use encoding::open;
 pub use field_shapes::{FieldShape, unused_paths};
 #[doc(hidden)]
 pub use nested_values::{
-    reads_list_values, reads_wrap_values, result_beside_values, values_elsewhere,
+    expects_no_value, reads_list_values, reads_wrap_values, result_beside_values, values_elsewhere,
     writes_list_values,
 };
 pub use notes::{Note, Remark};

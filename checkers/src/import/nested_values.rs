@@ -169,6 +169,19 @@ pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
     })
 }
 
+/// Whether writes expect values, but none that is written or read.
+pub fn expects_no_value(history: &History) -> bool {
+    let (reads, writes) = reads_and_writes(history);
+    let mut known = written_values(&writes);
+    let responses = reads.iter().filter_map(|read| read.response.as_deref());
+    known.extend(responses.flat_map(values).map(canonical));
+    let expected = writes
+        .iter()
+        .filter_map(|write| Raw(&write.request).field("expected"));
+    let mut expected = expected.filter(|value| !value.is_null()).peekable();
+    expected.peek().is_some() && !expected.any(|value| known.contains(&canonical(value)))
+}
+
 /// The result field of records, if no read has a written value there, but some have one in their field for values.
 pub fn result_beside_values(history: &History) -> Option<String> {
     let (reads, writes) = reads_and_writes(history);

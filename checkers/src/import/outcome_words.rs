@@ -76,6 +76,11 @@ impl OutcomeWord {
         self.path == name && (is_flag || self.status(value, false).is_some())
     }
 
+    /// Whether it is about the field at a path.
+    pub fn is_at(&self, path: &str) -> bool {
+        self.path == path
+    }
+
     /// Whether it is about a result that is null, which a table leaves out.
     pub fn is_empty_result(&self) -> bool {
         self.text == "null" && is_result_field(&self.path)

@@ -3,8 +3,9 @@
 use sibcheck_checkers::{
     AnyJudged, Outcome,
     import::{
-        FieldShape, Format, Note, Remark, Role, reads_list_values, reads_wrap_values,
-        result_beside_values, unused_paths, values_elsewhere, writes_list_values,
+        FieldShape, Format, Note, Remark, Role, expects_no_value, is_result_field,
+        reads_list_values, reads_wrap_values, result_beside_values, unused_paths, values_elsewhere,
+        writes_list_values,
     },
     judged::Conditional,
     models::BuiltIn,
@@ -40,7 +41,12 @@ fn condition(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<
         return named.map(ToString::to_string);
     }
     let history = reading.all_fields(arguments, input)?;
-    let mut paths = unused_paths(history, &unused, &arguments.fields).into_iter();
+    let paths = unused_paths(history, &unused, &arguments.fields).into_iter();
+    // The request of a record has its result too.
+    let is_result = |path: &str| {
+        is_result_field(path) || arguments.outcomes.iter().any(|word| word.is_at(path))
+    };
+    let mut paths = paths.filter(|path| !is_result(path));
     paths.find(|path| {
         path.rsplit('.').next().is_some_and(is_condition)
             || FieldShape::of(history, path).may_be_condition
@@ -75,6 +81,19 @@ fn unread_values(
         && let Some(why) = reading.all_fields(arguments, input).and_then(find)
     {
         return Ok(Some(why));
+    }
+    let mut fields = arguments.fields.iter();
+    if let Some(path) = fields.find_map(|field| field.path_with(Role::Expected))
+        && arguments.object.is_none()
+        && reading.model.is_none()
+        && reading
+            .all_fields(arguments, input)
+            .is_some_and(expects_no_value)
+    {
+        let flag = Flag::field(Role::Condition, path);
+        return Ok(Some(format!(
+            "no expected value is one of the file; for versions or hashes give {flag} instead, or confirm it with --object register"
+        )));
     }
     let unused = unused_fields(&reading.remarks);
     if !unused.is_empty()
