@@ -1535,6 +1535,7 @@ fn a_read_may_return_a_value_that_stands_for_absence() {
         "--field output=body.id",
         "--outcome 'get:missing=body.id=-1'",
     ];
+    verify("sentinel", &edn("1 get > :ok :value -1"), "--initial -1").expect(0, &[]);
     verify("sentinel", &right, output).expect(3, &[option]);
     verify("sentinel", &right, &format!("{output} --initial -1")).expect(3, &[option]);
     verify("sentinel", &right, &format!("{output} {option}")).expect(0, &[]);

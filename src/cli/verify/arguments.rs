@@ -105,7 +105,7 @@ pub(in crate::cli) struct Arguments {
 
     /// The initial value of registers in foreign files, as JSON or as a word [default: nothing, or 0 or an empty value if that
     /// is read before any write]
-    #[arg(long, value_name = "VALUE")]
+    #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
     pub(super) initial: Option<String>,
 
     /// Let each register start with the value that is read from it before any write
