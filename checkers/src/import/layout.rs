@@ -118,7 +118,7 @@ impl Layout {
         }
     }
 
-    fn declared(&self) -> impl Iterator<Item = &FieldRole> {
+    pub(super) fn declared(&self) -> impl Iterator<Item = &FieldRole> {
         self.declared.iter().map(|(field, _)| field)
     }
 

@@ -25,7 +25,7 @@ use super::{
     table::Table,
     transactions, verbatim,
 };
-use crate::{calls::Model, format::AnyHistory, history::Tombstones};
+use crate::{calls::Model, format::AnyHistory, history::Tombstones, registers::history::History};
 
 /// What the user, the header and the format say about how values are to be read.
 pub(super) struct Settings<'s> {
@@ -160,6 +160,35 @@ impl Paired {
         }
     }
 
+    /// Applies results, conditions and replaced values, and interprets the operations as those of registers.
+    fn registers(
+        &mut self,
+        layout: &Layout,
+        settings: &Settings<'_>,
+        expects_absent: Option<bool>,
+        remarks: &mut Vec<Remark>,
+    ) -> Result<(History, Vec<Note>), ImportError> {
+        let Self {
+            operations, extras, ..
+        } = self;
+        if records::settle_results(operations) {
+            extras
+                .unknown
+                .retain(|name| !is_result_field(name.as_str()));
+        }
+        let are_pairs = settings
+            .are_pairs
+            .map_or_else(|| keys::are_pairs(operations), Ok)?;
+        let declared: Vec<_> = layout.declared().cloned().collect();
+        remarks.extend(conditions::late_conditions(operations, &declared));
+        remarks.extend(conditions::apply(operations, expects_absent, are_pairs));
+        if extras.columns.has(Column::Replaced) {
+            remarks.extend(layout.replacing.remark(&declared));
+            replaced::apply(operations, are_pairs);
+        }
+        registers::interpret(operations, are_pairs, settings, remarks)
+    }
+
     /// A remark on the fields of events that an object does not use.
     fn unused_fields(&self, object: Object) -> Option<Remark> {
         let is_used = |column: &Column| match column {
@@ -236,27 +265,9 @@ pub(super) fn read(
     remarks.extend(paired.extras.errors.remarks(operations));
     let (history, is_empty) = match object {
         Object::Registers => {
-            if records::settle_results(operations) {
-                paired
-                    .extras
-                    .unknown
-                    .retain(|name| !is_result_field(name.as_str()));
-            }
-            let are_pairs = settings
-                .are_pairs
-                .map_or_else(|| keys::are_pairs(operations), Ok)?;
-            remarks.extend(conditions::late_conditions(operations, declared));
-            remarks.extend(conditions::apply(
-                operations,
-                choices.expects_absent,
-                are_pairs,
-            ));
-            if paired.extras.columns.has(Column::Replaced) {
-                remarks.extend(layout.replacing.remark(declared));
-                replaced::apply(operations, are_pairs);
-            }
+            let expects_absent = choices.expects_absent;
             let (history, more) =
-                registers::interpret(operations, are_pairs, &settings, &mut remarks)?;
+                paired.registers(&layout, &settings, expects_absent, &mut remarks)?;
             notes.extend(more);
             let is_empty = history.operations.is_empty();
             (AnyHistory::Registers(history), is_empty)
@@ -283,7 +294,7 @@ pub(super) fn read(
         }
     };
     if is_empty {
-        return Err(nothing(operations).into());
+        return Err(nothing(&mut paired.operations).into());
     }
     notes.extend(
         (settings.exact && matches!(object, Object::Registers | Object::Siblings))
