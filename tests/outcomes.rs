@@ -1555,6 +1555,16 @@ fn a_declared_expected_value_may_be_a_hash() {
 }
 
 #[test]
+fn one_field_may_have_a_success_a_refusal_and_a_timeout() {
+    let table = "op,value,ret,start,end\nput,a,0,1,2\nput,b,DB_KEYEXIST,3,4\nget,a,0,5,6\nput,c,TIMEOUT,7,8\nget,a,0,9,10\n\
+                 put,d,Timeout::Error,11,12\nget,d,0,13,14\nput,e,0,15,16\nget,?,0,17,18\n";
+    let options = "--outcome 'rejected=ret=DB_KEYEXIST' --outcome 'unknown=ret=TIMEOUT' --outcome 'unknown=ret=Timeout::Error'";
+    verify("codes", &table.replace('?', "e"), "").expect(3, &[options]);
+    verify("codes", &table.replace('?', "e"), options).expect(0, &[]);
+    verify("codes", &table.replace('?', "a"), options).expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

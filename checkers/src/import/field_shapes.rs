@@ -11,7 +11,7 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    outcome::plain,
+    outcome::{of_result, plain},
     roles::{FieldRole, find},
     verbatim::{is_read, write_function},
 };
@@ -54,7 +54,7 @@ pub(crate) fn is_metadata(path: &str) -> bool {
 pub struct FieldShape {
     /// Requests have numbers in it, and its name allows that they are added.
     pub may_be_amount: bool,
-    /// Every request has it, and it has several values, of which some repeat. Its name allows it.
+    /// Every request has it, and it has several values, of which some repeat. Neither they nor its name are outcomes.
     pub may_be_key: bool,
     /// Some reads have a positive integer in it, and its name allows that this selects records.
     pub may_select: bool,
@@ -98,6 +98,7 @@ impl FieldShape {
             may_be_key: asked.len() == exchanges.clone().count()
                 && (2..asked.len()).contains(&distinct)
                 && !plain(path).contains("status")
+                && !asked.iter().any(|value| of_result(Raw(value)).is_some())
                 && !is_metadata(path),
             may_select: !is_metadata(path)
                 && exchanges.clone().filter(|each| is_read(each)).any(|read| {

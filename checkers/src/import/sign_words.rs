@@ -8,7 +8,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     Remark,
     field_shapes::is_metadata,
-    outcome::{Kind, is_error, is_unknown_word, of_result, plain},
+    outcome::{Kind, is_error, is_of_transport, is_unknown_word, of_result, plain},
     outcome_words::{OutcomeWord, is_in_result, is_result_field},
     roles::names_field,
 };
@@ -95,6 +95,12 @@ fn says_refusal(word: &str) -> bool {
     word.strip_prefix("not").is_some_and(says_success)
         || word.starts_with("err")
         || REFUSALS.split(' ').any(|part| word.contains(part))
+}
+
+/// Whether a text speaks of a timeout or a connection, and of no refusal.
+pub(super) fn leaves_outcome_open(text: &str) -> bool {
+    let refusals = ["conflict", "denied", "refus", "reject"];
+    is_of_transport(text) && !refusals.iter().any(|part| plain(text).contains(part))
 }
 
 /// Whether the numbers of a field may be statuses of HTTP.

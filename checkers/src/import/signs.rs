@@ -17,10 +17,9 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     columns::Column,
     field_shapes::is_metadata,
-    outcome::is_of_transport,
     outcome_words::{OutcomeWord, is_result_field},
     roles::names_field,
-    sign_words::{Doubted, Sign, acknowledges, is_success, sign, stem},
+    sign_words::{Doubted, Sign, acknowledges, is_success, leaves_outcome_open, sign, stem},
     verbatim::write_function,
 };
 use crate::sequential::History;
@@ -354,7 +353,7 @@ impl Signs<'_> {
     /// What a sign means, if it is no success.
     fn outcome(&self, text: &str) -> OutcomeWord {
         let rejection = OutcomeWord::rejection(self.path, text);
-        if is_of_transport(text) && !self.all.contains(&(text, Sign::Refusal)) {
+        if leaves_outcome_open(text) {
             rejection.as_unknown()
         } else {
             rejection
@@ -430,7 +429,10 @@ fn outcomes_of(responses: &Responses<'_>) -> Vec<OtherOutcomes> {
     fields.sort_by_key(|signs| signs.all.iter().all(|(_, form)| *form == Sign::Weak));
     fields.truncate(MAX_FIELDS);
     let of_all_fields = |keep: fn(Sign) -> bool| -> Vec<_> {
-        let fields = fields.iter().filter(|signs| signs.may_all_refuse);
+        let has_success = |signs: &Signs<'_>| signs.all.iter().any(|(_, form)| !keep(*form));
+        let fields = fields
+            .iter()
+            .filter(|signs| signs.may_all_refuse || has_success(signs));
         fields
             .flat_map(|signs| signs.rejections(|_, form| keep(form)))
             .collect()
