@@ -1565,6 +1565,16 @@ fn one_field_may_have_a_success_a_refusal_and_a_timeout() {
 }
 
 #[test]
+fn a_compare_and_set_may_return_the_value_that_it_has_found() {
+    let table = "op,value,expected,result,start,end\nput,1,,1,1,2\ncas,2,1,1,3,4\ncas,3,1,X,5,6\nget,,,2,7,8\n";
+    let option = "--field cas:replaced-value=result";
+    verify("exchange", &table.replace('X', "2"), "").expect(3, &[option]);
+    for (found, code) in [("2", 0), ("1", 1), ("9", 1)] {
+        verify("exchange", &table.replace('X', found), option).expect(code, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -238,7 +238,7 @@ impl Layout {
             return;
         }
         if let (Role::ReplacedValue, Some(name)) = (field.role, event.function) {
-            self.replacing.note(name, self.function(name), value);
+            self.replacing.note(name, value);
         }
         // The result of a record comes before its value, so a part of the result has to replace that.
         let is_output = event.is_record() && field.role == Role::Value && is_in_result(&field.path);

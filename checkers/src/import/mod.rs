@@ -96,7 +96,7 @@ pub use notes::{Note, Remark};
 pub use outcome_words::{OutcomeWord, is_result_field};
 pub use plain::write_registers;
 #[doc(hidden)]
-pub use previous_values::previous_values;
+pub use previous_values::{found_values, previous_values};
 #[doc(hidden)]
 pub use read_signs::{absence_by_value, other_read_outcomes};
 #[doc(hidden)]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::{event::Function, outcome::plain, verbatim::write_function};
+use super::{FieldRole, Role, event::Function, outcome::plain, verbatim::write_function};
 use crate::sequential::{Exchange, History};
 
 /// How many numbers must fit, unless the name of their field says what they are. They must differ, as far as the written
@@ -29,12 +29,8 @@ pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> O
     }
     // For each field, the values that fit, and the number of others.
     let mut fields = BTreeMap::new();
-    // The role does not apply to a compare-and-set.
-    let swaps = |write: &Exchange| {
-        let function = write_function(write).and_then(|name| Function::named(&Raw(name).as_name()));
-        matches!(function, Some((Function::CompareAndSet, _)))
-    };
-    for (write, own) in writes().filter(|(write, _)| !swaps(&write.action)) {
+    // A compare-and-set fills the field in stores whose puts do not.
+    for (write, own) in writes().filter(|(write, _)| !is_swap(&write.action)) {
         let returned = Raw(write.action.response.as_deref().unwrap_or("{}")).fields();
         for (name, value) in returned.filter(|(_, value)| !value.is_null() && *value != own) {
             if name == "value" || !is_unused(&name) {
@@ -63,4 +59,31 @@ pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> O
         fitting.len() > others * FITTING_PER_EXCEPTION && has_evidence(name, fitting)
     })?;
     Some(name.into())
+}
+
+fn is_swap(write: &Exchange) -> bool {
+    let function = write_function(write).and_then(|name| Function::named(&Raw(name).as_name()));
+    matches!(function, Some((Function::CompareAndSet, _)))
+}
+
+/// The role for an unused field in which a compare-and-set has returned its expected value. Another there may be a refusal.
+pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Option<FieldRole> {
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    exchanges.filter(|each| is_swap(each)).find_map(|swap| {
+        let (request, response) = (Raw(&swap.request), Raw(swap.response.as_deref()?));
+        let pair = || {
+            request
+                .field("value")?
+                .tuple()
+                .map(|[expected, _]| expected)
+        };
+        let expected = request.field("expected").or_else(pair)?;
+        let (name, _) = response
+            .fields()
+            .find(|(name, value)| *value == expected && is_unused(name))?;
+        Some(FieldRole {
+            function: response.field("f").map(|name| name.as_name().into()),
+            ..FieldRole::new(Role::ReplacedValue, &name)
+        })
+    })
 }

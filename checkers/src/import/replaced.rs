@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
-use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
     FieldRole, OtherRoles, Remark, Role,
@@ -20,17 +23,11 @@ const EMPTY: Raw<'_> = Raw("\"\"");
 pub(super) struct Replacing(Mutex<BTreeMap<String, bool>>);
 
 impl Replacing {
-    /// Notes the field of one event. `meaning` is the function that the user has declared its name to stand for.
-    pub(super) fn note(&self, function: Raw<'_>, meaning: Option<&str>, field: Raw<'_>) {
+    /// Notes the field of one event.
+    pub(super) fn note(&self, function: Raw<'_>, field: Raw<'_>) {
         let name = function.as_name();
         let has_value = !field.is_null() && field != EMPTY && of_result(field).is_none();
-        let is_checked = matches!(
-            Function::named(meaning.unwrap_or(&name)),
-            Some((Function::Write | Function::Delete, _))
-        );
-        if (has_value || is_checked)
-            && let Ok(mut functions) = self.0.lock()
-        {
+        if let Ok(mut functions) = self.0.lock() {
             let name = name.trim_start_matches(':').to_owned();
             *functions.entry(name).or_default() |= has_value;
         }
@@ -65,11 +62,16 @@ impl Replacing {
     }
 }
 
-/// Lets each successful write that returns what it has replaced expect that value.
+/// Lets each successful write that returns what it has replaced expect that value. A compare-and-set that returns
+/// another than the expected one was refused.
 pub(super) fn apply(Operations { list, .. }: &mut Operations, are_pairs: bool) {
     let mut answers = list.iter().filter_map(Operation::answered);
     let reads_empty =
         answers.any(|answer| answer.items().chain([answer]).any(|value| value == EMPTY));
+    // A store that reports no refusal leaves it to its clients to compare.
+    let reports_refusals = list.iter().any(|each| {
+        each.function == Function::CompareAndSet && matches!(each.marks.ending, Ending::Rejected(_))
+    });
     for operation in list {
         let replaced = operation.response_field("replaced");
         let Some(replaced) = replaced.filter(|_| operation.marks.ending == Ending::Succeeded)
@@ -80,6 +82,21 @@ pub(super) fn apply(Operations { list, .. }: &mut Operations, are_pairs: bool) {
         let old = if is_absent { Raw::NULL } else { replaced };
         if let Some(swap) = keys::swap_of(operation, old, are_pairs) {
             (operation.asked, operation.function) = (Some(swap), Function::CompareAndSet);
+        } else if !reports_refusals && expects_other(operation, old, are_pairs) {
+            operation.answered = Some(old.0.into());
+            operation.marks.ending = Ending::Rejected(Rejection::NotSwapped);
         }
     }
+}
+
+/// Whether an operation is a compare-and-set that has not expected a value.
+fn expects_other(operation: &Operation, found: Raw<'_>, are_pairs: bool) -> bool {
+    let values = if are_pairs {
+        keys::split(operation).map(|(_, values)| values)
+    } else {
+        operation.asked().and_then(Raw::tuple)
+    };
+    operation.function == Function::CompareAndSet
+        && values
+            .is_some_and(|[expected, _]| expected.to_json_with(true) != found.to_json_with(true))
 }

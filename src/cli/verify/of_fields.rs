@@ -4,8 +4,8 @@ use sibcheck_checkers::{
     Outcome,
     import::{
         Doubted, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role, absence_by_value,
-        is_result_field, names_field, other_outcomes, other_read_outcomes, previous_values,
-        unused_paths,
+        found_values, is_result_field, names_field, other_outcomes, other_read_outcomes,
+        previous_values, unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -113,17 +113,16 @@ fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<
     all
 }
 
-/// The reading of a valid register in which its writes have found the values that they return.
+/// The reading of a register in which its writes have found the values that they return.
 fn of_previous_values(
     arguments: &Arguments,
     reading: &Reading,
     history: &History,
 ) -> Option<Alternative> {
-    if reading.outcome() != Outcome::Valid {
-        return None;
-    }
+    let is_valid = reading.outcome() == Outcome::Valid;
     if let Some(model) = &reading.model {
-        let is_open = model.model == BuiltIn::Revisioned && arguments.conventions.is_empty();
+        let is_open =
+            is_valid && model.model == BuiltIn::Revisioned && arguments.conventions.is_empty();
         is_open.then(|| previous_values(history, is_result_field))??;
         let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
         return Some(Alternative::new(usual, other));
@@ -132,10 +131,12 @@ fn of_previous_values(
         return None;
     }
     let unused = unused_fields(&reading.remarks);
-    let name = previous_values(history, |name| {
-        unused.iter().any(|word| names_field(word, name))
-    })?;
-    let replaced = Flag::field(Role::ReplacedValue, &name);
+    let is_unused = |name: &str| unused.iter().any(|word| names_field(word, name));
+    let replaced = match reading.outcome() {
+        Outcome::Valid => Flag::field(Role::ReplacedValue, &previous_values(history, is_unused)?),
+        Outcome::Violated => Flag::Field(found_values(history, is_unused)?),
+        Outcome::Unknown => return None,
+    };
     Some(Alternative::new(Flag::Object("register"), replaced))
 }
 
