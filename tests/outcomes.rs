@@ -1575,6 +1575,17 @@ fn a_compare_and_set_may_return_the_value_that_it_has_found() {
 }
 
 #[test]
+fn a_counter_may_repeat_its_amount_beside_its_result() {
+    let history = edn(
+        "1 add-and-get :value 2 > :ok :value 2 :now 2; 1 add-and-get :value 5 > :ok :value 5 :now X",
+    );
+    let option = "--model counter --field output=now";
+    verify("echo", &history.replace('X', "7"), "--model counter").expect(3, &[option]);
+    verify("echo", &history.replace('X', "7"), option).expect(0, &[]);
+    verify("echo", &history.replace('X', "5"), "--model counter").expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -58,6 +58,8 @@ pub struct FieldShape {
     pub may_be_key: bool,
     /// Some reads have a positive integer in it, and its name allows that this selects records.
     pub may_select: bool,
+    /// Writes return only integers in it, and its name allows that they are results.
+    pub may_be_sum: bool,
     /// Writes return only integers in it, and many different ones.
     pub may_count: bool,
     /// Writes return only 1 and 0, or true and false, in it.
@@ -105,6 +107,8 @@ impl FieldShape {
                     find(Raw(&read.request), path)
                         .is_some_and(|value| Raw(&value).as_u64() > Some(0))
                 }),
+            may_be_sum: counts.as_ref().is_some_and(|counts| !counts.is_empty())
+                && !is_metadata(path),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
             may_answer,
             may_force: writes.clone().any(|write| {

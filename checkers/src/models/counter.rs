@@ -96,6 +96,15 @@ impl Counter {
     }
 }
 
+/// The number that an addition has returned. Beside a result, its value only repeats the amount.
+fn returned(event: &Event<'_>) -> Result<i128, String> {
+    let value = event.value(RESPONSE);
+    let result = event.get(RESPONSE, Role::Output).map(integer);
+    result
+        .and_then(Result::ok)
+        .map_or_else(|| integer(value?), Ok)
+}
+
 impl Decode for Counter {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         let function = event.function();
@@ -130,10 +139,10 @@ impl Decode for Counter {
             _ if event.is_rejected() => return Ok(None),
             _ if event.response().is_none() => return Ok(Some((amount, None))),
             "addandget" | "incrementandget" | "decrementandget" => {
-                Found::Value(integer(event.value(RESPONSE)?)?.saturating_sub(amount))
+                Found::Value(returned(event)?.saturating_sub(amount))
             }
             "getandadd" | "fetchadd" | "getandincrement" | "getanddecrement" => {
-                Found::Value(integer(event.value(RESPONSE)?)?)
+                Found::Value(returned(event)?)
             }
             _ => self.found_by(amount, event),
         };
