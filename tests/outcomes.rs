@@ -1586,6 +1586,19 @@ fn a_counter_may_repeat_its_amount_beside_its_result() {
 }
 
 #[test]
+fn a_report_says_what_a_lock_allows_by_definition() {
+    verify(
+        "defined",
+        &edn("1 lock > :ok; 1 lock > :ok"),
+        "--model mutex",
+    )
+    .expect(1, &["--convention reentrant"]);
+    let history = edn("1 unlock > :info; 2 lock > :ok; 3 lock > :ok");
+    verify("defined", &history, "--model mutex").expect(0, &["--model owned-mutex"]);
+    verify("defined", &history, "--model owned-mutex").expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

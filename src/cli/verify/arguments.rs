@@ -69,7 +69,7 @@ pub(in crate::cli) struct Arguments {
     )]
     pub(super) outcomes: Vec<OutcomeWord>,
 
-    /// The ways in which the store differs from its built-in model: see docs/models/sequential.md [default: all are tried]
+    /// The ways in which the store differs from its built-in model: see docs/models/sequential.md [default: most are tried]
     #[arg(long = "convention", value_name = "NAME", value_delimiter = ',', hide_short_help = true, value_parser = PossibleValuesParser::new(Convention::NAMES).try_map(|name| name.parse::<Convention>().map_err(|error| error.to_string())))]
     pub(super) conventions: Vec<Convention>,
 

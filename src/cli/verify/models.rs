@@ -9,7 +9,7 @@ use sibcheck_checkers::{
     import::{
         self, OtherRoles, Remark, Role, Verbatim, import_verbatim, import_verbatim_with_roles,
     },
-    models::{BuiltIn, Convention},
+    models::{BuiltIn, Checked, Convention},
     outside::{self, Outside},
 };
 use sibcheck_reports::{Found, Judgement, Source};
@@ -117,6 +117,51 @@ pub(super) fn check_detected(
     Some(judge(arguments, input, &Choice::BuiltIn(model), file))
 }
 
+/// The remarks on what a built-in model allows or demands by its definition, where that bears on a file.
+fn limits(model: BuiltIn, checked: &Checked) -> Vec<Remark> {
+    let mut remarks = Vec::new();
+    let mut assume = |kind, text: &str| remarks.push(Remark::new(kind, "assumed", text.to_owned()));
+    let operations = checked.judged.history.operations.iter();
+    let count = |status| {
+        operations
+            .clone()
+            .filter(|each| each.status == status)
+            .count()
+    };
+    let is_violated = !checked.judged.verdict.violations.is_empty();
+    let failed = count(Status::Fail);
+    if failed > 0
+        && matches!(
+            model,
+            BuiltIn::Versioned | BuiltIn::Revisioned | BuiltIn::Stream
+        )
+    {
+        let text = format!(
+            "failed operations had no effect, and observed nothing: {failed}; if an error means that a condition was false, give --outcome rejected=FIELD=TEXT"
+        );
+        assume("failures_say_nothing", &text);
+    }
+    if checked.conventions.contains(&Convention::FailsOnlyIfHeld) {
+        assume(
+            "spurious_failures",
+            "an attempt may fail although the lock is free; if not, give --convention fails-only-if-held",
+        );
+    }
+    if is_violated && checked.conventions.contains(&Convention::Reentrant) {
+        assume(
+            "not_reentrant",
+            "the holder may not acquire again; if it may, give --convention reentrant",
+        );
+    }
+    if !is_violated && model == BuiltIn::Mutex && count(Status::Info) > 0 {
+        assume(
+            "any_release",
+            "a release without an owner frees any client's lock; if not, give --model owned-mutex",
+        );
+    }
+    remarks
+}
+
 fn judge(
     arguments: &Arguments,
     input: &Input,
@@ -148,25 +193,7 @@ fn judge(
                 .check_with(history, arguments.budget(), &arguments.model_options())
                 .map_err(|error| input.refuse(format!("model {model}: {error}")))?;
             remarks.extend(Remark::unused_fields(checked.unused.iter().map(Outside)));
-            let operations = checked.judged.history.operations.iter();
-            let failed = operations
-                .filter(|operation| operation.status == Status::Fail)
-                .count();
-            if failed > 0
-                && matches!(
-                    model,
-                    BuiltIn::Versioned | BuiltIn::Revisioned | BuiltIn::Stream
-                )
-            {
-                let text = format!(
-                    "failed operations had no effect, and observed nothing: {failed}; if an error means that a condition was false, give --outcome rejected=FIELD=TEXT"
-                );
-                remarks.push(Remark::new("failures_say_nothing", "assumed", text));
-            }
-            if checked.conventions.contains(&Convention::FailsOnlyIfHeld) {
-                let text = "an attempt may fail although the lock is free; if not, give --convention fails-only-if-held";
-                remarks.push(Remark::new("spurious_failures", "assumed", text.to_owned()));
-            }
+            remarks.extend(limits(*model, &checked));
             built_in = Some(ModelReading {
                 model: *model,
                 fails_at_once: checked.fails_at_once(),
