@@ -1599,6 +1599,14 @@ fn a_report_says_what_a_lock_allows_by_definition() {
 }
 
 #[test]
+fn the_amount_of_an_eventual_counter_may_be_in_any_field() {
+    let history = edn("1 increment :n 5 > :ok; 1 read > :ok :value X");
+    verify("amount", &history.replace('X', "5"), "").expect(3, &["--field value=n"]);
+    verify("amount", &history.replace('X', "5"), "--field value=n").expect(0, &[]);
+    verify("amount", &history.replace('X', "7"), "").expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

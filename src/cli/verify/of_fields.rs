@@ -50,10 +50,14 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
             _ => None,
         };
         roles.extend(key.map(|role| (role, is_key && role == Role::Key)));
+        let is_eventual_counter = reading
+            .judged()
+            .is_some_and(|judged| judged.object().ends_with("-counter"));
         let named = match model {
             _ if is("code statuscode httpstatus") => Some(Role::Status),
             _ if is("applied matchedcount rowcount rowsaffected") => Some(Role::Accepted),
             Some(BuiltIn::Counter) if shape.may_be_amount && !is_key => Some(Role::Amount),
+            None if is_eventual_counter && shape.may_be_amount && !is_key => Some(Role::Value),
             _ => None,
         };
         roles.extend(named.map(|role| (role, true)));
