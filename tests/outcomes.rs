@@ -1607,6 +1607,21 @@ fn the_amount_of_an_eventual_counter_may_be_in_any_field() {
 }
 
 #[test]
+fn a_condition_may_wrap_its_number() {
+    let history = edn(
+        r#"1 put :value 1 > :ok :version 4; 1 put :value 2 :if-match "revision=X" > :ok :version 5"#,
+    );
+    for (number, code) in [("4", 0), ("3", 1)] {
+        verify(
+            "wrapped",
+            &history.replace('X', number),
+            "--model revisioned",
+        )
+        .expect(code, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

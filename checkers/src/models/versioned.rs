@@ -42,6 +42,8 @@ pub(super) struct Versioned {
     /// Whether some response has a version, and whether some bare `expected` is of a `cas`, or was written before.
     returns_versions: bool,
     expects_values: bool,
+    /// Whether some response has a version that is no number.
+    returns_tags: bool,
     /// The path of the first bare `expected`.
     expected_field: Option<String>,
     /// The first text in the user's field for a put if absent.

@@ -59,6 +59,15 @@ fn is_star_for_absence(event: &Event<'_>) -> bool {
         && event.follows(Convention::StarIsAbsent)
 }
 
+/// The number at the end of a condition such as `revision=4`, which could match no version that is a number otherwise.
+fn number_within(condition: &Version) -> Option<u64> {
+    let Version::Tag(text) = condition else {
+        return None;
+    };
+    let (_, last) = text.rsplit_once(|c: char| !c.is_alphanumeric())?;
+    last.parse().ok()
+}
+
 /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
 fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
     let is_data =
@@ -331,6 +340,7 @@ impl Decode for Versioned {
         let returned = self.version(event, RESPONSE, Role::Version);
         self.demand_condition(event, returned.as_ref())?;
         self.returns_versions |= returned.is_some();
+        self.returns_tags |= matches!(returned, Some(Version::Tag(_)));
         let request = match &*event.function() {
             "get" | "read" | "range" | "0" if !event.has_read() => return Ok(None),
             "get" | "read" | "range" | "0" => self.get(event, returned)?,
@@ -380,6 +390,19 @@ impl Decode for Versioned {
             || call
                 .as_ref()
                 .is_some_and(|(request, _)| self.unwritten(request).is_some());
+        if let Some((request, _)) = call
+            && self.returns_versions
+            && !self.returns_tags
+        {
+            for condition in [&mut request.version, &mut request.other_than]
+                .into_iter()
+                .flatten()
+            {
+                if let Some(number) = number_within(condition) {
+                    *condition = Version::Number(number.saturating_add(self.shift));
+                }
+            }
+        }
         if let (Some((request, _)), [tag]) = (&mut *call, &self.tags_of_absence[..])
             && !self.keeps_tombstones
         {
