@@ -1622,6 +1622,18 @@ fn a_condition_may_wrap_its_number() {
 }
 
 #[test]
+fn a_lock_may_have_its_owner_in_any_field() {
+    let turns =
+        (0..8).map(|at| format!("1 lock :ticket {at} > :ok; 1 unlock :ticket {at} > :ok; "));
+    let history =
+        edn(&(turns.collect::<String>() + "1 lock :ticket 8 > :ok; 1 unlock :ticket X > :ok"));
+    let option = "--model mutex --field owner=ticket";
+    verify("owner", &history.replace('X', "8"), "--model mutex").expect(0, &[]);
+    verify("owner", &history.replace('X', "7"), "--model mutex").expect(3, &[option]);
+    verify("owner", &history.replace('X', "7"), option).expect(1, &[]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -109,6 +109,9 @@ pub struct Checked {
     /// Whether events have a field for their result, or writes return words as their value.
     #[doc(hidden)]
     pub has_results: bool,
+    /// Whether requests have an owner, which may be their client.
+    #[doc(hidden)]
+    pub has_owners: bool,
     /// The description of the reading, if one was asked for.
     #[doc(hidden)]
     pub explanation: Vec<Remark>,
@@ -252,6 +255,9 @@ impl BuiltIn {
             conventions,
             other_roles,
             has_pairs,
+            has_owners: schema.paths.iter().any(|path| {
+                path.role == Some(Role::Owner) || path.role == Some(Role::Client) && path.is_used()
+            }),
             has_results: has_words
                 || schema
                     .paths

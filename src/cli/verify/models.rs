@@ -153,10 +153,10 @@ fn limits(model: BuiltIn, checked: &Checked) -> Vec<Remark> {
             "the holder may not acquire again; if it may, give --convention reentrant",
         );
     }
-    if !is_violated && model == BuiltIn::Mutex && count(Status::Info) > 0 {
+    if !is_violated && model == BuiltIn::Mutex && !checked.has_owners {
         assume(
             "any_release",
-            "a release without an owner frees any client's lock; if not, give --model owned-mutex",
+            "any client may release the lock; if not, give --model owned-mutex or --field owner=PATH",
         );
     }
     remarks

@@ -77,6 +77,8 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
             _ => None,
         };
         roles.extend(role.filter(|(_, is_suggested)| *is_suggested || shape.may_count));
+        let may_own = model == Some(BuiltIn::Mutex) && !is_key && shape.may_be_key;
+        roles.extend(may_own.then(|| (Role::Owner, is("holder lockid lockowner"))));
         if model == Some(BuiltIn::Set) && shape.may_answer {
             roles.push((
                 Role::Output,
