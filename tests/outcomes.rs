@@ -1634,6 +1634,18 @@ fn a_lock_may_have_its_owner_in_any_field() {
 }
 
 #[test]
+fn times_may_have_a_prefix_or_count_ticks() {
+    for names in [
+        "t_begin,t_end",
+        "t_start_ns,t_end_ns",
+        "StartTicks,EndTicks",
+    ] {
+        let table = format!("op,value,{names}\nput,a,1,2\nget,,3,4\nget,a,5,6\n");
+        verify("times", &table, "").expect(1, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

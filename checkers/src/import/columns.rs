@@ -13,6 +13,7 @@ use serde::{
 use serde_json::value::RawValue;
 use sibcheck_checkers_core::raw_json::{Raw, push_string, simple_length};
 
+use super::time_names;
 use crate::{history::Name, outside};
 
 /// A part of an operation or of an event.
@@ -128,23 +129,6 @@ const SPELLINGS: [(Column, &str); 30] = [
 /// The place of the first spelling of a value that is only for a list of micro-operations.
 const FIRST_OF_TRANSACTIONS: usize = 9;
 
-/// Units and other words that may follow the name of a time.
-const UNITS: [&str; 13] = [
-    "timestamp",
-    "time",
-    "ts",
-    "nanoseconds",
-    "nanos",
-    "ns",
-    "micros",
-    "us",
-    "millis",
-    "ms",
-    "seconds",
-    "sec",
-    "s",
-];
-
 /// A column, and the place of the spelling that was used among those of the column.
 type Spelled = (Column, usize);
 
@@ -190,18 +174,13 @@ impl Column {
             let letters = name.chars().filter(|char| char.is_alphanumeric());
             let name: CompactString = letters.map(|char| char.to_ascii_lowercase()).collect();
             let known = BY_SPELLING.get(name.as_str()).copied();
-            known.or_else(|| Self::time(&name))
-        })
-    }
-
-    /// The time with a name that ends in units and the like.
-    fn time(name: &str) -> Option<Spelled> {
-        let mut shorter = UNITS.iter().filter_map(|unit| name.strip_suffix(unit));
-        shorter.find_map(|name| {
-            let known = BY_SPELLING.get(name).copied();
             let is_time =
                 |(column, _): &Spelled| matches!(column, Self::Start | Self::End | Self::Time);
-            known.filter(is_time).or_else(|| Self::time(name))
+            known.or_else(|| {
+                time_names::find(&name, &|stem| {
+                    BY_SPELLING.get(stem).copied().filter(is_time)
+                })
+            })
         })
     }
 

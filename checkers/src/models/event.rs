@@ -134,7 +134,7 @@ impl<'a> Event<'a> {
     /// The value, which must be there.
     pub(super) fn value(&self, side: usize) -> Result<Raw<'a>, String> {
         self.get(side, Role::Value)
-            .ok_or_else(|| "expected a value, found none; --field value=PATH names it".to_owned())
+            .ok_or_else(|| "expected a value, found none; --field value=PATH names it, and --outcome declares an error".to_owned())
     }
 
     /// The items of the response's value, which must be a list or null.
