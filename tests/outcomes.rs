@@ -1646,6 +1646,18 @@ fn times_may_have_a_prefix_or_count_ticks() {
 }
 
 #[test]
+fn a_rejection_may_show_that_a_key_exists() {
+    let option = "--model revisioned --convention reports-missing";
+    for (between, code) in [("put :value 2 > :ok", 0), ("delete > :ok", 1)] {
+        let history = edn(&format!(
+            "1 put :value 1 > :ok :version 4; 1 {between}; 1 put :value 3 :if-version 4 > :ok :status 412"
+        ));
+        verify("exists", &history, "--model revisioned").expect(0, &[]);
+        verify("exists", &history, option).expect(code, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -52,6 +52,8 @@ pub enum Convention {
     StartsAtZero,
     /// A key may start with a value that no operation writes, and any version.
     Preloaded,
+    /// A condition on an absent key gives a 404 or the like, so another rejection shows that the key exists.
+    ReportsMissing,
     /// A condition of `*` requires an absent key, unlike that of `If-Match`.
     StarIsAbsent,
     /// The first record of a stream has offset 1.

@@ -302,7 +302,15 @@ impl Versioned {
             request.value = Some(NULL);
             request.other_than = expected.filter(|_| written != NULL);
         } else if event.is_rejected() {
-            request.is_present = if_absent && expected.is_none();
+            let reports_missing = event
+                .options
+                .conventions
+                .contains(&Convention::ReportsMissing);
+            request.is_present = if expected.is_some() {
+                reports_missing
+            } else {
+                if_absent
+            };
             request.other_than = expected.filter(|_| !if_absent);
         } else {
             if written == NULL {
