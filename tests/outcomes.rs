@@ -1658,6 +1658,12 @@ fn a_rejection_may_show_that_a_key_exists() {
 }
 
 #[test]
+fn the_headline_says_that_only_a_part_is_valid() {
+    let history = edn("1 put :value 1 > :ok; 1 get > :ok :value 1; 1 cas :value 2 > :ok");
+    verify("headline", &history, "").expect(2, &["VALID (claim linearizable) only before line 5"]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

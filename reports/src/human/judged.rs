@@ -11,11 +11,12 @@ use crate::levels::{self, Levels};
 use super::text::{color, count, first_lines, row, thousands, verdict_word, wrapped};
 use crate::{kept::kept, unchecked::Unchecked};
 
-/// Writes the verdict, what was tested, the picture if there is one, and the violations.
+/// Writes the verdict, which `scope` follows, what was tested, the picture if there is one, and the violations.
 pub(super) fn write_judged(
     out: &mut String,
     judged: &dyn AnyJudged,
     picture: &str,
+    scope: &str,
     width: usize,
 ) -> fmt::Result {
     let promise = judged.promise();
@@ -31,7 +32,7 @@ pub(super) fn write_judged(
     };
     writeln!(
         out,
-        "{} (claim {}{monotonic}){note}",
+        "{} (claim {}{monotonic}){scope}{note}",
         verdict_word(judged.outcome()),
         judged.claim_name()
     )?;

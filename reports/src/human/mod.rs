@@ -34,6 +34,6 @@ pub(super) use commands::Human;
 pub fn verdict(judged: &dyn AnyJudged, width: usize) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
-    let _ = judged::write_judged(&mut text, judged, "", width);
+    let _ = judged::write_judged(&mut text, judged, "", "", width);
     text
 }

@@ -3,7 +3,7 @@
 
 use std::fmt::{self, Write};
 
-use sibcheck_checkers::{import::Remark, outside};
+use sibcheck_checkers::{Outcome, import::Remark, outside};
 
 use crate::{
     verified::{Found, Judgement, Verified},
@@ -59,7 +59,14 @@ fn write_judgement(
         Found::Judged(judged) => {
             let mut picture = String::new();
             write_picture(&mut picture, &**judged, "", canvas)?;
-            write_judged(out, &**judged, &picture, width)?;
+            let fault = judgement
+                .source
+                .as_ref()
+                .and_then(|source| source.fault.as_ref());
+            let scope =
+                fault.map(|fault| format!(" only before line {}, which has an error", fault.line));
+            let scope = scope.filter(|_| judged.outcome() == Outcome::Valid);
+            write_judged(out, &**judged, &picture, &scope.unwrap_or_default(), width)?;
         }
         Found::Strongest { history, strongest } => {
             write_strongest(out, history, strongest, width)?;
