@@ -220,7 +220,13 @@ pub(crate) fn edn(operations: &str) -> String {
 }
 
 pub(crate) fn verify(name: &str, text: &str, flags: &str) -> Said {
-    let folder = empty_folder(&format!("readings-{name}"));
+    // Tests run in parallel, and may use the same name.
+    #[expect(clippy::disallowed_methods, reason = "it only names a folder")]
+    let owner = std::thread::current()
+        .name()
+        .unwrap_or_default()
+        .replace("::", "-");
+    let folder = empty_folder(&format!("readings-{owner}-{name}"));
     fs::write(folder.join("history"), text).unwrap();
     run_line(&folder, &format!("verify history {flags}"))
 }
