@@ -646,6 +646,28 @@ fn the_headline_says_that_only_a_part_is_valid() {
 }
 
 #[test]
+fn the_other_members_beside_a_declared_value_are_not_lost() {
+    let option = "--field value=value.body";
+    let keys = edn(
+        r#"1 put :value {:shelf "a" :body 1} > :ok; 1 put :value {:shelf "b" :body 2} > :ok;
+        1 get :value {:shelf "a"} > :ok :value {:shelf "a" :body 1}"#,
+    );
+    verify("members", &keys, option).expect(3, &["--field key=value.shelf"]);
+    verify(
+        "members",
+        &keys,
+        &format!("{option} --field key=value.shelf"),
+    )
+    .expect(0, &[]);
+    let tags = edn(
+        r#"1 put :value {:body 1} > :ok :value {:body 1 :rev "a"}; 1 put :value {:body 2 :rev "a"} > :ok :value {:body 2 :rev "b"};
+        1 put :value {:body 3 :rev X} > :ok :value {:body 3 :rev "c"}; 1 get > :ok :value {:body 3 :rev "c"}"#,
+    );
+    verify("members", &tags.replace('X', r#""b""#), option).expect(0, &["value.rev"]);
+    verify("members", &tags.replace('X', r#""a""#), option).expect(3, &["condition=value.rev"]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

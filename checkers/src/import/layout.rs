@@ -330,6 +330,30 @@ impl Layout {
                 self.is_verbatim && value.is_object() && is_result_field(&name) && name != "output";
             if !is_declared && (has_more || column.is_none_or(|(column, _)| !taken.has(column))) {
                 self.add(fields, &name, value);
+            } else if !is_declared
+                && matches!(column, Some((Column::Value | Column::Output, _)))
+                && input_of(event.given).is_none()
+            {
+                self.add_members(fields, &name, value);
+            }
+        }
+    }
+
+    /// Adds the members of an object whose place a declared one has taken, unless they have roles themselves.
+    fn add_members(&self, fields: &mut Fields, outer: &str, object: Raw<'_>) {
+        for (name, value) in object.fields() {
+            let path = format!("{outer}.{}", name.trim_start_matches(':'));
+            // A declared path may leave out the value or the output.
+            let (_, inner) = path.split_once('.').unwrap_or_default();
+            let rests: Vec<_> = self
+                .declared()
+                .flat_map(|field| [&*path, inner].map(|own| field.path.strip_prefix(own)))
+                .flatten()
+                .collect();
+            if rests.iter().any(|rest| rest.starts_with('.')) {
+                self.add_members(fields, &path, value);
+            } else if !rests.contains(&"") {
+                fields.add_as(&path, None, value);
             }
         }
     }
