@@ -548,3 +548,40 @@ fn an_error_in_a_table_has_its_line() {
             .expect(2, &["line 5:", "only up to the error in line 5"]);
     }
 }
+
+#[test]
+fn a_refusal_may_be_in_a_list_of_errors() {
+    for (errors, option) in [
+        (
+            r#"[{:code "STALE"}]"#,
+            "--outcome 'rejected=problems.0.code=STALE'",
+        ),
+        (
+            r#"[{:text "conflict"}]"#,
+            "--outcome 'rejected=problems.0.text=conflict'",
+        ),
+    ] {
+        let history = edn(&format!(
+            "1 put :value 1 > :ok :problems []; 1 put :value 2 > :ok :problems {errors}; 1 get > :ok :value X"
+        ));
+        for (read, code) in [("1", 0), ("2", 1)] {
+            verify("list", &history.replace('X', read), "").expect(3, &[option]);
+            verify("list", &history.replace('X', read), option).expect(code, &[]);
+        }
+    }
+}
+
+#[test]
+fn a_flag_may_be_a_refusal_of_only_some_writes() {
+    let history = edn(
+        "1 put :value 1 > :ok :exists false; 1 put :value 2 :keep true > :ok :exists true :keep true; 1 get > :ok :value 1; \
+        1 put :value 3 :keep false > :ok :exists true :keep false; 1 get > :ok :value 3",
+    );
+    verify("some", &history, "").expect(3, &["unknown=exists=true"]);
+    verify(
+        "some",
+        &history,
+        "--outcome ok=keep=false --outcome rejected=exists=true",
+    )
+    .expect(0, &[]);
+}

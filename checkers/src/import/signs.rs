@@ -17,6 +17,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     columns::Column,
     field_shapes::is_metadata,
+    outcome::plain,
     outcome_words::{OutcomeWord, is_result_field},
     roles::names_field,
     sign_words::{Doubted, Sign, acknowledges, is_success, leaves_outcome_open, sign, stem},
@@ -218,6 +219,13 @@ impl<'h> Responses<'h> {
                 self.add_value(write, &path, inner);
             }
             return;
+        }
+        // A list of errors is empty after a success.
+        if let Some(first) = value.items().next()
+            && (first.is_object() || plain(path).contains("error"))
+            && path.split('.').count() < MAX_DEPTH
+        {
+            return self.add_value(write, &format!("{path}.0"), first);
         }
         let is_success = is_success(path, value);
         let mut declared = self.doubted.declared.iter();
@@ -447,12 +455,15 @@ fn outcomes_of(responses: &Responses<'_>) -> Vec<OtherOutcomes> {
     // After an error such as a timeout, some writes have taken effect and others have not.
     let errors = of_all_fields(|form| !matches!(form, Sign::Weak | Sign::Empty | Sign::NoEffect));
     let unknown = errors.iter().map(OutcomeWord::as_unknown).collect();
+    // A flag such as `existed` may be a refusal of only those writes that have a condition.
+    let open = strong.iter().filter(|_| responses.doubted.tries_weak_signs);
+    let open = open.map(OutcomeWord::as_unknown).collect();
     // Each kind of refusal may have a flag of its own.
     let rarest = fields.iter().map(|signs| signs.outcome(signs.rarest));
     let mut sets = Vec::new();
     for set in single()
         .chain(with_strong)
-        .chain([unknown, rarest.collect()])
+        .chain([unknown, rarest.collect(), open])
     {
         if !set.is_empty() && !sets.contains(&set) {
             sets.push(set);
