@@ -574,3 +574,23 @@ fn a_lack_of_memory_is_a_message() {
     crate::support::Said::by(shell.args(["-c", script, env!("CARGO_BIN_EXE_sibcheck")]))
         .expect(5, &["out of memory"]);
 }
+
+#[test]
+fn a_condition_may_name_the_next_version() {
+    for (model, function) in [("versioned", "put"), ("stream", "append")] {
+        let history = edn(&format!(
+            "1 {function} :value 1 :seq 1 > :ok; 1 {function} :value 2 :seq X > :ok"
+        ));
+        let flags = format!("--model {model} --field condition=seq");
+        let option = "--convention names-next-version";
+        verify("next", &history.replace('X', "2"), &flags).expect(3, &[option]);
+        for (next, code) in [("2", 0), ("1", 1), ("3", 1)] {
+            verify(
+                "next",
+                &history.replace('X', next),
+                &format!("{flags} {option}"),
+            )
+            .expect(code, &[]);
+        }
+    }
+}

@@ -54,6 +54,8 @@ pub enum Convention {
     Preloaded,
     /// A condition on an absent key gives a 404 or the like, so another rejection shows that the key exists.
     ReportsMissing,
+    /// A condition is the version that its write is to have.
+    NamesNextVersion,
     /// A condition of `*` requires an absent key, unlike that of `If-Match`.
     StarIsAbsent,
     /// The first record of a stream has offset 1.

@@ -175,9 +175,11 @@ fn expected_length(event: &Event<'_>) -> Result<Option<i128>, String> {
         .filter(|_| !event.schema.declares(Role::Condition))
     {
         Some(length) => integer(length).map(Some),
-        None => event
-            .given(REQUEST, Role::Condition)
-            .map_or(Ok(None), |version| length_at(version, event)),
+        None => {
+            let version = event.given(REQUEST, Role::Condition);
+            let length = version.map_or(Ok(None), |version| length_at(version, event))?;
+            Ok(length.map(|length| length - i128::from(event.names_next_version())))
+        }
     }
 }
 

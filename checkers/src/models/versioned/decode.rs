@@ -225,7 +225,14 @@ impl Versioned {
         event: &Event<'_>,
         returned: Option<Version>,
     ) -> (Option<Version>, Option<Version>) {
-        let named = self.version(event, REQUEST, Role::Condition);
+        let named = self
+            .version(event, REQUEST, Role::Condition)
+            .map(|version| match version {
+                Version::Number(next) if event.names_next_version() => {
+                    Version::Number(next.saturating_sub(1))
+                }
+                version => version,
+            });
         let is_bare = self.counts
             && named.is_none()
             && !is_only_returned(event)
