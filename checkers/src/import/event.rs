@@ -223,7 +223,8 @@ impl Event {
         let client = fields
             .get(Column::Client)
             .or_else(|| has_steps(fields).then_some(Raw("\"\"")));
-        let client = client.ok_or_else(|| wrong("expected a \"client\""))?;
+        let client =
+            client.ok_or_else(|| wrong("expected a \"client\" (--field client=PATH names it)"))?;
         for (role, name) in [("client", Some(client)), ("key", fields.given(Column::Key))] {
             let checked = name.filter(|_| !is_edn).map_or(Ok(()), Key::check);
             checked.map_err(|problem| {
