@@ -238,7 +238,7 @@ impl fmt::Display for Note {
             }
             Self::FailuresSayNothing { failed } => write!(
                 f,
-                "failed compare-and-sets are taken to have had no effect for whatever reason, so nothing was concluded from them: {failed}"
+                "failed compare-and-sets are taken to have had no effect for whatever reason, so nothing was concluded from them: {failed}; if they found another value, give --outcome mismatch=FIELD=TEXT"
             ),
             Self::Sorted => f.write_str(
                 "events were not listed in the order of their times, so they were sorted by them",
