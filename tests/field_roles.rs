@@ -516,6 +516,8 @@ fn a_call_may_have_a_list_of_arguments() {
         verify("arguments", &right, &flags).expect(0, &[]);
         verify("arguments", &wrong, &flags).expect(1, &[]);
     }
+    let own = edn(r#"1 write :arg 1 > :ok; 1 read > :ok :arg 1 :result "ok""#);
+    verify("arguments", &own, "").expect(0, &[]);
     verify("arguments", &right, "--field put:client=ret").expect(2, &["FUNCTION:"]);
 }
 
@@ -625,18 +627,6 @@ fn a_lock_may_have_its_owner_in_any_field() {
     verify("owner", &history.replace('X', "8"), "--model mutex").expect(0, &[]);
     verify("owner", &history.replace('X', "7"), "--model mutex").expect(3, &[option]);
     verify("owner", &history.replace('X', "7"), option).expect(1, &[]);
-}
-
-#[test]
-fn times_may_have_a_prefix_or_count_ticks() {
-    for names in [
-        "t_begin,t_end",
-        "t_start_ns,t_end_ns",
-        "StartTicks,EndTicks",
-    ] {
-        let table = format!("op,value,{names}\nput,a,1,2\nget,,3,4\nget,a,5,6\n");
-        verify("times", &table, "").expect(1, &[]);
-    }
 }
 
 #[test]

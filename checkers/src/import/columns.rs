@@ -13,7 +13,6 @@ use serde::{
 use serde_json::value::RawValue;
 use sibcheck_checkers_core::raw_json::{Raw, push_string, simple_length};
 
-use super::time_names;
 use crate::{history::Name, outside};
 
 /// A part of an operation or of an event.
@@ -129,6 +128,23 @@ const SPELLINGS: [(Column, &str); 30] = [
 /// The place of the first spelling of a value that is only for a list of micro-operations.
 const FIRST_OF_TRANSACTIONS: usize = 9;
 
+/// Units and other words that may follow the name of a time.
+const UNITS: [&str; 13] = [
+    "timestamp",
+    "time",
+    "ts",
+    "nanoseconds",
+    "nanos",
+    "ns",
+    "micros",
+    "us",
+    "millis",
+    "ms",
+    "seconds",
+    "sec",
+    "s",
+];
+
 /// A column, and the place of the spelling that was used among those of the column.
 type Spelled = (Column, usize);
 
@@ -174,13 +190,18 @@ impl Column {
             let letters = name.chars().filter(|char| char.is_alphanumeric());
             let name: CompactString = letters.map(|char| char.to_ascii_lowercase()).collect();
             let known = BY_SPELLING.get(name.as_str()).copied();
+            known.or_else(|| Self::time(&name))
+        })
+    }
+
+    /// The time with a name that ends in units and the like.
+    fn time(name: &str) -> Option<Spelled> {
+        let mut shorter = UNITS.iter().filter_map(|unit| name.strip_suffix(unit));
+        shorter.find_map(|name| {
+            let known = BY_SPELLING.get(name).copied();
             let is_time =
                 |(column, _): &Spelled| matches!(column, Self::Start | Self::End | Self::Time);
-            known.or_else(|| {
-                time_names::find(&name, &|stem| {
-                    BY_SPELLING.get(stem).copied().filter(is_time)
-                })
-            })
+            known.filter(is_time).or_else(|| Self::time(name))
         })
     }
 
@@ -384,16 +405,6 @@ impl Fields {
 
     pub(super) const fn columns(&self) -> Columns {
         self.columns
-    }
-
-    /// The value of a completion. Beside an output, the arguments only repeat the request.
-    pub(super) fn returned_value(&self) -> Option<Raw<'_>> {
-        let is_argument = matches!(
-            self.spelling(Column::Value),
-            Some("input" | "arg" | "args" | "argument")
-        );
-        self.get(Column::Value)
-            .filter(|_| !is_argument || !self.columns.has(Column::Output))
     }
 
     pub(super) fn unknown(&self) -> &[Name] {

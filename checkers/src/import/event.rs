@@ -258,7 +258,7 @@ impl Event {
         let output = fields
             .get(Column::Output)
             .filter(|_| ending != Ending::Rejected(Rejection::NotSwapped));
-        let value = fields.returned_value().or(output);
+        let value = fields.get(Column::Value).or(output);
         event.value = value.map(|value| value.0.into());
         event.marks.said = output.and_then(outcome::of_result);
         let is_shadowed = output.is_some() && output != value;

@@ -11,7 +11,7 @@ use super::{
     ImportError,
     columns::{Column, Fields},
     event::Function,
-    outcome::Kind,
+    outcome::{Kind, plain},
     outcome_words::{is_in_result, is_result_field},
     replaced::Replacing,
     roles::{FieldRole, Meaning, Role, find},
@@ -312,6 +312,13 @@ impl Layout {
                         && !says_more(field.role)
                 }
             });
+            // Beside a declared output, the arguments of a completion only repeat its request.
+            if matches!(&*plain(&name), "input" | "arg" | "args" | "argument")
+                && event.kind().is_some_and(|kind| kind != Kind::Invoke)
+                && event.declared_as(Role::Output).is_some()
+            {
+                continue;
+            }
             // An object that lacks the declared condition is none itself.
             if value.is_object()
                 && matches!(column, Some((Column::Expected, _)))

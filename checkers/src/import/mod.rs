@@ -70,7 +70,6 @@ mod signs;
 mod spelling;
 mod table;
 mod time_cells;
-mod time_names;
 mod transactions;
 mod verbatim;
 mod wrapped;

@@ -6,8 +6,11 @@ use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
-    columns::Column, field_shapes::is_metadata, outcome::is_unknown_word,
-    outcome_words::is_result_field, verbatim::is_read,
+    columns::Column,
+    field_shapes::is_metadata,
+    outcome::is_unknown_word,
+    outcome_words::is_result_field,
+    verbatim::{is_read, is_swap},
 };
 use crate::sequential::{Exchange, History};
 
@@ -120,20 +123,22 @@ pub fn reads_list_values(history: &History) -> bool {
             .any(|item| written.contains(item.0))
 }
 
-/// Whether every write has a list, although no read returns one, and some return an item of one.
+/// Whether every put has a list, although no read returns one, and some return an item of one.
 pub fn writes_list_values(history: &History) -> bool {
     let (reads, writes) = reads_and_writes(history);
     let given = |event| Raw(event).field("value").filter(|value| !value.is_null());
-    let written = || writes.iter().filter_map(|write| given(&write.request));
+    let puts = || writes.iter().filter(|write| !is_swap(write));
+    let written = || puts().filter_map(|write| given(&write.request));
     let found = || {
         reads
             .iter()
             .filter_map(|read| given(read.response.as_deref()?))
     };
-    let items: BTreeSet<_> = written().flat_map(Raw::items).map(|item| item.0).collect();
-    written().all(Raw::is_array)
+    let items = written_values(&writes);
+    written().next().is_some()
+        && written().all(Raw::is_array)
         && !found().any(Raw::is_array)
-        && found().any(|value| items.contains(value.0))
+        && found().any(|value| items.contains(&canonical(value)))
 }
 
 /// The path of an unused field in which reads have written values, if they return nothing but their arguments, or flags that nobody wrote.
@@ -156,9 +161,9 @@ pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
         return None;
     }
     let is_unused = |name: &str| {
-        unused
-            .iter()
-            .any(|path| path.split('.').next() == Some(name))
+        unused.iter().any(|path| {
+            path.split('.').next() == Some(name) || is_result_field(path) && is_result_field(name)
+        })
     };
     let mut candidates = returned().filter(|(name, _)| is_unused(name) && !is_metadata(name));
     candidates.find_map(|(name, value)| {

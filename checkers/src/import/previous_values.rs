@@ -4,8 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::{FieldRole, Role, event::Function, outcome::plain, verbatim::write_function};
-use crate::sequential::{Exchange, History};
+use super::{
+    FieldRole, Role,
+    field_shapes::is_metadata,
+    outcome::plain,
+    outcome_words::is_result_field,
+    verbatim::{is_swap, write_function},
+};
+use crate::sequential::History;
 
 /// How many numbers must fit, unless the name of their field says what they are. They must differ, as far as the written
 /// values do.
@@ -59,11 +65,6 @@ pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> O
         fitting.len() > others * FITTING_PER_EXCEPTION && has_evidence(name, fitting)
     })?;
     Some(name.into())
-}
-
-fn is_swap(write: &Exchange) -> bool {
-    let function = write_function(write).and_then(|name| Function::named(&Raw(name).as_name()));
-    matches!(function, Some((Function::CompareAndSet, _)))
 }
 
 /// The role for an unused field in which a compare-and-set has returned its expected value. Another there may be a refusal.

@@ -35,6 +35,12 @@ pub(super) fn write_function(exchange: &Exchange) -> Option<&str> {
     (!Function::observes(&function.as_name())).then_some(function.0)
 }
 
+/// Whether an operation is a compare-and-set.
+pub(super) fn is_swap(write: &Exchange) -> bool {
+    let function = write_function(write).and_then(|name| Function::named(&Raw(name).as_name()));
+    matches!(function, Some((Function::CompareAndSet, _)))
+}
+
 /// A JSON object with the given fields, and then the other ones of two objects.
 fn merged(first: &[(&str, Option<Raw<'_>>)], inner: Option<Raw<'_>>, outer: Raw<'_>) -> String {
     let first = first
@@ -214,9 +220,7 @@ pub(super) fn events(
     let is_status = said.and(value).and(output).and_then(Kind::of).is_some();
     let returned = match value {
         _ if is_missing => Some(Raw::NULL),
-        Some(value) if !is_record && !value.is_null() && fields.returned_value().is_some() => {
-            Some(value)
-        }
+        Some(value) if !is_record && !value.is_null() => Some(value),
         _ => output
             .filter(|_| !is_flag && !is_status)
             .or(value.filter(|_| input.is_none()))
