@@ -470,7 +470,7 @@ fn a_set_may_answer_with_an_exit_code() {
     for flags in [
         "--field output=rc --convention zero-is-true",
         "--outcome rejected=rc=1 --outcome ok=rc=0",
-        "--field output=rc --outcome rejected=rc=1",
+        "--field output=rc --outcome rejected=rc=1 --convention zero-is-true",
     ] {
         verify("exit", &right, &format!("--model set {flags}")).expect(0, &[]);
         verify("exit", &wrong, &format!("--model set {flags}")).expect(1, &[]);
@@ -592,5 +592,15 @@ fn a_condition_may_name_the_next_version() {
             )
             .expect(code, &[]);
         }
+    }
+}
+
+#[test]
+fn a_rejected_test_of_a_set_hides_no_answer() {
+    let history = edn(
+        "1 add :value 1 > :ok; 1 contains :value 1 > :ok :success false; 1 contains :value 1 > :ok :result X",
+    );
+    for (answer, code) in [("true", 0), ("1", 0), ("false", 1), ("0", 1)] {
+        verify("hidden", &history.replace('X', answer), "--model set").expect(code, &[]);
     }
 }

@@ -76,6 +76,10 @@ impl OutcomeWord {
         self.path == name && (is_flag || self.status(value, false).is_some())
     }
 
+    pub(crate) fn is_rejection(&self) -> bool {
+        self.outcome == OUTCOMES[1]
+    }
+
     /// Whether it is about the field at a path.
     pub fn is_at(&self, path: &str) -> bool {
         self.path == path
@@ -106,7 +110,7 @@ impl OutcomeWord {
 
     /// The same text as a sign that a compare-and-set has found another value, if it is declared as a rejection.
     pub fn as_mismatch(&self) -> Option<Self> {
-        (self.outcome == OUTCOMES[1]).then(|| Self {
+        self.is_rejection().then(|| Self {
             outcome: OUTCOMES[5],
             ..self.clone()
         })

@@ -13,15 +13,18 @@ use super::{
     event::{Event, RESPONSE},
 };
 use crate::{
-    import::{is_result_field, outcome::plain, roles::Role},
+    import::{OutcomeWord, is_result_field, outcome::plain, roles::Role},
     sequential::History,
 };
 
 /// What the responses to one function have said.
 #[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 struct Said {
     yes: bool,
     no: bool,
+    /// Whether a success has a result, or another value than its request.
+    answers: bool,
     /// Whether one is a rejection. Then a success without a result is a yes.
     rejects: bool,
 }
@@ -35,16 +38,31 @@ fn is_yes(result: Raw<'_>) -> Option<bool> {
     (!result.is_object() && !result.is_array()).then_some(!matches!(result.0, "0" | "null"))
 }
 
+/// The rejections that the user has declared.
+fn rejections<'a>(event: &Event<'a>) -> impl Iterator<Item = &'a OutcomeWord> {
+    event
+        .options
+        .outcomes
+        .iter()
+        .filter(|word| word.is_rejection())
+}
+
 impl Answers {
     pub(super) fn of(history: &History) -> Self {
         let mut all = BTreeMap::<_, Said>::new();
         for exchange in history.operations.iter().map(|operation| &operation.action) {
             let function = Raw(&exchange.request).field("f").unwrap_or(Raw::NULL);
             let said = all.entry(plain(function.0)).or_default();
-            let mut fields = Raw(exchange.response.as_deref().unwrap_or("{}")).fields();
+            let response = Raw(exchange.response.as_deref().unwrap_or("{}"));
+            let returned = response.field("value").filter(|value| !value.is_null());
+            let result = response.fields().find(|(name, _)| is_result_field(name));
             if matches!(exchange.ending, Some(Ending::Rejected(_))) {
                 said.rejects = true;
-            } else if let Some((_, result)) = fields.find(|(name, _)| is_result_field(name)) {
+                continue;
+            }
+            said.answers |= result.is_some()
+                || returned.is_some() && returned != Raw(&exchange.request).field("value");
+            if let Some((_, result)) = result {
                 said.yes |= is_yes(result) == Some(true);
                 said.no |= is_yes(result) == Some(false) || result.0 == "1";
             }
@@ -64,12 +82,24 @@ impl Answers {
             || event.schema.declares(Role::Output) && event.follows(Convention::ZeroIsTrue);
         let says_yes =
             |result: Raw<'_>| Some(is_yes(result)? != (result.as_u64().is_some() && is_inverted()));
-        if function == "contains" && (said.yes || !said.rejects) {
-            return result
-                .filter(|count| event.has_read() && matches!(count.0, "0" | "1"))
-                .and_then(says_yes);
-        } else if function == "contains" {
+        if function == "contains"
+            && !said.answers
+            && said.rejects
+            && rejections(event).next().is_some()
+        {
             return Some(!event.is_rejected());
+        } else if function == "contains" {
+            // The user may have declared one of the answers as a rejection too.
+            let counts = event.has_read()
+                || event
+                    .options
+                    .fields
+                    .iter()
+                    .filter_map(|field| field.path_with(Role::Output))
+                    .any(|path| rejections(event).any(|word| word.is_at(path)));
+            return result
+                .filter(|count| counts && matches!(count.0, "0" | "1"))
+                .and_then(says_yes);
         }
         let answer = match result {
             _ if matches!(&*function, "read" | "get") => return None,
