@@ -593,6 +593,8 @@ fn a_compare_and_set_may_return_the_value_that_it_has_found() {
     let table = "op,value,expected,result,start,end\nput,1,,1,1,2\ncas,2,1,1,3,4\ncas,3,1,X,5,6\nget,,,2,7,8\n";
     let option = "--field cas:replaced-value=result";
     verify("exchange", &table.replace('X', "2"), "").expect(3, &[option]);
+    let of_all = table.replace('X', "2").replace("put,1,,1", "put,1,,");
+    verify("exchange", &of_all, "--field replaced-value=result").expect(3, &[option]);
     for (found, code) in [("2", 0), ("1", 1), ("9", 1)] {
         verify("exchange", &table.replace('X', found), option).expect(code, &[]);
     }

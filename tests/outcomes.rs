@@ -585,3 +585,16 @@ fn a_flag_may_be_a_refusal_of_only_some_writes() {
     )
     .expect(0, &[]);
 }
+
+#[test]
+fn a_flag_of_a_compare_and_set_counts_before_what_it_has_found() {
+    let history = edn(
+        "1 put :value 1 > :ok; 1 cas :value [5 2] > :ok :swapped true :prev 1; 1 get > :ok :value 1",
+    );
+    for role in ["replaced-value", "cas:replaced-value"] {
+        verify("flag", &history, &format!("--field {role}=prev")).expect(1, &[]);
+    }
+    let undeclared =
+        edn("1 put :value 1 > :ok; 1 delete > :ok :replaced-value nil; 1 get > :ok :value nil");
+    verify("flag", &undeclared, "").expect(0, &[]);
+}

@@ -107,6 +107,11 @@ impl Function {
         matches!(Self::named(name), Some((Self::Read, _)))
     }
 
+    /// Whether a name is that of a compare-and-set.
+    pub(super) fn is_swap(name: &str) -> bool {
+        matches!(Self::named(name), Some((Self::CompareAndSet, _)))
+    }
+
     /// Whether a name is that of a function whose result is data, also in a built-in model.
     pub(crate) fn observes(name: &str) -> bool {
         use Function::{Dequeue, Drain, Echo, Generate, Poll, Read};

@@ -238,7 +238,7 @@ impl Layout {
             return;
         }
         if let (Role::ReplacedValue, Some(name)) = (field.role, event.function) {
-            self.replacing.note(name, value);
+            self.replacing.note(name, self.function(name), value);
         }
         // The result of a record comes before its value, so a part of the result has to replace that.
         let is_output = event.is_record() && field.role == Role::Value && is_in_result(&field.path);
@@ -253,17 +253,25 @@ impl Layout {
     }
 
     /// The function that the user has declared a name to stand for.
+    fn meaning(&self, name: &str) -> Option<&str> {
+        self.declared().find_map(|field| match &field.meaning {
+            Some(Meaning::Function(meant)) if field.path == name => Some(&**meant),
+            _ => None,
+        })
+    }
+
+    /// The same for a name in an event.
     fn function(&self, name: Raw<'_>) -> Option<&str> {
-        self.declared
-            .iter()
-            .find_map(|(field, _)| match &field.meaning {
-                Some(Meaning::Function(meant))
-                    if field.path == name.as_name().trim_start_matches(':') =>
-                {
-                    Some(&**meant)
-                }
-                _ => None,
-            })
+        self.meaning(name.as_name().trim_start_matches(':'))
+    }
+
+    /// Whether the user has said that a compare-and-set returns the value that it has found.
+    pub(super) fn swaps_return_values(&self) -> bool {
+        let fields = self
+            .declared()
+            .filter(|field| field.role == Role::ReplacedValue);
+        let mut names = fields.filter_map(|field| field.function.as_deref());
+        names.any(|name| Function::is_swap(self.meaning(name).unwrap_or(name)))
     }
 
     /// Whether a function is a read.

@@ -19,7 +19,7 @@ use super::{
     pairing::Operations,
     plain::{self, HeaderLine, Numbers},
     records, registers, replaced,
-    roles::FieldRole,
+    roles::{FieldRole, Role},
     scan::scan,
     sessions, siblings,
     table::Table,
@@ -181,10 +181,18 @@ impl Paired {
             .map_or_else(|| keys::are_pairs(operations), Ok)?;
         let declared: Vec<_> = layout.declared().cloned().collect();
         remarks.extend(conditions::late_conditions(operations, &declared));
+        if layout.swaps_return_values() && !extras.columns.has(Column::Swapped) {
+            replaced::apply_to_swaps(operations, are_pairs);
+        }
         remarks.extend(conditions::apply(operations, expects_absent, are_pairs));
-        if extras.columns.has(Column::Replaced) {
+        if declared
+            .iter()
+            .any(|field| field.role == Role::ReplacedValue)
+        {
             remarks.extend(layout.replacing.remark(&declared));
             replaced::apply(operations, are_pairs);
+        } else if extras.columns.has(Column::Replaced) {
+            extras.unknown.insert(Column::Replaced.name().into());
         }
         registers::interpret(operations, are_pairs, settings, remarks)
     }

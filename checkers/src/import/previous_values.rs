@@ -8,7 +8,6 @@ use super::{
     FieldRole, Role,
     field_shapes::is_metadata,
     outcome::plain,
-    outcome_words::is_result_field,
     verbatim::{is_swap, write_function},
 };
 use crate::sequential::History;
@@ -58,6 +57,7 @@ pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> O
         let distinct: BTreeSet<_> = values.iter().map(|value| value.0).collect();
         name.starts_with("prev")
             || name.starts_with("old")
+            || name.starts_with("replaced")
             || values.iter().any(|value| value.is_string())
             || values.len() >= MIN_NUMBERS && distinct.len() >= MIN_NUMBERS.min(first_invoked.len())
     };
@@ -81,9 +81,9 @@ pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Opti
         let expected = request.field("expected").or_else(pair)?;
         let (name, _) = response
             .fields()
-            .find(|(name, value)| *value == expected && is_unused(name))?;
+            .find(|(name, value)| *value == expected && is_unused(name) && !is_metadata(name))?;
         Some(FieldRole {
-            function: response.field("f").map(|name| name.as_name().into()),
+            function: Some(response.field("f")?.as_name().into()),
             ..FieldRole::new(Role::ReplacedValue, &name)
         })
     })

@@ -1,4 +1,4 @@
-//! Turns puts and deletes that return the value which they have replaced into compare-and-sets.
+//! Applies the value that a write has found: a put or a delete expects it, and a compare-and-set may have been refused by it.
 
 use std::{collections::BTreeMap, sync::Mutex};
 
@@ -18,85 +18,124 @@ use crate::outside::Outside;
 
 const EMPTY: Raw<'_> = Raw("\"\"");
 
-/// The functions that have the field for replaced values, by their names in the file, and whether they ever have a value in it.
+/// How a function uses the field for replaced values.
+#[derive(Clone, Copy, Debug)]
+struct Usage {
+    is_swap: bool,
+    /// Whether it ever has a value there.
+    has_values: bool,
+}
+
+/// The functions that have the field for replaced values, by their names in the file.
 #[derive(Debug, Default)]
-pub(super) struct Replacing(Mutex<BTreeMap<String, bool>>);
+pub(super) struct Replacing(Mutex<BTreeMap<String, Usage>>);
 
 impl Replacing {
-    /// Notes the field of one event.
-    pub(super) fn note(&self, function: Raw<'_>, field: Raw<'_>) {
+    /// Notes the field of one event. `meaning` is the function that the user has declared its name to stand for.
+    pub(super) fn note(&self, function: Raw<'_>, meaning: Option<&str>, field: Raw<'_>) {
         let name = function.as_name();
-        let has_value = !field.is_null() && field != EMPTY && of_result(field).is_none();
+        let usage = Usage {
+            is_swap: Function::is_swap(meaning.unwrap_or(&name)),
+            has_values: !matches!(field.0, "null" | "\"\"" | "true" | "false")
+                && of_result(field).is_none(),
+        };
         if let Ok(mut functions) = self.0.lock() {
             let name = name.trim_start_matches(':').to_owned();
-            *functions.entry(name).or_default() |= has_value;
+            functions.entry(name).or_insert(usage).has_values |= usage.has_values;
         }
     }
 
-    /// A remark if the role is declared for all functions, but only some have values. The others may not return any.
+    /// A remark if the role is declared for no particular function, and others than puts and deletes have the values.
     pub(super) fn remark(&self, declared: &[FieldRole]) -> Option<Remark> {
         let fields = declared.iter();
         let fields = fields.filter(|field| field.role == Role::ReplacedValue);
         let functions = self.0.lock().ok()?;
-        let (silent, _) = functions.iter().find(|(_, has_value)| !**has_value)?;
-        let only_for = |(name, _): (&String, _)| {
-            let function = Some(name.clone());
+        let names = |keep: fn(&Usage) -> bool| -> Vec<_> {
+            let kept = functions.iter().filter(|(_, usage)| keep(usage));
+            kept.map(|(name, _)| name.as_str()).collect()
+        };
+        let (mut assumed, other) = (
+            names(|usage| !usage.is_swap),
+            names(|usage| usage.has_values),
+        );
+        if other.is_empty()
+            || other == assumed
+            || fields.clone().any(|field| field.function.is_some())
+        {
+            return None;
+        }
+        assumed.extend(assumed.is_empty().then_some("put"));
+        let only_for = |name: &str| {
+            let function = Some(name.to_owned());
             fields.clone().map(move |field| FieldRole {
                 function: function.clone(),
                 ..field.clone()
             })
         };
-        let with_values = functions.iter().filter(|(_, has_value)| **has_value);
+        let text = format!(
+            "the replaced value is that of {}",
+            Outside(assumed.join(" and "))
+        );
         let roles = OtherRoles {
-            assumed: functions.iter().flat_map(only_for).collect(),
-            other: with_values.flat_map(only_for).collect(),
+            assumed: assumed.into_iter().flat_map(only_for).collect(),
+            other: other.into_iter().flat_map(only_for).collect(),
             is_stricter: false,
         };
-        let is_open =
-            !roles.other.is_empty() && fields.clone().all(|field| field.function.is_none());
-        let text = format!(
-            "{} returns what it has replaced, although that is never a value",
-            Outside(silent)
-        );
-        is_open.then(|| Remark::assumption("empty_replaced_values", text, roles))
+        Some(Remark::assumption("replacing_functions", text, roles))
     }
 }
 
-/// Lets each successful write that returns what it has replaced expect that value. A compare-and-set that returns
-/// another than the expected one was refused.
+/// Whether some read returns an empty text. Otherwise that stands for no value, as an empty cell does.
+fn reads_empty(operations: &[Operation]) -> bool {
+    let mut answers = operations.iter().filter_map(Operation::answered);
+    answers.any(|answer| answer.items().chain([answer]).any(|value| value == EMPTY))
+}
+
+/// What a successful operation has found.
+fn found(operation: &Operation, reads_empty: bool) -> Option<Raw<'_>> {
+    let value = operation.response_field("replaced")?;
+    let is_absent = value == EMPTY && !reads_empty;
+    (operation.marks.ending == Ending::Succeeded).then_some(if is_absent {
+        Raw::NULL
+    } else {
+        value
+    })
+}
+
+/// Lets each put and delete expect the value that it has found.
 pub(super) fn apply(Operations { list, .. }: &mut Operations, are_pairs: bool) {
-    let mut answers = list.iter().filter_map(Operation::answered);
-    let reads_empty =
-        answers.any(|answer| answer.items().chain([answer]).any(|value| value == EMPTY));
-    // A store that reports no refusal leaves it to its clients to compare.
-    let reports_refusals = list.iter().any(|each| {
-        each.function == Function::CompareAndSet && matches!(each.marks.ending, Ending::Rejected(_))
-    });
+    let reads_empty = reads_empty(list);
     for operation in list {
-        let replaced = operation.response_field("replaced");
-        let Some(replaced) = replaced.filter(|_| operation.marks.ending == Ending::Succeeded)
-        else {
-            continue;
-        };
-        let is_absent = replaced == EMPTY && !reads_empty;
-        let old = if is_absent { Raw::NULL } else { replaced };
-        if let Some(swap) = keys::swap_of(operation, old, are_pairs) {
-            (operation.asked, operation.function) = (Some(swap), Function::CompareAndSet);
-        } else if !reports_refusals && expects_other(operation, old, are_pairs) {
-            operation.answered = Some(old.0.into());
-            operation.marks.ending = Ending::Rejected(Rejection::NotSwapped);
+        let swap =
+            found(operation, reads_empty).and_then(|old| keys::swap_of(operation, old, are_pairs));
+        if swap.is_some() {
+            (operation.asked, operation.function) = (swap, Function::CompareAndSet);
         }
     }
 }
 
-/// Whether an operation is a compare-and-set that has not expected a value.
-fn expects_other(operation: &Operation, found: Raw<'_>, are_pairs: bool) -> bool {
-    let values = if are_pairs {
-        keys::split(operation).map(|(_, values)| values)
-    } else {
-        operation.asked().and_then(Raw::tuple)
-    };
-    operation.function == Function::CompareAndSet
-        && values
-            .is_some_and(|[expected, _]| expected.to_json_with(true) != found.to_json_with(true))
+/// Refuses each compare-and-set that has found another value than it expected, unless the store reports refusals itself.
+pub(super) fn apply_to_swaps(Operations { list, .. }: &mut Operations, are_pairs: bool) {
+    let reads_empty = reads_empty(list);
+    let is_swap = |each: &Operation| each.function == Function::CompareAndSet;
+    if list
+        .iter()
+        .any(|each| is_swap(each) && matches!(each.marks.ending, Ending::Rejected(_)))
+    {
+        return;
+    }
+    for swap in list.iter_mut().filter(|each| is_swap(each)) {
+        let values = if are_pairs {
+            keys::split(swap).map(|(_, values)| values)
+        } else {
+            swap.asked().and_then(Raw::tuple)
+        };
+        if let Some([expected, _]) = values
+            && let Some(old) = found(swap, reads_empty || expected == EMPTY)
+            && old.to_json_with(true) != expected.to_json_with(true)
+        {
+            swap.answered = Some(old.0.into());
+            swap.marks.ending = Ending::Rejected(Rejection::NotSwapped);
+        }
+    }
 }

@@ -37,8 +37,7 @@ pub(super) fn write_function(exchange: &Exchange) -> Option<&str> {
 
 /// Whether an operation is a compare-and-set.
 pub(super) fn is_swap(write: &Exchange) -> bool {
-    let function = write_function(write).and_then(|name| Function::named(&Raw(name).as_name()));
-    matches!(function, Some((Function::CompareAndSet, _)))
+    write_function(write).is_some_and(|name| Function::is_swap(&Raw(name).as_name()))
 }
 
 /// A JSON object with the given fields, and then the other ones of two objects.
