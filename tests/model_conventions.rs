@@ -604,3 +604,17 @@ fn a_rejected_test_of_a_set_hides_no_answer() {
         verify("hidden", &history.replace('X', answer), "--model set").expect(code, &[]);
     }
 }
+
+#[test]
+fn a_result_beside_the_value_of_a_counter_may_be_a_code() {
+    let history = |[first, second]: [&str; 2]| {
+        edn(&format!(
+            "1 add-and-get :value 2 > :ok {first}; 1 add-and-get :value 5 > :ok {second}"
+        ))
+    };
+    let codes = history([":value 2 :result 200", ":value 7 :result 200"]);
+    verify("code", &codes, "--model counter").expect(0, &[]);
+    let sums = history([":value 2 :result 2", ":value 5 :result 7"]);
+    verify("code", &sums, "--model counter").expect(3, &["--field output=result"]);
+    verify("code", &sums, "--model counter --field output=result").expect(0, &[]);
+}

@@ -5,14 +5,17 @@
 use super::{
     Convention, Decode,
     event::{Event, REQUEST, RESPONSE, integer, unknown},
+    schema::Schema,
 };
 use crate::{
-    import::roles::Role,
+    import::{FieldRole, OtherRoles, roles::Role},
     sequential::{Call, Model, Step},
 };
 
 #[derive(Default)]
 pub(super) struct Counter {
+    /// The first field for results that had another number than the value of its response.
+    other_result: Option<String>,
     has_decrements: bool,
     /// The least and the greatest result of the additions that do not repeat their amounts.
     results: Option<(i128, i128)>,
@@ -60,6 +63,20 @@ impl Model for Counter {
 }
 
 impl Counter {
+    /// The number that an addition has returned. A result beside its value may be a code, unless the user has named it.
+    fn returned(&mut self, event: &Event<'_>) -> Result<i128, String> {
+        let value = event.value(RESPONSE).and_then(integer);
+        let result = event.peek(RESPONSE, Role::Output);
+        match result.and_then(|(path, result)| Some((path, integer(result).ok()?))) {
+            Some((_, result)) if event.schema.declares(Role::Output) => return Ok(result),
+            Some((path, result)) if value != Ok(result) => {
+                self.other_result.get_or_insert_with(|| path.text.clone());
+            }
+            _ => {}
+        }
+        value
+    }
+
     /// What an addition has found, by its result.
     fn found_by(&mut self, amount: i128, event: &Event<'_>) -> Found {
         let own = event.result();
@@ -96,15 +113,6 @@ impl Counter {
     }
 }
 
-/// The number that an addition has returned. Beside a result, its value only repeats the amount.
-fn returned(event: &Event<'_>) -> Result<i128, String> {
-    let value = event.value(RESPONSE);
-    let result = event.get(RESPONSE, Role::Output).map(integer);
-    result
-        .and_then(Result::ok)
-        .map_or_else(|| integer(value?), Ok)
-}
-
 impl Decode for Counter {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         let function = event.function();
@@ -139,10 +147,10 @@ impl Decode for Counter {
             _ if event.is_rejected() => return Ok(None),
             _ if event.response().is_none() => return Ok(Some((amount, None))),
             "addandget" | "incrementandget" | "decrementandget" => {
-                Found::Value(returned(event)?.saturating_sub(amount))
+                Found::Value(self.returned(event)?.saturating_sub(amount))
             }
             "getandadd" | "fetchadd" | "getandincrement" | "getanddecrement" => {
-                Found::Value(returned(event)?)
+                Found::Value(self.returned(event)?)
             }
             _ => self.found_by(amount, event),
         };
@@ -155,6 +163,15 @@ impl Decode for Counter {
         {
             *found = self.results.map_or(Found::Nothing, |_| Found::Value(value));
         }
+    }
+
+    fn other_roles(&self, _: &Schema<'_>) -> Option<OtherRoles> {
+        let path = self.other_result.as_ref()?;
+        Some(OtherRoles {
+            assumed: vec![FieldRole::new(Role::Ignore, path)],
+            other: vec![FieldRole::new(Role::Output, path)],
+            is_stricter: false,
+        })
     }
 
     fn allows(&self, convention: Convention) -> bool {
