@@ -651,6 +651,8 @@ fn the_other_members_beside_a_declared_value_are_not_lost() {
         &format!("{option} --field key=value.shelf"),
     )
     .expect(0, &[]);
+    let own = edn("1 add :value {:body 2 :amount 99} > :ok; 1 read > :ok :value {:body 2}");
+    verify("members", &own, &format!("{option} --model counter")).expect(0, &[]);
     let tags = edn(
         r#"1 put :value {:body 1} > :ok :value {:body 1 :rev "a"}; 1 put :value {:body 2 :rev "a"} > :ok :value {:body 2 :rev "b"};
         1 put :value {:body 3 :rev X} > :ok :value {:body 3 :rev "c"}; 1 get > :ok :value {:body 3 :rev "c"}"#,

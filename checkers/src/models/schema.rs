@@ -135,6 +135,13 @@ impl<'d> Schema<'d> {
         if name == INDEX && self.has_own_index {
             return None;
         }
+        // The members beside a declared value are the user's data.
+        let outer = spelling
+            .split_once('.')
+            .and_then(|(outer, _)| Role::of_column(outer));
+        if outer == Some(Role::Value) && self.declares(Role::Value) {
+            return None;
+        }
         let named = NAMES
             .iter()
             .find_map(|(role, names)| Some((*role, names.split(' ').position(|own| own == name)?)));
