@@ -554,15 +554,15 @@ fn a_refusal_may_be_in_a_list_of_errors() {
     for (errors, option) in [
         (
             r#"[{:code "STALE"}]"#,
-            "--outcome 'rejected=problems.0.code=STALE'",
+            "--outcome 'rejected=userErrors.0.code=STALE'",
         ),
         (
             r#"[{:text "conflict"}]"#,
-            "--outcome 'rejected=problems.0.text=conflict'",
+            "--outcome 'rejected=userErrors.0.text=conflict'",
         ),
     ] {
         let history = edn(&format!(
-            "1 put :value 1 > :ok :problems []; 1 put :value 2 > :ok :problems {errors}; 1 get > :ok :value X"
+            "1 put :value 1 > :ok :userErrors []; 1 put :value 2 > :ok :userErrors {errors}; 1 get > :ok :value X"
         ));
         for (read, code) in [("1", 0), ("2", 1)] {
             verify("list", &history.replace('X', read), "").expect(3, &[option]);
@@ -597,4 +597,13 @@ fn a_flag_of_a_compare_and_set_counts_before_what_it_has_found() {
     let undeclared =
         edn("1 put :value 1 > :ok; 1 delete > :ok :replaced-value nil; 1 get > :ok :value nil");
     verify("flag", &undeclared, "").expect(0, &[]);
+}
+
+#[test]
+fn an_error_may_have_words_of_several_kinds() {
+    let table = |row: &str| format!("op,value,err,start,end\nput,a,,1,2\n{row},3,4\nget,X,,5,6\n");
+    let lost = table("get,,key not found or already deleted").replace('X', "a");
+    verify("kinds", &lost, "").expect(3, &["missing=err=not found"]);
+    let timeout = table("put,b,connection already closed").replace('X', "b");
+    verify("kinds", &timeout, "").expect(0, &[]);
 }

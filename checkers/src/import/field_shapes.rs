@@ -11,7 +11,7 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    outcome::{of_result, plain},
+    outcome::plain,
     roles::{FieldRole, find},
     verbatim::{is_read, write_function},
 };
@@ -38,7 +38,7 @@ const METADATA: &str = "addr address attempt az conn connection coordinator data
     took zone";
 
 /// Parts of the words with which a put requires that its key is absent.
-const ABSENCE: &str = "createonly ifabsent ifmissing ifnew noexist nooverwrite notexist";
+const ABSENCE: &str = "createonly ifabsent ifnew noexist nooverwrite notexist";
 
 /// Whether the name of a field says that it is no key, version or outcome. Violations often follow the host, so any such
 /// role would explain them away.
@@ -54,7 +54,7 @@ pub(crate) fn is_metadata(path: &str) -> bool {
 pub struct FieldShape {
     /// Requests have numbers in it, and its name allows that they are added.
     pub may_be_amount: bool,
-    /// Every request has it, and it has several values, of which some repeat. Neither they nor its name are outcomes.
+    /// Every request has it, and it has several values, of which some repeat. Its name is not that of a status or of metadata.
     pub may_be_key: bool,
     /// Some reads have a positive integer in it, and its name allows that this selects records.
     pub may_select: bool,
@@ -64,6 +64,8 @@ pub struct FieldShape {
     pub may_count: bool,
     /// Writes return only 1 and 0, or true and false, in it.
     pub may_answer: bool,
+    /// Writes return several values in it.
+    pub answers_vary: bool,
     /// Some writes have a true flag in it.
     pub may_force: bool,
     /// Puts say in it that their key must be absent. Or many writes were refused, but none without it, or none with one of
@@ -89,6 +91,7 @@ impl FieldShape {
         let is_answer = |value: Cow<'_, str>| matches!(&*value, "0" | "1" | "true" | "false");
         let may_answer =
             counts.clone().next().is_some() && counts.clone().all(is_answer) && !is_metadata(path);
+        let answers_vary = counts.clone().collect::<BTreeSet<_>>().len() > 1;
         let counts: Option<BTreeSet<i128>> = counts
             .map(|value| value.trim_matches('"').parse().ok())
             .collect();
@@ -100,7 +103,6 @@ impl FieldShape {
             may_be_key: asked.len() == exchanges.clone().count()
                 && (2..asked.len()).contains(&distinct)
                 && !plain(path).contains("status")
-                && !asked.iter().any(|value| of_result(Raw(value)).is_some())
                 && !is_metadata(path),
             may_select: !is_metadata(path)
                 && exchanges.clone().filter(|each| is_read(each)).any(|read| {
@@ -111,6 +113,7 @@ impl FieldShape {
                 && !is_metadata(path),
             may_count: counts.is_some_and(|counts| counts.len() >= MIN_COUNTS),
             may_answer,
+            answers_vary,
             may_force: writes.clone().any(|write| {
                 find(Raw(&write.action.request), path).is_some_and(|flag| flag == "true")
             }),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value as Json};
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     columns::Column,
@@ -24,7 +24,7 @@ fn reads_and_writes(history: &History) -> (Vec<&Exchange>, Vec<&Exchange>) {
 }
 
 /// The values of writes and their items, without null.
-fn written_values(writes: &[&Exchange]) -> BTreeSet<String> {
+pub(super) fn written_values(writes: &[&Exchange]) -> BTreeSet<String> {
     let is_value =
         |name: &str| matches!(Column::named(name), Some((Column::Value | Column::New, _)));
     let asked = writes.iter().flat_map(|write| Raw(&write.request).fields());
@@ -174,7 +174,7 @@ pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
     })
 }
 
-/// Whether writes expect values, but none that is written or read.
+/// Whether successful writes expect values, but none that is written or read.
 pub fn expects_no_value(history: &History) -> bool {
     let (reads, writes) = reads_and_writes(history);
     let mut known = written_values(&writes);
@@ -182,6 +182,7 @@ pub fn expects_no_value(history: &History) -> bool {
     known.extend(responses.flat_map(values).map(canonical));
     let expected = writes
         .iter()
+        .filter(|write| write.ending == Some(Ending::Succeeded))
         .filter_map(|write| Raw(&write.request).field("expected"));
     let mut expected = expected.filter(|value| !value.is_null()).peekable();
     expected.peek().is_some() && !expected.any(|value| known.contains(&canonical(value)))

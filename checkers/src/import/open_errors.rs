@@ -1,7 +1,7 @@
 //! Finds errors that may be a store's way to say that a key does not exist, or that a condition was false. Such a response
 //! could show a violation, while an operation that has timed out shows nothing.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, slice};
 
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
@@ -71,11 +71,10 @@ impl OpenErrors {
         let Some((name, error)) = fields.spelling(Column::Error).zip(error) else {
             return;
         };
-        if let Some(word) = word_of_refusal(error.0) {
-            self.add_refusal(
-                (ending == Ending::Unknown).then(|| OutcomeWord::rejection(name, word)),
-            );
-        } else if let Some(words) = words_of_absence(error.0) {
+        let is_open = ending == Ending::Unknown && !is_of_transport(error.0);
+        let refusal = word_of_refusal(error.0).filter(|_| is_open);
+        self.add_refusal(refusal.map(|word| OutcomeWord::rejection(name, word)));
+        if let Some(words) = words_of_absence(error.0) {
             self.worded
                 .get_or_insert_with(|| OutcomeWord::absence(name, words));
         } else if self.others.len() < MAX_ERRORS && !is_of_transport(error.0) {
@@ -134,21 +133,23 @@ impl OpenErrors {
     pub(super) fn remarks(&self, operations: &Operations) -> Vec<Remark> {
         let absence = self.worded.as_ref();
         let absence = absence.or_else(|| self.before_any_write(operations));
-        let absence = absence.map(|word| remark("possible_absence", word));
-        let refusals = self.refusals.iter();
-        let refusals = refusals.map(|word| remark("possible_refusal", word));
-        absence.into_iter().chain(refusals).collect()
+        let refusals = remark("possible_refusal", &self.refusals);
+        let absence = remark("possible_absence", absence.map_or(&[], slice::from_ref));
+        refusals.into_iter().chain(absence).collect()
     }
 }
 
-fn remark(kind: &'static str, word: &OutcomeWord) -> Remark {
-    let text = format!("an error shows nothing, although it may mean {word}");
+fn remark(kind: &'static str, words: &[OutcomeWord]) -> Option<Remark> {
+    let text = format!(
+        "an error shows nothing, although it may mean {}",
+        words.first()?
+    );
     let roles = OtherRoles {
-        assumed: vec![word.as_unknown().into()],
-        other: vec![word.clone().into()],
+        assumed: words.iter().map(|word| word.as_unknown().into()).collect(),
+        other: words.iter().cloned().map(Into::into).collect(),
         is_stricter: true,
     };
-    Remark::assumption(kind, text, roles)
+    Some(Remark::assumption(kind, text, roles))
 }
 
 /// An operation on a key, whether it was imported for an object or for a model.

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
+    nested_values::written_values,
     outcome_words::{OutcomeWord, is_result_field},
     sign_words::{Doubted, Sign, sign, stem},
     signs::OtherOutcomes,
@@ -84,21 +85,14 @@ pub fn absence_by_value(history: &History, paths: &[&str]) -> Vec<OtherOutcomes>
             .iter()
             .any(|own| own.eq_ignore_ascii_case(&value.as_name()))
     };
-    let is_written = |value: Raw<'_>| {
-        let mut writes = exchanges().filter(|each| !is_read(each));
-        writes.any(|write| {
-            Raw(&write.request)
-                .field("value")
-                .is_some_and(|own| own.items().chain([own]).any(|own| own == value))
-        })
-    };
     let first = paths
         .first()
         .and_then(|_| reads().find(|(_, value)| is_sentinel(*value)));
     let Some((response, value)) = first else {
         return Vec::new();
     };
-    if is_written(value) || reads().any(|(_, value)| value.is_null()) {
+    let writes: Vec<_> = exchanges().filter(|each| !is_read(each)).collect();
+    if written_values(&writes).contains(value.0) || reads().any(|(_, value)| value.is_null()) {
         return Vec::new();
     }
     paths

@@ -222,7 +222,8 @@ impl<'h> Responses<'h> {
         }
         // A list of errors is empty after a success.
         if let Some(first) = value.items().next()
-            && (first.is_object() || plain(path).contains("error"))
+            && (plain(path).contains("error") || first.is_object() && self.doubted.tries_weak_signs)
+            && !is_metadata(path)
             && path.split('.').count() < MAX_DEPTH
         {
             return self.add_value(write, &format!("{path}.0"), first);

@@ -61,7 +61,8 @@ pub(in crate::cli) struct Arguments {
     pub(super) functions: Vec<FieldRole>,
 
     /// The outcome of completions with some text in a field, as in rejected=reply=EXISTS; may be repeated. The outcomes: ok,
-    /// rejected (its condition was false), mismatch (a cas found another value), missing (no such key), failed (no effect), unknown
+    /// rejected (its condition was false), mismatch (a cas found another value), missing (no such key), failed (no effect), unknown.
+    /// Of two for one text, the later counts
     #[arg(
         long = "outcome",
         value_name = "OUTCOME=PATH=TEXT",
@@ -218,7 +219,7 @@ impl Arguments {
     pub(super) fn model_options(&self) -> models::Options {
         let mut options = models::Options::default();
         options.fields.clone_from(&self.fields);
-        options.outcomes.clone_from(&self.outcomes);
+        options.outcomes = self.outcomes().cloned().collect();
         options.conventions.clone_from(&self.conventions);
         options.explains = self.explain;
         options

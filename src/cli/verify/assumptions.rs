@@ -84,7 +84,7 @@ fn unread_values(
     }
     let mut fields = arguments.fields.iter();
     if let Some(path) = fields.find_map(|field| field.path_with(Role::Expected))
-        && arguments.object.is_none()
+        && arguments.allows_detection()
         && reading.model.is_none()
         && reading
             .all_fields(arguments, input)

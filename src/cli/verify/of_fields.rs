@@ -79,11 +79,9 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
         roles.extend(role.filter(|(_, is_suggested)| *is_suggested || shape.may_count));
         let may_own = model == Some(BuiltIn::Mutex) && !is_key && shape.may_be_key;
         roles.extend(may_own.then(|| (Role::Owner, is("holder lockid lockowner"))));
-        if model == Some(BuiltIn::Set) && shape.may_answer {
-            roles.push((
-                Role::Output,
-                is("added changed changes inserted removed rowcount rowsaffected"),
-            ));
+        let is_answer = is("added changed changes inserted removed rowcount rowsaffected");
+        if model == Some(BuiltIn::Set) && shape.may_answer && (is_answer || shape.answers_vary) {
+            roles.push((Role::Output, is_answer));
         }
     }
     roles

@@ -43,11 +43,11 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
         (None, Some(judged)) => of_object(arguments, reading, judged),
         (None, None) => Vec::new(),
     };
-    // Two assumptions may each explain the violation of one operation.
+    // Two assumptions may each explain the violation of one operation. A model has too many for all pairs.
     let of_import: Vec<_> = of_remarks(reading).collect();
     let pairs = all
         .iter()
-        .filter(|_| is_violated)
+        .filter(|_| is_violated && reading.model.is_none())
         .flat_map(|first| of_import.iter().map(|next| first.and(next)));
     let pairs: Vec<_> = pairs.collect();
     all.extend(of_import.into_iter().chain(pairs));
