@@ -495,6 +495,12 @@ fn a_condition_may_wrap_its_number() {
     let history = edn(
         r#"1 put :value 1 > :ok :version 4; 1 put :value 2 :if-match "revision=X" > :ok :version 5"#,
     );
+    let falling = edn(
+        r#"1 put :value 1 > :ok :version 4; 1 put :value 2 :if-version "rev=4" > :ok :version 2"#,
+    );
+    verify("wrapped", &falling, "--model revisioned").expect(1, &[]);
+    let other = history.replace("revision=X", "bogus-4");
+    verify("wrapped", &other, "--model revisioned").expect(1, &[]);
     for (number, code) in [("4", 0), ("3", 1)] {
         verify(
             "wrapped",
@@ -617,4 +623,25 @@ fn a_result_beside_the_value_of_a_counter_may_be_a_code() {
     let sums = history([":value 2 :result 2", ":value 5 :result 7"]);
     verify("code", &sums, "--model counter").expect(3, &["--field output=result"]);
     verify("code", &sums, "--model counter --field output=result").expect(0, &[]);
+}
+
+#[test]
+fn a_put_may_require_that_its_key_exists() {
+    let history = edn(
+        r#"1 put :value 1 :mode "NX" > :ok; 1 BETWEEN > :ok; 1 put :value 2 :mode "XX" > :ok :status END"#,
+    );
+    let flags = "--field if-absent=mode=NX --field if-present=mode=XX --model revisioned";
+    for (between, status, code) in [
+        ("put :value 3", "200", 0),
+        ("delete", "412", 0),
+        ("delete", "200", 1),
+        ("put :value 3", "412", 1),
+    ] {
+        verify(
+            "present",
+            &history.replace("BETWEEN", between).replace("END", status),
+            flags,
+        )
+        .expect(code, &[]);
+    }
 }

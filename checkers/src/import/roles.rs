@@ -49,6 +49,7 @@ pub enum Role {
     Etag,
     Condition,
     IfAbsent,
+    IfPresent,
     Force,
     Token,
     Owner,
@@ -70,7 +71,11 @@ impl Role {
     pub(super) const fn is_condition(self) -> bool {
         matches!(
             self,
-            Self::Expected | Self::Condition | Self::IfAbsent | Self::ExpectedLength
+            Self::Expected
+                | Self::Condition
+                | Self::IfAbsent
+                | Self::IfPresent
+                | Self::ExpectedLength
         )
     }
 
@@ -201,7 +206,9 @@ impl FromStr for FieldRole {
                 .parse()
                 .ok()
                 .filter(|role: &Role| function.is_none() || role.is_of_data())?;
-            let flag = path.split_once('=').filter(|_| role == Role::IfAbsent);
+            let flag = path
+                .split_once('=')
+                .filter(|_| matches!(role, Role::IfAbsent | Role::IfPresent | Role::Force));
             Some(Self {
                 when: flag.map(|(_, text)| text.to_owned()),
                 function: function.map(without_colons),

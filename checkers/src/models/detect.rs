@@ -68,6 +68,7 @@ fn shown_by(event: &Event<'_>) -> Option<BuiltIn> {
     let has_versions = name(Role::Condition)
         .is_some_and(|name| name != "expected" && name != "cas")
         || name(Role::IfAbsent).is_some()
+        || event.schema.declares(Role::IfPresent)
         || event.schema.declares(Role::Version)
         || event.schema.declares(Role::Condition);
     Some(match event.function().as_str() {

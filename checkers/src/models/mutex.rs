@@ -173,7 +173,9 @@ impl Decode for Mutex {
             event.reject_if(is_null && event.follows(Convention::NullIsFalse));
         }
         let is_refused = event.is_rejected();
-        if is_refused && !(acquires && event.follows(Convention::FailsOnlyIfHeld)) {
+        if is_refused
+            && !(acquires && !event.is_missing() && event.follows(Convention::FailsOnlyIfHeld))
+        {
             return Ok(None);
         }
         let request = Request {

@@ -137,7 +137,9 @@ impl Stream {
             self.written.read((event.key, record), event.completed);
             end = end.saturating_add(1);
         }
-        let limit = event.given(REQUEST, Role::Limit).map(integer).transpose()?;
+        let limit = event
+            .given(REQUEST, Role::Limit)
+            .and_then(|limit| integer(limit).ok());
         let is_full = limit.is_some_and(|limit| limit > 0 && limit == end - from);
         let least = if end == from { 0 } else { end };
         Ok(Request::Length(
@@ -174,11 +176,20 @@ fn expected_length(event: &Event<'_>) -> Result<Option<i128>, String> {
         .given(REQUEST, Role::ExpectedLength)
         .filter(|_| !event.schema.declares(Role::Condition))
     {
+        Some(_)
+            if event
+                .peek(REQUEST, Role::ExpectedLength)
+                .is_some_and(|(path, _)| path.name == "expectedoffset") =>
+        {
+            offset(event, REQUEST, Role::ExpectedLength)
+        }
         Some(length) => integer(length).map(Some),
         None => {
-            let version = event.given(REQUEST, Role::Condition);
-            let length = version.map_or(Ok(None), |version| length_at(version, event))?;
-            Ok(length.map(|length| length - i128::from(event.names_next_version())))
+            let Some(version) = event.given(REQUEST, Role::Condition) else {
+                return Ok(None);
+            };
+            let is_next = integer(version).is_ok() && event.names_next_version();
+            Ok(length_at(version, event)?.map(|length| length - i128::from(is_next)))
         }
     }
 }

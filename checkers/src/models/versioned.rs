@@ -6,6 +6,7 @@
 //!
 //! If a response hides the version, the state keeps what is known of it: a lower bound, and what conditions have ruled out.
 
+mod conditions;
 mod decode;
 
 use std::collections::BTreeSet;
@@ -44,7 +45,7 @@ pub(super) struct Versioned {
     expects_values: bool,
     /// Whether some response has a version that is no number.
     returns_tags: bool,
-    /// The path of the first bare `expected`.
+    /// The path of the first condition that may be a value.
     expected_field: Option<String>,
     /// The first text in the user's field for a put if absent.
     first_mode: Option<Value>,
@@ -111,7 +112,7 @@ pub(super) struct Request {
     may_find_own: bool,
     /// A value that it has not found.
     other_value: Option<Value>,
-    /// What a bare `expected` has, and whether that was refused, until the whole file shows if it is a value or a version.
+    /// What a condition has that may be a value, and whether that was refused, until the whole file shows if it is a value or a version.
     expected: Option<Box<(Value, bool)>>,
 }
 

@@ -170,7 +170,7 @@ fn doubt(
     {
         let name = shell_words::quote(&name);
         return Ok(Some(format!(
-            "{name} may be a condition, and was not checked; name the expected version with --field condition=PATH and the returned one with --field version=PATH, or give --field expected={name} for a value, --field if-absent={name}, or --field ignore={name}"
+            "{name} may be a condition, and was not checked; name the expected version with --field condition=PATH and the returned one with --field version=PATH, or give --field expected={name} for a value, --field if-absent={name}, --field if-present={name}, or --field ignore={name}"
         )));
     }
     if reading.outcome() == Outcome::Unknown

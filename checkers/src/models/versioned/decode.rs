@@ -1,8 +1,13 @@
 //! Reads what the events of a versioned store have found and written.
 
+use std::slice;
+
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
-use super::{ABSENT, Request, UNREAD, Versioned};
+use super::{
+    ABSENT, Request, UNREAD, Versioned,
+    conditions::{declared_text, existence, is_forced, is_if_absent, number_within},
+};
 use crate::{
     import::{
         FieldRole, OtherRoles,
@@ -21,51 +26,11 @@ use crate::{
 /// The greatest number that may be a mode of a put, although it is also a version.
 const MAX_MODE: u64 = 4;
 
-/// The text that the user has named as the sign of a put if absent.
-fn if_absent_text<'a>(event: &Event<'a>) -> Option<&'a str> {
-    event
-        .options
-        .fields
-        .iter()
-        .find_map(|field| field.when.as_deref())
-}
-
 /// Whether the user has said that the `version` of a record is the returned one.
 fn is_only_returned(event: &Event<'_>) -> bool {
     let mut fields = event.options.fields.iter();
     fields.any(|field| field.path_with(Role::Version) == Some("version"))
         && event.peek(REQUEST, Role::Start).is_some()
-}
-
-/// Whether a put requires that its key is absent.
-fn is_if_absent(event: &Event<'_>) -> bool {
-    let is_set = |flag: Raw<'_>| {
-        let is_declared = event.schema.declares(Role::IfAbsent);
-        if let Some(text) = if_absent_text(event) {
-            return flag.as_name().trim_start_matches(':') == text.trim_start_matches(':');
-        } else if is_declared && matches!(flag.0, "true" | "false") {
-            return (flag.0 == "true") != event.follows(Convention::InvertsIfAbsent);
-        }
-        matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
-            || is_declared && !is_false(flag) && flag.0 != "\"\""
-    };
-    event.given(REQUEST, Role::IfAbsent).is_some_and(is_set) || event.function() == "setnx"
-}
-
-/// Whether a condition of `*` means the opposite of `If-Match: *`.
-fn is_star_for_absence(event: &Event<'_>) -> bool {
-    let condition = event.peek(REQUEST, Role::Condition);
-    condition.is_some_and(|(path, _)| path.name != "ifmatch")
-        && event.follows(Convention::StarIsAbsent)
-}
-
-/// The number at the end of a condition such as `revision=4`, which could match no version that is a number otherwise.
-fn number_within(condition: &Version) -> Option<u64> {
-    let Version::Tag(text) = condition else {
-        return None;
-    };
-    let (_, last) = text.rsplit_once(|c: char| !c.is_alphanumeric())?;
-    last.parse().ok()
 }
 
 /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
@@ -105,7 +70,8 @@ impl Versioned {
             Version::Number(number) => Version::Number(number.saturating_add(self.shift)),
             tag @ Version::Tag(_) => tag,
         };
-        self.has_tags |= is_tag || version.number().is_none();
+        let wraps_number = side == REQUEST && number_within(&version).is_some();
+        self.has_tags |= is_tag || version.number().is_none() && !wraps_number;
         self.has_numbers |= version != ABSENT;
         self.has_first |= version == Version::Number(1);
         Some(version)
@@ -113,7 +79,8 @@ impl Versioned {
 
     /// Refuses several texts in the user's field for a put if absent, since only some of them can mean that.
     fn demand_one_mode(&mut self, event: &Event<'_>) -> Result<(), String> {
-        let is_open = event.schema.declares(Role::IfAbsent) && if_absent_text(event).is_none();
+        let is_open =
+            event.schema.declares(Role::IfAbsent) && declared_text(event, Role::IfAbsent).is_none();
         let field = is_open
             .then(|| event.peek(REQUEST, Role::IfAbsent))
             .flatten();
@@ -131,7 +98,7 @@ impl Versioned {
         event: &Event<'_>,
         returned: Option<&Version>,
     ) -> Result<(), String> {
-        if if_absent_text(event).is_none() {
+        if declared_text(event, Role::IfAbsent).is_none() {
             return Ok(());
         }
         if let Some((path, mode)) = event.peek(REQUEST, Role::IfAbsent)
@@ -154,13 +121,15 @@ impl Versioned {
     fn bare_expected(&mut self, event: &Event<'_>) -> Option<(Value, bool)> {
         let (path, raw) = event.peek(REQUEST, Role::Condition)?;
         let is_bare = path.name == "expected" && !event.schema.declares(Role::Condition);
-        // Under any other name, only a text can be a value.
-        let is_text = raw.is_string()
+        // The user may have named a value as the condition, which shows only if it is a text.
+        let is_text = event.schema.declares(Role::Condition)
+            && raw.is_string()
             && !matches!(raw.0, "\"\"" | "\"*\"")
             && Version::of(raw).number().is_none();
         if self.counts
             || !is_bare && !is_text
             || event.is_missing()
+            || is_forced(event)
             || raw.is_null() && event.function() != "cas"
         {
             return None;
@@ -177,6 +146,15 @@ impl Versioned {
         self.expects_values |=
             !raw.is_null() && self.written.of(&(event.key, expected.clone())).writes > 0;
         Some((expected, event.is_rejected()))
+    }
+
+    /// Replaces a text by the version that the whole file shows it to stand for.
+    fn settle(&self, condition: &mut Version) {
+        if !self.keeps_tombstones && self.tags_of_absence == slice::from_ref(condition) {
+            *condition = ABSENT;
+        } else if let Some(number) = number_within(condition).filter(|_| !self.returns_tags) {
+            *condition = Version::Number(number.saturating_add(self.shift));
+        }
     }
 
     fn get(&mut self, event: &Event<'_>, returned: Option<Version>) -> Result<Request, String> {
@@ -227,11 +205,15 @@ impl Versioned {
     ) -> (Option<Version>, Option<Version>) {
         let named = self
             .version(event, REQUEST, Role::Condition)
-            .map(|version| match version {
-                Version::Number(next) if event.names_next_version() => {
-                    Version::Number(next.saturating_sub(1))
-                }
-                version => version,
+            .map(|version| {
+                let wrapped =
+                    number_within(&version).map(|number| number.saturating_add(self.shift));
+                let next = version
+                    .number()
+                    .or(wrapped)
+                    .filter(|_| event.names_next_version());
+                // No version comes before 0.
+                next.map_or(version, |next| Version::Number(next.wrapping_sub(1)))
             });
         let is_bare = self.counts
             && named.is_none()
@@ -253,14 +235,11 @@ impl Versioned {
         };
         let returned =
             returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
-        let is_sign_of_absence = |version: &Version| matches!(version, Version::Tag(tag) if Some(&**tag) == if_absent_text(event));
+        let is_sign_of_absence = |version: &Version| matches!(version, Version::Tag(tag) if Some(&**tag) == declared_text(event, Role::IfAbsent));
         let expected = named
             .or(bare)
             .filter(|version| !is_sign_of_absence(version));
-        let is_forced = event
-            .given(REQUEST, Role::Force)
-            .is_some_and(|flag| !is_false(flag));
-        let expected = expected.filter(|_| !is_forced);
+        let expected = expected.filter(|_| !is_forced(event));
         (expected, returned)
     }
 
@@ -280,9 +259,7 @@ impl Versioned {
 
     fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
         let (expected, returned) = self.versions_of_put(event, returned);
-        let has_star = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
-        let if_absent = is_if_absent(event) || has_star && is_star_for_absence(event);
-        let if_present = has_star && !if_absent;
+        let (if_absent, if_present) = existence(event);
         let old = old_value(event, if_absent);
         if let Some(old) = old.clone().filter(|old| *old != written) {
             self.written.read((event.key, old), event.completed);
@@ -405,25 +382,12 @@ impl Decode for Versioned {
             || call
                 .as_ref()
                 .is_some_and(|(request, _)| self.unwritten(request).is_some());
-        if let Some((request, _)) = call
-            && self.returns_versions
-            && !self.returns_tags
-        {
+        if let Some((request, _)) = call {
             for condition in [&mut request.version, &mut request.other_than]
                 .into_iter()
                 .flatten()
             {
-                if let Some(number) = number_within(condition) {
-                    *condition = Version::Number(number.saturating_add(self.shift));
-                }
-            }
-        }
-        if let (Some((request, _)), [tag]) = (&mut *call, &self.tags_of_absence[..])
-            && !self.keeps_tombstones
-        {
-            let conditions = [&mut request.version, &mut request.other_than];
-            for condition in conditions.into_iter().flatten().filter(|own| *own == tag) {
-                *condition = ABSENT;
+                self.settle(condition);
             }
         }
         if let Some((

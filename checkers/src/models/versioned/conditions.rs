@@ -1,0 +1,71 @@
+//! Reads the flags and words by which a write demands that its key is absent or present, or demands nothing.
+
+use sibcheck_checkers_core::raw_json::Raw;
+
+use crate::{
+    import::{outcome::is_false, roles::Role},
+    models::{
+        Convention,
+        event::{Event, REQUEST, Version},
+    },
+};
+
+/// The text that the user has named as the sign of a role.
+pub(super) fn declared_text<'a>(event: &Event<'a>, role: Role) -> Option<&'a str> {
+    let mut fields = event.options.fields.iter();
+    fields.find_map(|field| field.when.as_deref().filter(|_| field.role == role))
+}
+
+/// Whether the field with a role that the user has declared is set.
+fn is_set(event: &Event<'_>, role: Role) -> bool {
+    event
+        .given(REQUEST, role)
+        .is_some_and(|flag| match declared_text(event, role) {
+            Some(text) => flag.as_name().trim_start_matches(':') == text.trim_start_matches(':'),
+            None => !is_false(flag) && flag.0 != "\"\"",
+        })
+}
+
+/// Whether a write ignores its conditions.
+pub(super) fn is_forced(event: &Event<'_>) -> bool {
+    is_set(event, Role::Force)
+}
+
+/// Whether the function or a flag of a put requires that its key is absent.
+pub(super) fn is_if_absent(event: &Event<'_>) -> bool {
+    let has_flag = match event.given(REQUEST, Role::IfAbsent) {
+        None => false,
+        Some(flag) if !event.schema.declares(Role::IfAbsent) => {
+            matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
+        }
+        Some(Raw(flag @ ("true" | "false"))) if declared_text(event, Role::IfAbsent).is_none() => {
+            (flag == "true") != event.follows(Convention::InvertsIfAbsent)
+        }
+        Some(_) => is_set(event, Role::IfAbsent),
+    };
+    has_flag || event.function() == "setnx"
+}
+
+/// Whether a write requires that its key is absent, and whether it requires that it is present.
+pub(super) fn existence(event: &Event<'_>) -> (bool, bool) {
+    let has_star = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
+    let is_if_match = event
+        .peek(REQUEST, Role::Condition)
+        .is_some_and(|(path, _)| path.name == "ifmatch");
+    let if_absent =
+        is_if_absent(event) || has_star && !is_if_match && event.follows(Convention::StarIsAbsent);
+    let if_present = is_set(event, Role::IfPresent) || has_star && !if_absent;
+    if is_forced(event) {
+        (false, false)
+    } else {
+        (if_absent, if_present)
+    }
+}
+
+/// The number in a condition such as `revision=4`.
+pub(super) fn number_within(condition: &Version) -> Option<u64> {
+    let Version::Tag(text) = condition else {
+        return None;
+    };
+    text.split_once('=')?.1.parse().ok()
+}
