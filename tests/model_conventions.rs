@@ -645,3 +645,13 @@ fn a_put_may_require_that_its_key_exists() {
         .expect(code, &[]);
     }
 }
+
+#[test]
+fn one_release_may_free_a_lock_that_was_renewed() {
+    let history = edn("1 lock > :ok; 1 lock > :ok; 1 unlock > :ok; 2 lock > :ok");
+    verify("renewed", &history, "").expect(3, &["--convention renewable"]);
+    verify("renewed", &history, "--convention renewable").expect(0, &[]);
+    verify("renewed", &history, "--convention reentrant").expect(1, &["2 times"]);
+    let stolen = edn("1 lock > :ok; 1 lock > :ok; 2 lock > :ok");
+    verify("renewed", &stolen, "--convention renewable").expect(1, &[]);
+}

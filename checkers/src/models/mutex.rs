@@ -37,7 +37,8 @@ pub(super) struct Request {
     acquires: bool,
     /// Whether it is an attempt that has found the lock held.
     is_refused: bool,
-    is_reentrant: bool,
+    /// By how much the holder's acquisition raises the depth, if it is allowed.
+    reentry: Option<u32>,
     owner: Option<Value>,
     /// The token that an acquisition got, or that a release presents.
     token: Option<Version>,
@@ -83,8 +84,13 @@ impl Model for Mutex {
                 token: None,
                 floor: state.floor.map(|floor| floor.saturating_add(1)),
             },
-            (true, depth) if request.is_reentrant && request.owner == state.owner => State {
-                depth: depth + 1,
+            (true, depth) if request.reentry.is_some() && request.owner == state.owner => State {
+                depth: depth + request.reentry.unwrap_or(0),
+                // A renewal may get a new token.
+                token: state
+                    .token
+                    .clone()
+                    .filter(|_| request.reentry != Some(0) || request.token.is_none()),
                 ..state.clone()
             },
             (true, _) => return Step::refuse("the lock is held"),
@@ -118,7 +124,8 @@ impl Model for Mutex {
     fn describe(&mut self, state: &State) -> String {
         let owner = state.owner.iter().map(|owner| format!(" by {owner}"));
         let token = state.floor.map(|token| format!(", token {token}"));
-        owner.chain(token).fold(
+        let depth = (state.depth > 1).then(|| format!(", {} times", state.depth));
+        owner.chain(depth).chain(token).fold(
             if state.depth > 0 { "held" } else { "free" }.to_owned(),
             |all, part| all + &part,
         )
@@ -144,8 +151,10 @@ impl Decode for Mutex {
             "release" | "unlock" => false,
             _ => return unknown("acquire and release"),
         };
-        let is_reentrant = event.follows(Convention::Reentrant);
-        let clients_own = is_reentrant || self.kind == BuiltIn::OwnedMutex;
+        let [counts, renews] =
+            [Convention::Reentrant, Convention::Renewable].map(|each| event.follows(each));
+        let reentry = (counts || renews).then_some(u32::from(!renews));
+        let clients_own = reentry.is_some() || self.kind == BuiltIn::OwnedMutex;
         let owner = event
             .given(REQUEST, Role::Owner)
             .or_else(|| clients_own.then(|| event.given(REQUEST, Role::Client))?);
@@ -181,7 +190,7 @@ impl Decode for Mutex {
         let request = Request {
             acquires,
             is_refused,
-            is_reentrant,
+            reentry,
             owner: owner.map(value),
             token: token.filter(|_| !is_refused).map(Version::of),
         };

@@ -48,6 +48,8 @@ pub enum Convention {
     FailsOnlyIfHeld,
     /// The holder of a lock may acquire it again.
     Reentrant,
+    /// The same, but one release frees it.
+    Renewable,
     /// Registers start at 0, although some are read as empty.
     StartsAtZero,
     /// A key may start with a value that no operation writes, and any version.

@@ -184,7 +184,11 @@ pub(super) fn of_model(
         .iter()
         // It only adds a demand, so it explains no violation.
         .filter(|convention| **convention != Convention::FailsOnlyIfHeld)
-        .filter(|convention| is_violated && (is_guess || **convention != Convention::Reentrant));
+        .filter(|convention| {
+            is_violated
+                && (is_guess
+                    || !matches!(convention, Convention::Reentrant | Convention::Renewable))
+        });
     all.extend(conventions.map(|convention| {
         Alternative::new(
             Flag::Convention(Convention::Usual),

@@ -150,7 +150,7 @@ fn limits(model: BuiltIn, checked: &Checked) -> Vec<Remark> {
     if is_violated && checked.conventions.contains(&Convention::Reentrant) {
         assume(
             "not_reentrant",
-            "the holder may not acquire again; if it may, give --convention reentrant",
+            "the holder may not acquire again; if it may, give --convention reentrant or renewable",
         );
     }
     if !is_violated && model == BuiltIn::Mutex && !checked.has_owners {
