@@ -662,6 +662,19 @@ fn the_other_members_beside_a_declared_value_are_not_lost() {
 }
 
 #[test]
+fn a_condition_is_tried_for_preloaded_registers_too() {
+    let history = edn(
+        "1 get > :ok :value 7 :seq 100; 1 put :value 1 :since-seq 100 > :ok :seq 101; \
+        1 put :value 2 :since-seq X > :ok :seq 102; 1 get > :ok :value 2 :seq 102",
+    );
+    verify("preloaded", &history.replace('X', "100"), "--initial 7")
+        .expect(3, &["condition=since-seq"]);
+    verify("preloaded", &history.replace('X', "101"), "--preloaded").expect(0, &[]);
+    verify("preloaded", &history.replace('X', "100"), "--preloaded")
+        .expect(3, &["condition=since-seq"]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

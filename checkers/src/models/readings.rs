@@ -183,7 +183,7 @@ impl Sample {
                     )
                     && !matches!(
                         field.value,
-                        Raw("null" | "true" | "false" | "\"\"" | "\"*\"")
+                        Raw("null" | "true" | "false" | "-1" | "\"\"" | "\"*\"")
                     )
             });
             fields

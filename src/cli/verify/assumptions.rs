@@ -147,8 +147,14 @@ fn doubt(
             [other, assumed]
         }
         .map(|flags| typed(&flags));
+        let has_values = arguments.preloaded || arguments.initial.is_some();
+        let conflict = if has_values && violated.contains("--model") {
+            "; a model takes no --initial or --preloaded"
+        } else {
+            ""
+        };
         return Ok(Some(format!(
-            "violated with {violated} ({violation}), but not with {valid}; give one of the two"
+            "violated with {violated} ({violation}), but not with {valid}; give one of the two{conflict}"
         )));
     }
     let is_register = arguments.object.is_none()

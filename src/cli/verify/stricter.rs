@@ -3,7 +3,7 @@
 use sibcheck_checkers::{
     Outcome,
     import::{Note, Remark, Role},
-    models::BuiltIn,
+    models::{BuiltIn, Convention},
 };
 
 use super::{
@@ -39,6 +39,14 @@ pub(super) fn stricter_model(
     input: &Input,
     reading: &Reading,
 ) -> Result<Stricter, Failure> {
+    // A model has a convention in place of these flags.
+    let has_values = arguments.preloaded || arguments.initial.is_some();
+    let preloaded = has_values.then_some(Flag::Convention(Convention::Preloaded));
+    let arguments = &Arguments {
+        preloaded: false,
+        initial: None,
+        ..arguments.clone()
+    };
     let unused = unused_fields(&reading.remarks);
     let (Some(judged), Some(source)) = (reading.judged(), &reading.judgement.source) else {
         return Ok(Stricter::Agrees);
@@ -56,6 +64,9 @@ pub(super) fn stricter_model(
         (arguments.keyed.is_none() && source.notes.contains(&Note::Keyed))
             .then_some(Flag::Keyed(true)),
     );
+    alternative
+        .other
+        .extend(preloaded.filter(|_| model == BuiltIn::Revisioned));
     // Without these fields the model has to agree, or it has misread something else.
     let ignored = unused.iter().map(|name| Flag::field(Role::Ignore, name));
     let ignored: Vec<_> = ignored.collect();
