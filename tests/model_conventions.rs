@@ -655,3 +655,13 @@ fn one_release_may_free_a_lock_that_was_renewed() {
     let stolen = edn("1 lock > :ok; 1 lock > :ok; 2 lock > :ok");
     verify("renewed", &stolen, "--convention renewable").expect(1, &[]);
 }
+
+#[test]
+fn a_weak_tag_need_not_match_a_strong_one() {
+    let history = edn(
+        r#"1 put :value 1 > :ok :etag "X\"a\""; 1 put :value 2 :if-match "W/\"a\"" > :ok :status 412"#,
+    );
+    for (prefix, code) in [("", 0), ("W/", 1)] {
+        verify("weak", &history.replace('X', prefix), "--model revisioned").expect(code, &[]);
+    }
+}

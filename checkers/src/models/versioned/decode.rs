@@ -33,6 +33,12 @@ fn is_only_returned(event: &Event<'_>) -> bool {
         && event.peek(REQUEST, Role::Start).is_some()
 }
 
+fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
+    event
+        .peek(side, role)
+        .is_some_and(|(_, tag)| tag.0.starts_with("\"W/"))
+}
+
 /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
 fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
     let is_data =
@@ -295,7 +301,10 @@ impl Versioned {
             } else {
                 if_absent
             };
-            request.other_than = expected.filter(|_| !if_absent);
+            // By RFC 9110 a weak tag never matches, but stores that return such tags compare them.
+            let never_matches =
+                !self.returns_weak_tags && has_weak_tag(event, REQUEST, Role::Condition);
+            request.other_than = expected.filter(|_| !if_absent && !never_matches);
         } else {
             if written == NULL {
                 self.has_deletes = true;
@@ -332,6 +341,7 @@ impl Decode for Versioned {
         let returned = self.version(event, RESPONSE, Role::Version);
         self.demand_condition(event, returned.as_ref())?;
         self.returns_versions |= returned.is_some();
+        self.returns_weak_tags |= has_weak_tag(event, RESPONSE, Role::Version);
         self.returns_tags |= matches!(returned, Some(Version::Tag(_)));
         let request = match &*event.function() {
             "get" | "read" | "range" | "0" if !event.has_read() => return Ok(None),
