@@ -651,7 +651,8 @@ fn one_release_may_free_a_lock_that_was_renewed() {
     let history = edn("1 lock > :ok; 1 lock > :ok; 1 unlock > :ok; 2 lock > :ok");
     verify("renewed", &history, "").expect(3, &["--convention renewable"]);
     verify("renewed", &history, "--convention renewable").expect(0, &[]);
-    verify("renewed", &history, "--convention reentrant").expect(1, &["2 times"]);
+    verify("renewed", &history, "--model mutex --convention reentrant").expect(3, &["renewable"]);
+    verify("renewed", &history, "--convention reentrant,usual").expect(1, &["2 times"]);
     let stolen = edn("1 lock > :ok; 1 lock > :ok; 2 lock > :ok");
     verify("renewed", &stolen, "--convention renewable").expect(1, &[]);
 }
@@ -664,4 +665,14 @@ fn a_weak_tag_need_not_match_a_strong_one() {
     for (prefix, code) in [("", 0), ("W/", 1)] {
         verify("weak", &history.replace('X', prefix), "--model revisioned").expect(code, &[]);
     }
+}
+
+#[test]
+fn one_convention_rules_out_no_other() {
+    let history =
+        edn("1 get > :ok :value 7 :version 0; 1 put :value 1 :if-version 0 > :ok :version 1");
+    let flags = "--model revisioned --convention preloaded";
+    verify("other", &history, flags).expect(3, &["versions-from-zero"]);
+    verify("other", &history, &format!("{flags},versions-from-zero")).expect(0, &[]);
+    verify("other", &history, &format!("{flags},usual")).expect(1, &[]);
 }

@@ -20,7 +20,7 @@ use crate::import::{
 #[strum(serialize_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Convention {
-    /// None of the others.
+    /// None but those that are given.
     Usual,
     /// The first version of a key is 0, as is that of a stream with one record.
     VersionsFromZero,
@@ -79,22 +79,16 @@ pub struct Options {
     pub fields: Vec<FieldRole>,
     /// The declared outcomes, which the import has applied.
     pub outcomes: Vec<OutcomeWord>,
-    /// All conventions that the store follows; empty if they are not known.
+    /// The conventions that the store is known to follow, with [`Convention::Usual`] if it follows no others.
     pub conventions: Vec<Convention>,
     /// Whether the reading is described.
     pub explains: bool,
 }
 
 impl Options {
-    /// Whether the user has not said if a convention holds. Those that qualify another option are easily left out of a list.
-    pub(super) fn leaves_open(&self, convention: Convention) -> bool {
-        let qualifies = matches!(
-            convention,
-            Convention::InvertsIfAbsent | Convention::ReturnsStoredValue
-        );
-        let settles =
-            |given: &Convention| !qualifies || [convention, Convention::Usual].contains(given);
-        !self.conventions.iter().any(settles)
+    /// Whether the user has not said if a convention holds.
+    pub fn leaves_open(&self, convention: Convention) -> bool {
+        !self.conventions.contains(&convention) && !self.conventions.contains(&Convention::Usual)
     }
 }
 

@@ -178,17 +178,16 @@ pub(super) fn of_model(
     let model = reading.model;
     let is_guess = arguments.model.is_none();
     let mut all = Vec::new();
-    // `--model mutex` says that the lock is not reentrant.
-    let conventions = reading
-        .conventions
-        .iter()
-        // It only adds a demand, so it explains no violation.
-        .filter(|convention| **convention != Convention::FailsOnlyIfHeld)
-        .filter(|convention| {
-            is_violated
-                && (is_guess
-                    || !matches!(convention, Convention::Reentrant | Convention::Renewable))
-        });
+    // `--model mutex` says that the holder may not acquire again, unless a convention allows that.
+    let is_reentry =
+        |each: &Convention| matches!(each, Convention::Reentrant | Convention::Renewable);
+    let may_reenter = is_guess || arguments.conventions.iter().any(is_reentry);
+    let conventions = reading.conventions.iter().filter(|convention| {
+        // One that only adds a demand explains no violation.
+        is_violated
+            && **convention != Convention::FailsOnlyIfHeld
+            && (may_reenter || !is_reentry(convention))
+    });
     all.extend(conventions.map(|convention| {
         Alternative::new(
             Flag::Convention(Convention::Usual),

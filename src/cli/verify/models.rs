@@ -147,7 +147,12 @@ fn limits(model: BuiltIn, checked: &Checked) -> Vec<Remark> {
             "an attempt may fail although the lock is free; if not, give --convention fails-only-if-held",
         );
     }
-    if is_violated && checked.conventions.contains(&Convention::Reentrant) {
+    let reentries = [Convention::Reentrant, Convention::Renewable];
+    if is_violated
+        && reentries
+            .iter()
+            .all(|each| checked.conventions.contains(each))
+    {
         assume(
             "not_reentrant",
             "the holder may not acquire again; if it may, give --convention reentrant or renewable",

@@ -110,7 +110,11 @@ fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<
                 .push(Flag::Convention(Convention::OffsetsFromOne));
             all.push(alternative);
             all.extend(
-                (role == Role::From && arguments.conventions.is_empty()).then_some(from_one),
+                (role == Role::From
+                    && arguments
+                        .model_options()
+                        .leaves_open(Convention::OffsetsFromOne))
+                .then_some(from_one),
             );
         }
     }
@@ -126,8 +130,11 @@ fn of_previous_values(
 ) -> Option<Alternative> {
     let is_valid = reading.outcome() == Outcome::Valid;
     if let Some(model) = &reading.model {
-        let is_open =
-            is_valid && model.model == BuiltIn::Revisioned && arguments.conventions.is_empty();
+        let is_open = is_valid
+            && model.model == BuiltIn::Revisioned
+            && arguments
+                .model_options()
+                .leaves_open(Convention::ReturnsOldValue);
         is_open.then(|| previous_values(history, is_result_field))??;
         let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
         return Some(Alternative::new(usual, other));
