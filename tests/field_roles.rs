@@ -675,6 +675,12 @@ fn a_condition_is_tried_for_preloaded_registers_too() {
 }
 
 #[test]
+fn the_key_of_a_lock_is_suggested_without_a_model() {
+    let history = edn(r#"1 lock :name "a" > :ok; 2 lock :name "b" > :ok"#);
+    verify("guess", &history, "").expect(3, &["not with --field key=name"]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -93,7 +93,11 @@ fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<
     let unused = unused_fields(&reading.remarks);
     for path in &unused_paths(history, &unused, &arguments.fields) {
         let flags = |role| {
-            let model = reading.model.as_ref();
+            // Naming the model of a lock would also settle who may acquire and release it.
+            let model = reading
+                .model
+                .as_ref()
+                .filter(|_| arguments.model.is_some() || !is_lock(reading));
             let model = model.map(|reading| Flag::Model(reading.model));
             model.into_iter().chain([Flag::field(role, path)]).collect()
         };
