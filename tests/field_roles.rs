@@ -681,6 +681,16 @@ fn the_key_of_a_lock_is_suggested_without_a_model() {
 }
 
 #[test]
+fn a_mode_that_creates_is_tried_as_a_put_if_absent() {
+    let history = edn(
+        r#"1 put :value 1 :mode "Create" > :ok; 1 put :value 2 :mode "X" > :ok; 1 get > :ok :value 2"#,
+    );
+    verify("mode", &history.replace('X', "Update"), "").expect(0, &[]);
+    verify("mode", &history.replace('X', "Create"), "")
+        .expect(3, &["--field if-absent='mode=Create'"]);
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

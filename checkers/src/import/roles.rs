@@ -231,7 +231,8 @@ impl fmt::Display for FieldRole {
         if let Some(function) = &self.function {
             write!(f, "{function}:")?;
         }
-        write!(f, "{}={}", self.role, self.path)
+        write!(f, "{}={}", self.role, self.path)?;
+        self.when.iter().try_for_each(|text| write!(f, "={text}"))
     }
 }
 

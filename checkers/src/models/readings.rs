@@ -10,7 +10,8 @@ use super::{
     schema::{Path, Schema},
 };
 use crate::import::{
-    FieldRole, OtherRoles, OutcomeWord, event::Function, field_shapes::is_metadata, roles::Role,
+    FieldRole, OtherRoles, OutcomeWord, event::Function, field_shapes::is_metadata, outcome::plain,
+    roles::Role,
 };
 
 /// A way in which correct stores differ.
@@ -99,6 +100,12 @@ const RECENT: usize = 16;
 /// The number of paths that are sampled.
 const MAX_PATHS: usize = 100;
 
+/// Whether a text may be the mode of a put that only creates its key.
+fn may_mean_if_absent(text: &str) -> bool {
+    let word = plain(text);
+    word.ends_with("create") || matches!(&*word, "add" | "insert" | "exclusive")
+}
+
 /// How a field was used.
 #[derive(Default)]
 struct Usage {
@@ -108,6 +115,8 @@ struct Usage {
     is_of_reads: bool,
     /// For each field of responses, how many of these values it had just returned.
     repeats: BTreeMap<usize, usize>,
+    /// The first text of a write in it that may mean a put if absent.
+    creates: Option<String>,
     /// The values that successful writes have returned in it.
     written: Vec<Version>,
 }
@@ -192,6 +201,11 @@ impl Sample {
             let usage = self.usage.entry(path).or_default();
             usage.requests += 1;
             usage.is_of_reads |= is_read;
+            if let (Version::Tag(text), None) = (&version, &usage.creates)
+                && may_mean_if_absent(text)
+            {
+                usage.creates = Some(text.to_string());
+            }
             for (source, _) in returned
                 .iter()
                 .filter(|(_, recent)| recent.contains(&version))
@@ -241,6 +255,26 @@ impl Sample {
             let has_varying = sources.iter().any(varies);
             sources.retain(|source| varies(source) || !has_varying && source != condition);
             sources.into_iter().map(|source| (*condition, source))
+        })
+    }
+
+    /// The readings in which a mode that was not used means a put if absent.
+    fn modes<'s>(&'s self, schema: &'s Schema<'_>) -> impl Iterator<Item = OtherRoles> {
+        self.usage.iter().filter_map(|(at, usage)| {
+            let path = &schema.paths[*at];
+            let is_open = path.is_unused(REQUEST)
+                && !usage.is_of_reads
+                && !schema
+                    .paths
+                    .iter()
+                    .any(|other| other.role == Some(Role::IfAbsent));
+            let mut mode = FieldRole::new(Role::IfAbsent, &path.text);
+            mode.when = Some(usage.creates.clone().filter(|_| is_open)?);
+            Some(OtherRoles {
+                assumed: vec![FieldRole::new(Role::Ignore, &path.text)],
+                other: vec![mode],
+                is_stricter: true,
+            })
         })
     }
 
@@ -298,6 +332,9 @@ impl Sample {
                     is_stricter: !uses(role),
                 });
             }
+        }
+        if matches!(model, BuiltIn::Versioned | BuiltIn::Revisioned) {
+            all.extend(self.modes(schema));
         }
         all
     }
