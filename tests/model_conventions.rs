@@ -676,3 +676,18 @@ fn one_convention_rules_out_no_other() {
     verify("other", &history, &format!("{flags},versions-from-zero")).expect(0, &[]);
     verify("other", &history, &format!("{flags},usual")).expect(1, &[]);
 }
+
+#[test]
+fn an_append_may_expect_any_length() {
+    for (condition, flags, code) in [
+        (":expected-offset -1", "", 3),
+        (":expected-offset -1", "--convention minus-one-is-any", 0),
+        (":expected-offset 7 :any true", "--field force=any", 0),
+        (":expected-offset 7", "", 1),
+    ] {
+        let history = edn(&format!(
+            "1 append :value 1 :expected-offset 0 > :ok; 1 append :value 2 {condition} > :ok"
+        ));
+        verify("any", &history, &format!("--model stream {flags}")).expect(code, &[]);
+    }
+}

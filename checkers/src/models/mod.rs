@@ -1,5 +1,6 @@
 //! The built-in [sequential models](crate::sequential). `docs/models/sequential.md` has their functions and fields.
 
+mod conditions;
 mod counter;
 mod detect;
 mod event;

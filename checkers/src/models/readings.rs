@@ -61,6 +61,8 @@ pub enum Convention {
     NamesNextVersion,
     /// A condition of `*` requires an absent key, unlike that of `If-Match`.
     StarIsAbsent,
+    /// An append that expects a length of -1 has no condition.
+    MinusOneIsAny,
     /// The first record of a stream has offset 1.
     OffsetsFromOne,
     /// The flag that the user has named says whether a put may overwrite a value.

@@ -9,6 +9,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     Convention, Decode,
+    conditions::is_forced,
     event::{Event, REQUEST, RESPONSE, Value, integer, unknown, value},
     written::Written,
 };
@@ -176,6 +177,7 @@ fn expected_length(event: &Event<'_>) -> Result<Option<i128>, String> {
         .given(REQUEST, Role::ExpectedLength)
         .filter(|_| !event.schema.declares(Role::Condition))
     {
+        Some(Raw("-1")) if event.follows(Convention::MinusOneIsAny) => Ok(None),
         Some(_)
             if event
                 .peek(REQUEST, Role::ExpectedLength)
@@ -208,7 +210,7 @@ impl Decode for Stream {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         let request = match &*event.function() {
             "append" => {
-                let expected = expected_length(event)?;
+                let expected = expected_length(event)?.filter(|_| !is_forced(event));
                 let given = event.value(REQUEST)?;
                 event.reject_if(event.flag() == Some(false));
                 if event.is_rejected() {

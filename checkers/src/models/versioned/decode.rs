@@ -4,10 +4,7 @@ use std::slice;
 
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
-use super::{
-    ABSENT, Request, UNREAD, Versioned,
-    conditions::{declared_text, existence, is_forced, is_if_absent, number_within},
-};
+use super::{ABSENT, Request, UNREAD, Versioned};
 use crate::{
     import::{
         FieldRole, OtherRoles,
@@ -16,6 +13,7 @@ use crate::{
     },
     models::{
         Convention, Decode,
+        conditions::{declared_text, existence, is_forced, is_if_absent, number_within},
         event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
         schema::{Path, Schema},
     },

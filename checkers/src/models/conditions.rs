@@ -2,13 +2,11 @@
 
 use sibcheck_checkers_core::raw_json::Raw;
 
-use crate::{
-    import::{outcome::is_false, roles::Role},
-    models::{
-        Convention,
-        event::{Event, REQUEST, Version},
-    },
+use super::{
+    Convention,
+    event::{Event, REQUEST, Version},
 };
+use crate::import::{outcome::is_false, roles::Role};
 
 /// The text that the user has named as the sign of a role.
 pub(super) fn declared_text<'a>(event: &Event<'a>, role: Role) -> Option<&'a str> {
