@@ -607,3 +607,14 @@ fn an_error_may_have_words_of_several_kinds() {
     let timeout = table("put,b,connection already closed").replace('X', "b");
     verify("kinds", &timeout, "").expect(0, &[]);
 }
+
+#[test]
+fn a_compare_and_set_that_returns_false_was_refused() {
+    for field in [":result", ":value"] {
+        let history = edn(&format!(
+            "1 write :value 1 > :ok; 1 cas :value [2 3] > :ok {field} false; 1 read > :ok :value X"
+        ));
+        verify("false", &history.replace('X', "1"), "").expect(0, &[]);
+        verify("false", &history.replace('X', "3"), "").expect(1, &[]);
+    }
+}
