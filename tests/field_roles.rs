@@ -691,6 +691,30 @@ fn a_mode_that_creates_is_tried_as_a_put_if_absent() {
 }
 
 #[test]
+fn a_read_may_repeat_its_request_beside_its_result() {
+    for (written, asked, returned) in [
+        (":value 1", ":value nil", "1"),
+        (":args [7 1]", ":args [7 nil]", "[7 1]"),
+    ] {
+        let history = edn(&format!(
+            "1 write {written} > :ok; 1 read {asked} > :ok {asked} :result {returned}"
+        ));
+        let option = "--field output=result";
+        verify("beside", &history, "").expect(3, &[option]);
+        verify("beside", &history, option).expect(0, &[]);
+        verify(
+            "beside",
+            &history.replace(
+                &format!(":result {returned}"),
+                &format!(":result {}", returned.replace('1', "2")),
+            ),
+            option,
+        )
+        .expect(1, &[]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

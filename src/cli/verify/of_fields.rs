@@ -64,7 +64,9 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
         if matches!(model, Some(BuiltIn::Versioned | BuiltIn::Revisioned)) && shape.may_force {
             roles.push((Role::Force, is("force overwrite")));
         }
-        roles.extend((is_counter(reading) && shape.may_be_sum).then_some((Role::Output, false)));
+        let may_be_output =
+            is_counter(reading) && shape.may_be_sum || model.is_none() && is_result_field(path);
+        roles.extend(may_be_output.then_some((Role::Output, false)));
         if model == Some(BuiltIn::Stream) && shape.may_select {
             roles.push((Role::From, is("fromrevision fromversion")));
             roles.push((Role::Limit, false));
