@@ -691,3 +691,11 @@ fn an_append_may_expect_any_length() {
         verify("any", &history, &format!("--model stream {flags}")).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_put_that_needs_its_key_may_be_rejected_for_its_version() {
+    let history = edn(
+        "1 put :value 1 > :ok :version 4; 1 put :value 2 :xx true :if-version 3 > :ok :status 412; 1 get > :ok :value 1",
+    );
+    verify("both", &history, "--model revisioned --field if-present=xx").expect(0, &[]);
+}

@@ -8,20 +8,34 @@ use super::{
 };
 use crate::import::{outcome::is_false, roles::Role};
 
-/// The text that the user has named as the sign of a role.
-pub(super) fn declared_text<'a>(event: &Event<'a>, role: Role) -> Option<&'a str> {
-    let mut fields = event.options.fields.iter();
-    fields.find_map(|field| field.when.as_deref().filter(|_| field.role == role))
+/// The texts that the user has named as signs of a role.
+pub(super) fn declared_texts<'a>(event: &Event<'a>, role: Role) -> impl Iterator<Item = &'a str> {
+    let fields = event
+        .options
+        .fields
+        .iter()
+        .filter(move |field| field.role == role);
+    fields.filter_map(|field| field.when.as_deref())
 }
 
 /// Whether the field with a role that the user has declared is set.
 fn is_set(event: &Event<'_>, role: Role) -> bool {
-    event
-        .given(REQUEST, role)
-        .is_some_and(|flag| match declared_text(event, role) {
-            Some(text) => flag.as_name().trim_start_matches(':') == text.trim_start_matches(':'),
-            None => !is_false(flag) && flag.0 != "\"\"",
-        })
+    let Some(((path, _), flag)) = event.peek(REQUEST, role).zip(event.given(REQUEST, role)) else {
+        return false;
+    };
+    let fields = event.options.fields.iter();
+    let mut fields = fields.filter(|field| field.role == role && field.is_at(&path.text));
+    fields.any(|field| match &field.when {
+        Some(text) => flag.as_name().trim_start_matches(':') == text.trim_start_matches(':'),
+        None => !is_false(flag) && flag.0 != "\"\"",
+    })
+}
+
+/// Whether a condition is one of the texts that the user has named, and so no version.
+pub(super) fn is_declared_text(event: &Event<'_>, condition: &Version) -> bool {
+    let roles = [Role::IfAbsent, Role::IfPresent, Role::Force].into_iter();
+    let mut texts = roles.flat_map(|role| declared_texts(event, role));
+    matches!(condition, Version::Tag(tag) if texts.any(|text| text == *tag))
 }
 
 /// Whether a write ignores its conditions.
@@ -36,7 +50,9 @@ pub(super) fn is_if_absent(event: &Event<'_>) -> bool {
         Some(flag) if !event.schema.declares(Role::IfAbsent) => {
             matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
         }
-        Some(Raw(flag @ ("true" | "false"))) if declared_text(event, Role::IfAbsent).is_none() => {
+        Some(Raw(flag @ ("true" | "false")))
+            if declared_texts(event, Role::IfAbsent).next().is_none() =>
+        {
             (flag == "true") != event.follows(Convention::InvertsIfAbsent)
         }
         Some(_) => is_set(event, Role::IfAbsent),

@@ -13,7 +13,9 @@ use crate::{
     },
     models::{
         Convention, Decode,
-        conditions::{declared_text, existence, is_forced, is_if_absent, number_within},
+        conditions::{
+            declared_texts, existence, is_declared_text, is_forced, is_if_absent, number_within,
+        },
         event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
         schema::{Path, Schema},
     },
@@ -83,8 +85,8 @@ impl Versioned {
 
     /// Refuses several texts in the user's field for a put if absent, since only some of them can mean that.
     fn demand_one_mode(&mut self, event: &Event<'_>) -> Result<(), String> {
-        let is_open =
-            event.schema.declares(Role::IfAbsent) && declared_text(event, Role::IfAbsent).is_none();
+        let is_open = event.schema.declares(Role::IfAbsent)
+            && declared_texts(event, Role::IfAbsent).next().is_none();
         let field = is_open
             .then(|| event.peek(REQUEST, Role::IfAbsent))
             .flatten();
@@ -102,7 +104,7 @@ impl Versioned {
         event: &Event<'_>,
         returned: Option<&Version>,
     ) -> Result<(), String> {
-        if declared_text(event, Role::IfAbsent).is_none() {
+        if declared_texts(event, Role::IfAbsent).next().is_none() {
             return Ok(());
         }
         if let Some((path, mode)) = event.peek(REQUEST, Role::IfAbsent)
@@ -156,7 +158,9 @@ impl Versioned {
     fn settle(&self, condition: &mut Version) {
         if !self.keeps_tombstones && self.tags_of_absence == slice::from_ref(condition) {
             *condition = ABSENT;
-        } else if let Some(number) = number_within(condition).filter(|_| !self.returns_tags) {
+        } else if let Some(number) =
+            number_within(condition).filter(|_| self.returns_versions && !self.returns_tags)
+        {
             *condition = Version::Number(number.saturating_add(self.shift));
         }
     }
@@ -239,10 +243,9 @@ impl Versioned {
         };
         let returned =
             returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
-        let is_sign_of_absence = |version: &Version| matches!(version, Version::Tag(tag) if Some(&**tag) == declared_text(event, Role::IfAbsent));
         let expected = named
             .or(bare)
-            .filter(|version| !is_sign_of_absence(version));
+            .filter(|version| !is_declared_text(event, version));
         let expected = expected.filter(|_| !is_forced(event));
         (expected, returned)
     }
@@ -286,7 +289,10 @@ impl Versioned {
             self.demand_flag(event, &written);
         }
         let mut request = Request::default();
-        if event.is_missing() || event.is_rejected() && if_present {
+        if event.is_rejected() && !event.is_missing() && if_present && expected.is_some() {
+            // Either of its two conditions may have been false.
+            return request;
+        } else if event.is_missing() || event.is_rejected() && if_present {
             request.value = Some(NULL);
             request.other_than = expected.filter(|_| written != NULL);
         } else if event.is_rejected() {
