@@ -320,10 +320,11 @@ impl Layout {
                         && !says_more(field.role)
                 }
             });
-            // Beside a declared output, the arguments or the empty value of a completion only repeat its request.
+            // Beside a declared output, the arguments or the empty value of a read only repeat its request.
             let is_empty = value.is_null() && matches!(column, Some((Column::Value, _)));
             if (is_empty || matches!(&*plain(&name), "input" | "arg" | "args" | "argument"))
                 && event.kind().is_some_and(|kind| kind != Kind::Invoke)
+                && (event.is_read || event.function.is_none())
                 && event.declared_as(Role::Output).is_some()
             {
                 continue;
