@@ -609,12 +609,14 @@ fn an_error_may_have_words_of_several_kinds() {
 }
 
 #[test]
-fn a_compare_and_set_that_returns_false_was_refused() {
-    for field in [":result", ":value"] {
+fn a_compare_and_set_that_returns_false_may_have_been_refused() {
+    for field in ["result", "value"] {
         let history = edn(&format!(
-            "1 write :value 1 > :ok; 1 cas :value [2 3] > :ok {field} false; 1 read > :ok :value X"
+            "1 write :value 1 > :ok; 1 cas :value [2 3] > :ok :{field} false; 1 read > :ok :value X"
         ));
-        verify("false", &history.replace('X', "1"), "").expect(0, &[]);
-        verify("false", &history.replace('X', "3"), "").expect(1, &[]);
+        let option = format!("--outcome 'rejected={field}=false'");
+        verify("false", &history.replace('X', "1"), "").expect(3, &[&option]);
+        verify("false", &history.replace('X', "1"), &option).expect(0, &[]);
+        verify("false", &history.replace('X', "3"), &option).expect(1, &[]);
     }
 }

@@ -1,11 +1,8 @@
-//! Turns puts and deletes that expect a value into compare-and-sets, and reads the results of those.
+//! Turns puts and deletes that expect a value into compare-and-sets.
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers_core::{
-    ending::{Ending, Rejection},
-    raw_json::Raw,
-};
+use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     FieldRole, OtherRoles, Remark, Role,
@@ -39,22 +36,6 @@ pub(super) fn late_conditions(operations: &Operations, declared: &[FieldRole]) -
         is_stricter: true,
     };
     Some(Remark::assumption("late_conditions", text, roles))
-}
-
-/// Refuses each compare-and-set that has returned false, unless that may be a value of its register.
-pub(super) fn apply_results(Operations { list, .. }: &mut Operations) {
-    let is_flag = |value: Raw<'_>| matches!(value.0, "true" | "false");
-    for swap in list {
-        if swap.function == Function::CompareAndSet
-            && swap.marks.ending == Ending::Succeeded
-            && swap.answered() == Some(Raw("false"))
-            && swap
-                .asked()
-                .is_some_and(|values| !values.items().any(is_flag))
-        {
-            (swap.answered, swap.marks.ending) = (None, Ending::Rejected(Rejection::NotSwapped));
-        }
-    }
 }
 
 /// Applies the conditions, and returns a remark on what was assumed or ignored.

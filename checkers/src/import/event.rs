@@ -272,7 +272,14 @@ impl Event {
             (!is_edn || kind == Kind::Ok) && outcome::found_nothing(ending, fields);
         let is_ignored = event.function.is_some_and(Function::returns_nothing)
             && output.is_some_and(|result| outcome::is_ignored(result, fields));
-        if is_ignored || is_shadowed && fields.spelling(Column::Output) != Some("found") {
+        let may_be_refusal = output == Some(Raw("false"))
+            && ending == Ending::Succeeded
+            && matches!(event.function, None | Some(Function::CompareAndSet))
+            && fields.spelling(Column::Output) != Some("found");
+        if is_ignored
+            || may_be_refusal
+            || is_shadowed && fields.spelling(Column::Output) != Some("found")
+        {
             fields.ignore(Column::Output);
         }
         if ending == Ending::Succeeded {

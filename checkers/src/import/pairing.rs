@@ -309,6 +309,9 @@ impl Operations {
                 && event.value.as_deref().is_some_and(|value| value != "null")
                 && event.value != operation.asked
                 && event.marks.said.is_none();
+            self.has_other_values |= operation.function == Function::CompareAndSet
+                && event.marks.ending == Ending::Succeeded
+                && event.value.as_deref() == Some("false");
             operation.answered = event
                 .value
                 .filter(|_| !operation.function.returns_nothing());

@@ -181,7 +181,6 @@ impl Paired {
             .map_or_else(|| keys::are_pairs(operations), Ok)?;
         let declared: Vec<_> = layout.declared().cloned().collect();
         remarks.extend(conditions::late_conditions(operations, &declared));
-        conditions::apply_results(operations);
         if layout.swaps_return_values() && !extras.columns.has(Column::Swapped) {
             replaced::apply_to_swaps(operations, are_pairs);
         }

@@ -16,6 +16,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     columns::Column,
+    event::Function,
     field_shapes::is_metadata,
     outcome::plain,
     outcome_words::{OutcomeWord, is_result_field},
@@ -231,7 +232,18 @@ impl<'h> Responses<'h> {
         let is_success = is_success(path, value);
         let mut declared = self.doubted.declared.iter();
         let is_settled = is_success || declared.any(|word| word.explains(path, value));
-        let form = sign(path, value, &self.doubted).filter(|_| !is_settled);
+        let is_own = is_result_field(path) || path == "value";
+        let form = match sign(path, value, &self.doubted) {
+            _ if is_settled => None,
+            Some(_)
+                if is_own
+                    && value.0 == "false"
+                    && Function::is_swap(&Raw(write.function).as_name()) =>
+            {
+                Some(Sign::Refusal)
+            }
+            form => form,
+        };
         if !self.fields.contains_key(path) && self.fields.len() < MAX_PATHS {
             self.fields.insert(path.to_owned(), Field::default());
         }
@@ -279,7 +291,7 @@ impl<'h> Responses<'h> {
             Sign::Weak => sets_apart && is_answer,
             Sign::Empty => sets_apart && has_outcomes,
             Sign::NoEffect | Sign::Error => sets_apart,
-            Sign::Refusal => sets_apart || is_result,
+            Sign::Refusal => sets_apart || is_result || path == "value",
             // If the user has named the refusals, what all other writes say is the success.
             Sign::Word
                 if !sets_apart && !field.has_success && self.doubted.names_only_refusals(path) =>
