@@ -42,7 +42,7 @@ pub(super) struct Versioned {
     /// Whether some response has a version, and whether some bare `expected` is of a `cas`, or was written before.
     returns_versions: bool,
     expects_values: bool,
-    /// Whether some response has a version that is no number, and whether some has a weak entity tag.
+    /// Whether some response has a version that is no number, and whether a write has returned a weak entity tag.
     returns_tags: bool,
     returns_weak_tags: bool,
     /// The path of the first condition that may be a value.

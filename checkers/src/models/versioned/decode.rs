@@ -267,6 +267,7 @@ impl Versioned {
     fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
         let (expected, returned) = self.versions_of_put(event, returned);
         let (if_absent, if_present) = existence(event);
+        self.returns_weak_tags |= has_weak_tag(event, RESPONSE, Role::Version);
         let old = old_value(event, if_absent);
         if let Some(old) = old.clone().filter(|old| *old != written) {
             self.written.read((event.key, old), event.completed);
@@ -305,7 +306,7 @@ impl Versioned {
             } else {
                 if_absent
             };
-            // By RFC 9110 a weak tag never matches, but stores that return such tags compare them.
+            // By RFC 9110 a weak tag never matches, but stores whose writes return such tags compare them.
             let never_matches =
                 !self.returns_weak_tags && has_weak_tag(event, REQUEST, Role::Condition);
             request.other_than = expected.filter(|_| !if_absent && !never_matches);
@@ -345,7 +346,6 @@ impl Decode for Versioned {
         let returned = self.version(event, RESPONSE, Role::Version);
         self.demand_condition(event, returned.as_ref())?;
         self.returns_versions |= returned.is_some();
-        self.returns_weak_tags |= has_weak_tag(event, RESPONSE, Role::Version);
         self.returns_tags |= matches!(returned, Some(Version::Tag(_)));
         let request = match &*event.function() {
             "get" | "read" | "range" | "0" if !event.has_read() => return Ok(None),
