@@ -715,6 +715,27 @@ fn a_read_may_repeat_its_request_beside_its_result() {
 }
 
 #[test]
+fn an_unused_number_of_appends_may_be_their_condition() {
+    let history = |name: &str, first: i32, last: i32| {
+        let appends = (0..14).chain([last]).zip(0..).map(|(length, record)| {
+            format!(
+                "1 append :value {record} :{name} {} > :ok; ",
+                first + length
+            )
+        });
+        edn(&format!(
+            "{}1 length > :ok :value 15",
+            appends.collect::<String>()
+        ))
+    };
+    for (name, first) in [("original-version", 0), ("n", 0), ("n", 1), ("n", -1)] {
+        verify("appends", &history(name, first, 14), "--model stream").expect(0, &[]);
+        verify("appends", &history(name, first, 13), "--model stream")
+            .expect(3, &[&format!("condition={name}")]);
+    }
+}
+
+#[test]
 fn a_proof_shows_a_value_on_one_line() {
     let records = "[{\"op\":\"get\",\"start\":1,\"end\":2,\"value\":[\n1,\n2]}]";
     verify("pretty", records, "--model revisioned --convention usual").expect(1, &["ok [1,2]"]);

@@ -79,6 +79,11 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
             _ => None,
         };
         roles.extend(role.filter(|(_, is_suggested)| *is_suggested || shape.may_count));
+        if model == Some(BuiltIn::Stream) && shape.may_be_amount {
+            let is_condition =
+                is("baseversion currentversion lastversion originalversion prevversion");
+            roles.push((Role::Condition, is_condition));
+        }
         let may_own = model == Some(BuiltIn::Mutex) && !is_key && shape.may_be_key;
         roles.extend(may_own.then(|| (Role::Owner, is("holder lockid lockowner"))));
         let is_answer = is("added changed changes inserted removed rowcount rowsaffected");
@@ -89,10 +94,19 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
     roles
 }
 
+/// The conventions under which the numbers with a role count from another base.
+const fn bases(role: Role) -> &'static [Convention] {
+    match role {
+        Role::From => &[Convention::OffsetsFromOne],
+        Role::Condition => &[Convention::VersionsFromZero, Convention::NamesNextVersion],
+        _ => &[],
+    }
+}
+
 /// The other roles that unused fields may have, first those that their names suggest.
 fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<Alternative> {
     let mut all = Vec::new();
-    let unused = unused_fields(&reading.remarks);
+    let (unused, options) = (unused_fields(&reading.remarks), arguments.model_options());
     for path in &unused_paths(history, &unused, &arguments.fields) {
         let flags = |role| {
             // Naming the model of a lock would also settle who may acquire and release it.
@@ -110,18 +124,17 @@ fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<
                 needs_evidence: !is_suggested,
             };
             // With the wrong base, the role alone explains nothing.
-            let mut from_one = alternative.clone();
-            from_one
-                .other
-                .push(Flag::Convention(Convention::OffsetsFromOne));
-            all.push(alternative);
-            all.extend(
-                (role == Role::From
-                    && arguments
-                        .model_options()
-                        .leaves_open(Convention::OffsetsFromOne))
-                .then_some(from_one),
-            );
+            let bases = bases(role)
+                .iter()
+                .filter(|base| options.leaves_open(**base));
+            all.push(alternative.clone());
+            all.extend(bases.map(|base| {
+                let mut shifted = alternative.clone();
+                shifted.other.push(Flag::Convention(*base));
+                // A name suggests the role, but not the base.
+                shifted.needs_evidence |= role == Role::Condition;
+                shifted
+            }));
         }
     }
     all.sort_by_key(|alternative| alternative.needs_evidence);
