@@ -128,6 +128,20 @@ impl Alternative {
         })
     }
 
+    /// Whether it takes an outcome from the field that another takes for the key.
+    pub(super) fn contradicts(&self, key: &Self) -> bool {
+        let mut paths = key
+            .other
+            .iter()
+            .filter_map(|flag| flag.path_with(Role::Key).or(flag.path_with(Role::KeyPart)));
+        let is_outcome = |path| {
+            self.other
+                .iter()
+                .any(|flag| matches!(flag, Flag::Outcome(word) if word.is_at(path)))
+        };
+        paths.any(is_outcome)
+    }
+
     /// Whether it gives each key an initial value of its own.
     pub(super) fn preloads(&self) -> bool {
         self.other

@@ -70,10 +70,10 @@ fn with_keys(all: Vec<Alternative>) -> Vec<Alternative> {
         all.extend(others.iter().map(|other| key.and(other)));
     }
     all.extend_from_slice(&guesses);
-    all.extend(
-        keys.iter()
-            .flat_map(|key| guesses.iter().map(|guess| key.and(guess))),
-    );
+    for key in &keys {
+        let others = guesses.iter().filter(|guess| !guess.contradicts(key));
+        all.extend(others.map(|guess| key.and(guess)));
+    }
     all
 }
 
