@@ -41,6 +41,11 @@ impl Flag {
             _ => None,
         }
     }
+
+    /// The field that it names as the key, or as a part of that.
+    fn key_path(&self) -> Option<&str> {
+        self.path_with(Role::Key).or(self.path_with(Role::KeyPart))
+    }
 }
 
 impl fmt::Display for Flag {
@@ -120,20 +125,12 @@ impl Alternative {
 
     /// Whether it divides the operations among other keys.
     pub(super) fn names_key(&self) -> bool {
-        let mut flags = self.other.iter();
-        flags.any(|flag| {
-            flag.path_with(Role::Key)
-                .or(flag.path_with(Role::KeyPart))
-                .is_some()
-        })
+        self.other.iter().any(|flag| flag.key_path().is_some())
     }
 
     /// Whether it takes an outcome from the field that another takes for the key.
     pub(super) fn contradicts(&self, key: &Self) -> bool {
-        let mut paths = key
-            .other
-            .iter()
-            .filter_map(|flag| flag.path_with(Role::Key).or(flag.path_with(Role::KeyPart)));
+        let mut paths = key.other.iter().filter_map(Flag::key_path);
         let is_outcome = |path| {
             self.other
                 .iter()

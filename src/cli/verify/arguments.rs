@@ -215,6 +215,11 @@ impl Arguments {
         })
     }
 
+    /// Whether the user has said what registers hold at first.
+    pub(super) const fn declares_initial(&self) -> bool {
+        self.initial.is_some() || self.preloaded
+    }
+
     /// What the command line says to a built-in model.
     pub(super) fn model_options(&self) -> models::Options {
         let mut options = models::Options::default();
@@ -232,7 +237,7 @@ impl Arguments {
 
     /// Whether the flags leave it open that a model fits the file.
     pub(super) const fn allows_detection(&self) -> bool {
-        self.object.is_none() && self.initial.is_none() && !self.strongest && !self.preloaded
+        self.object.is_none() && !self.strongest && !self.declares_initial()
     }
 
     /// The limits of a search.

@@ -147,8 +147,7 @@ fn doubt(
             [other, assumed]
         }
         .map(|flags| typed(&flags));
-        let has_values = arguments.preloaded || arguments.initial.is_some();
-        let conflict = if has_values && violated.contains("--model") {
+        let conflict = if arguments.declares_initial() && violated.contains("--model") {
             "; a model takes no --initial or --preloaded"
         } else {
             ""

@@ -283,7 +283,7 @@ fn verify_own(
 ) -> Result<Judgement, Failure> {
     for (given, what, flag) in [
         (
-            arguments.initial.is_some() || arguments.preloaded,
+            arguments.declares_initial(),
             "the initial value of its registers",
             if arguments.preloaded {
                 "--preloaded"

@@ -40,8 +40,9 @@ pub(super) fn stricter_model(
     reading: &Reading,
 ) -> Result<Stricter, Failure> {
     // A model has a convention in place of these flags.
-    let has_values = arguments.preloaded || arguments.initial.is_some();
-    let preloaded = has_values.then_some(Flag::Convention(Convention::Preloaded));
+    let preloaded = arguments
+        .declares_initial()
+        .then_some(Flag::Convention(Convention::Preloaded));
     let arguments = &Arguments {
         preloaded: false,
         initial: None,
