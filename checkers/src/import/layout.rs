@@ -301,6 +301,9 @@ impl Layout {
     /// whether its operation was accepted may say more, as a token does.
     fn add_others(&self, fields: &mut Fields, object: Raw<'_>, event: &Event<'_>) {
         let taken = fields.columns();
+        let has_own_output = event.declared_as(Role::Output).is_some()
+            && (event.is_read || event.function.is_none())
+            && event.kind().is_some_and(|kind| kind != Kind::Invoke);
         for (name, value) in object.fields() {
             let column = Column::named(&name);
             let says_more = |role| role == Role::Accepted && column.is_none() && self.is_verbatim;
@@ -322,10 +325,8 @@ impl Layout {
             });
             // Beside a declared output, the arguments or the empty value of a read only repeat its request.
             let is_empty = value.is_null() && matches!(column, Some((Column::Value, _)));
-            if (is_empty || matches!(&*plain(&name), "input" | "arg" | "args" | "argument"))
-                && event.kind().is_some_and(|kind| kind != Kind::Invoke)
-                && (event.is_read || event.function.is_none())
-                && event.declared_as(Role::Output).is_some()
+            if has_own_output
+                && (is_empty || matches!(&*plain(&name), "input" | "arg" | "args" | "argument"))
             {
                 continue;
             }
