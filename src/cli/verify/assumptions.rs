@@ -92,7 +92,7 @@ fn unread_values(
     {
         let flag = Flag::field(Role::Condition, path);
         return Ok(Some(format!(
-            "no expected value is one of the file; for versions or hashes give {flag} instead, or confirm it with --object register"
+            "no expected value is ever written or read; for versions or hashes give {flag} instead, or confirm it with --object register"
         )));
     }
     let unused = unused_fields(&reading.remarks);
