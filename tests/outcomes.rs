@@ -360,7 +360,7 @@ fn a_value_may_be_a_refusal_of_one_function() {
         verify("one", &right, &flags).expect(0, &[]);
         verify("one", &history.replace('X', "1"), &flags).expect(1, &[]);
         let nameless = right.replace(":f :put :type  :ok", ":type :ok");
-        verify("one", &nameless, &flags).expect(2, &["repeat the function"]);
+        verify("one", &nameless, &flags).expect(0, &[]);
     }
 }
 

@@ -220,9 +220,7 @@ impl Event {
     /// A [`Fault`] when a field is missing or has the wrong form, and another error when no object has its function.
     pub(super) fn of(line: u64, fields: &mut Fields, is_edn: bool) -> Result<Self, ImportError> {
         let wrong = |problem: &str| malformed(line, problem);
-        let kind = fields
-            .get(Column::Type)
-            .and_then(|said| Kind::of_event(said, fields));
+        let kind = fields.get(Column::Type).and_then(Kind::of_event);
         let kind = kind.ok_or_else(|| wrong(NO_TYPE))?;
         // Elle's histories may lack the function and the client.
         let client = fields

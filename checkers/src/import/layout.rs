@@ -2,7 +2,11 @@
 
 use std::{
     borrow::Cow,
-    sync::atomic::{AtomicBool, Ordering},
+    collections::BTreeMap,
+    sync::{
+        Mutex,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use sibcheck_checkers_core::raw_json::Raw;
@@ -11,6 +15,8 @@ use super::{
     ImportError,
     columns::{Column, Fields},
     event::Function,
+    members::{DeclaredPaths, is_data},
+    micro_ops::first_verb,
     outcome::{Kind, plain},
     outcome_words::{is_in_result, is_result_field},
     replaced::Replacing,
@@ -42,6 +48,25 @@ struct Event<'e> {
 }
 
 impl<'e> Event<'e> {
+    /// An event with all its declared values. `request` has the fields of its request.
+    fn new(
+        given: &'e Fields,
+        request: &'e Fields,
+        values: &'e [(&FieldRole, Cow<'_, str>)],
+    ) -> Self {
+        let found = values.iter().map(|(field, text)| (*field, Raw(text)));
+        let mut event = Self {
+            given,
+            found: found.collect(),
+            function: request.get(Column::Function),
+            key: request.get(Column::Key),
+            is_read: false,
+        };
+        event.function = event.declared_as(Role::Function).or(event.function);
+        event.key = event.declared_as(Role::Key).or(event.key);
+        event
+    }
+
     /// The first of its declared fields that has a role.
     fn declared_as(&self, role: Role) -> Option<Raw<'e>> {
         let mut found = self.found.iter();
@@ -55,7 +80,7 @@ impl<'e> Event<'e> {
     /// Its type; `None` for a record.
     fn kind(&self) -> Option<Kind> {
         let said = self.declared_as(Role::Type);
-        Kind::of_event(said.or(self.given.get(Column::Type))?, self.given)
+        Kind::unless_record(said.or(self.given.get(Column::Type))?, self.given)
     }
 
     /// Its key after the declared parts, as one JSON string. A completion may repeat only some parts, and gets null.
@@ -91,8 +116,8 @@ pub(super) struct Layout {
     pub(super) is_verbatim: bool,
     /// The user's roles, each with whether an event had its field.
     declared: Vec<(FieldRole, AtomicBool)>,
-    /// Whether an event without a function had a field that is declared for one.
-    lacks_function: AtomicBool,
+    /// The function that each client has last invoked, as JSON, if [`Self::needs_order`].
+    invoked: Mutex<BTreeMap<String, String>>,
     pub(super) replacing: Replacing,
 }
 
@@ -141,9 +166,19 @@ impl Layout {
         let values = self.declared_values(given, Raw(&text));
         let input = input_of(given);
         let inner = input.map(Fields::of);
-        let event = self.event(given, inner.as_ref().unwrap_or(given), &values);
+        let mut event = Event::new(given, inner.as_ref().unwrap_or(given), &values);
+        let invoked = self.invoked_function(&event);
+        let function = event.function.or(invoked.as_deref().map(Raw));
+        event.function = function;
+        event.is_read = function.is_some_and(|name| self.is_read(name));
+        event
+            .found
+            .retain(|(field, _)| self.is_for(field, function));
         let (mut fields, mut request) = (Fields::new(true), input.map(|_| Fields::new(true)));
         event.add_outcome(&mut fields);
+        if let Some(name) = function.filter(|_| invoked.is_some() && input.is_none()) {
+            self.add(&mut fields, "f", name);
+        }
         if self.declared().any(|field| field.role == Role::KeyPart) {
             let target = request.as_mut().unwrap_or(&mut fields);
             target.add("key", Raw(&event.whole_key()));
@@ -197,33 +232,29 @@ impl Layout {
         values.collect()
     }
 
-    /// An event with those declared values that apply to its function. `request` has the fields of its request.
-    fn event<'e>(
-        &self,
-        given: &'e Fields,
-        request: &'e Fields,
-        values: &'e [(&FieldRole, Cow<'_, str>)],
-    ) -> Event<'e> {
-        let found = values.iter().map(|(field, text)| (*field, Raw(text)));
-        let mut event = Event {
-            given,
-            found: found.collect(),
-            function: request.get(Column::Function),
-            key: request.get(Column::Key),
-            is_read: false,
-        };
-        event.function = event.declared_as(Role::Function).or(event.function);
-        event.key = event.declared_as(Role::Key).or(event.key);
-        let function = event.function;
-        event.is_read = function.is_some_and(|name| self.is_read(name));
-        let mut fields = values.iter().map(|(field, _)| field);
-        if function.is_none() && fields.any(|field| field.only_function().is_some()) {
-            self.lacks_function.store(true, Ordering::Relaxed);
+    /// Whether events must be read in their order, because a completion need not repeat the function that decides its roles.
+    pub(super) fn needs_order(&self) -> bool {
+        self.declared().any(|field| {
+            field.only_function().is_some()
+                || matches!(field.role, Role::Output | Role::ReplacedValue)
+        })
+    }
+
+    /// Notes the function of an invocation, and returns it for a completion that has none.
+    fn invoked_function(&self, event: &Event<'_>) -> Option<String> {
+        if !self.needs_order() {
+            return None;
         }
-        event
-            .found
-            .retain(|(field, _)| self.is_for(field, function));
-        event
+        let client = event.declared_as(Role::Client);
+        let client = client.or(event.given.get(Column::Client))?.as_name();
+        let mut invoked = self.invoked.lock().ok()?;
+        if event.kind()? == Kind::Invoke {
+            invoked.insert(client.into(), event.function?.0.to_owned());
+            return None;
+        }
+        invoked
+            .remove(&*client)
+            .filter(|_| event.function.is_none())
     }
 
     /// Adds a declared field under the name of its role, unless another has taken that.
@@ -279,7 +310,7 @@ impl Layout {
         Function::is_read(self.function(name).unwrap_or(&name.as_name()))
     }
 
-    /// Whether a declaration applies to an event. If it is for one function, the event has to name that.
+    /// Whether a declaration applies to an event. It may be for only one function.
     fn is_for(&self, field: &FieldRole, function: Option<Raw<'_>>) -> bool {
         field.only_function().is_none_or(|only| {
             function.is_some_and(|name| {
@@ -300,9 +331,11 @@ impl Layout {
     /// Adds the fields of an object that have no role of the user's, nor one that another field has taken. One that says
     /// whether its operation was accepted may say more, as a token does.
     fn add_others(&self, fields: &mut Fields, object: Raw<'_>, event: &Event<'_>) {
-        let taken = fields.columns();
-        let has_own_output = event.declared_as(Role::Output).is_some()
-            && (event.is_read || event.function.is_none())
+        let (taken, paths) = (fields.columns(), self.paths(event));
+        let input = input_of(event.given);
+        let has_data =
+            |output| event.is_read || event.function.is_none() || first_verb(output).is_some();
+        let has_own_output = event.declared_as(Role::Output).is_some_and(has_data)
             && event.kind().is_some_and(|kind| kind != Kind::Invoke);
         for (name, value) in object.fields() {
             let column = Column::named(&name);
@@ -343,54 +376,51 @@ impl Layout {
                 }
                 continue;
             }
-            // The rest of a result may have versions.
-            let has_more =
-                self.is_verbatim && value.is_object() && is_result_field(&name) && name != "output";
-            if !is_declared && (has_more || column.is_none_or(|(column, _)| !taken.has(column))) {
-                self.add(fields, &name, value);
-            } else if !is_declared
-                && matches!(column, Some((Column::Value | Column::Output, _)))
-                && input_of(event.given).is_none()
-            {
-                self.add_members(fields, &name, value);
+            // The rest of a result may have versions. A model opens it itself, unless it is Porcupine's output.
+            let has_more = self.is_verbatim
+                && value.is_object()
+                && is_result_field(&name)
+                && name != "output"
+                && input.is_none();
+            match column {
+                _ if is_declared => {}
+                // A model opens objects itself.
+                None if !self.is_verbatim && paths.lead_into(&name) => {
+                    paths.add_other_members(fields, &name, value);
+                }
+                // A read has no value of its own, only arguments.
+                _ if event.is_read
+                    && event.kind() == Some(Kind::Invoke)
+                    && value.is_object()
+                    && is_data(column)
+                    && paths.lead_into(&name) =>
+                {
+                    paths.add_other_members(fields, &name, value);
+                }
+                _ if has_more || column.is_none_or(|(column, _)| !taken.has(column)) => {
+                    self.add(fields, &name, value);
+                }
+                _ if is_data(column) && input != Some(value) => {
+                    paths.add_other_members(fields, &name, value);
+                }
+                _ => {}
             }
         }
     }
 
-    /// Adds the members of an object whose place a declared one has taken, unless they have roles themselves.
-    fn add_members(&self, fields: &mut Fields, outer: &str, object: Raw<'_>) {
-        for (name, value) in object.fields() {
-            let path = format!("{outer}.{}", name.trim_start_matches(':'));
-            // A declared path may leave out the value or the output.
-            let (_, inner) = path.split_once('.').unwrap_or_default();
-            let rests: Vec<_> = self
-                .declared()
-                .flat_map(|field| [&*path, inner].map(|own| field.path.strip_prefix(own)))
-                .flatten()
-                .collect();
-            if rests.iter().any(|rest| rest.starts_with('.')) {
-                self.add_members(fields, &path, value);
-            } else if !rests.contains(&"") {
-                fields.add_as(&path, None, value);
-            }
-        }
+    /// The declared paths that apply to an event.
+    fn paths(&self, event: &Event<'_>) -> DeclaredPaths<'_> {
+        let fields = self.declared();
+        DeclaredPaths::of(fields.filter(|field| self.is_for(field, event.function)))
     }
 
-    /// Refuses a path that no event had, and an outcome that could not be applied.
+    /// Refuses a path that no event had. One that is ignored may be that of an error, which not every run has.
     pub(super) fn demand_all(&self) -> Result<(), ImportError> {
-        if self.lacks_function.load(Ordering::Relaxed) {
-            return Err(ImportError::Fault(super::Fault {
-                line: 1,
-                problem: "an option is for one function, but completions do not name theirs"
-                    .to_owned(),
-                remedy: "repeat the function in each completion",
-            }));
-        }
-        let Some((field, _)) = self
-            .declared
-            .iter()
-            .find(|(field, is_found)| field.meaning.is_none() && !is_found.load(Ordering::Relaxed))
-        else {
+        let Some((field, _)) = self.declared.iter().find(|(field, is_found)| {
+            field.meaning.is_none()
+                && field.role != Role::Ignore
+                && !is_found.load(Ordering::Relaxed)
+        }) else {
             return Ok(());
         };
         Err(ImportError::Fault(super::Fault {

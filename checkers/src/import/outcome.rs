@@ -29,14 +29,25 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// The type of an event with these fields, given its field for that. A record may be a `request` too.
-    pub(super) fn of_event(said: Raw<'_>, fields: &Fields) -> Option<Self> {
+    /// The type of an event, given its field for that.
+    pub(super) fn of_event(said: Raw<'_>) -> Option<Self> {
         Self::of(said).or_else(|| match &*plain(said.0) {
-            _ if fields.columns().has(Column::Start) => None,
-            "request" | "call" => Some(Self::Invoke),
-            "response" | "return" => Some(Self::Ok),
+            "request" | "call" | "enter" => Some(Self::Invoke),
+            "response" | "return" | "exit" => Some(Self::Ok),
             _ => None,
         })
+    }
+
+    /// The same for fields that may be those of a record, which may be a `request` too.
+    pub(super) fn unless_record(said: Raw<'_>, fields: &Fields) -> Option<Self> {
+        let has_start = fields
+            .get(Column::Start)
+            .is_some_and(|start| !start.is_object());
+        if has_start {
+            Self::of(said)
+        } else {
+            Self::of_event(said)
+        }
     }
 
     /// The type of an event, or how an operation ended, in the words and signs that people use. An error may leave the

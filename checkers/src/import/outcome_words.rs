@@ -85,6 +85,15 @@ impl OutcomeWord {
         self.path == path
     }
 
+    /// The same text within another field, if it is about `field` or a part of it.
+    pub fn moved(&self, field: &str, other: &str) -> Option<Self> {
+        let rest = self.path.strip_prefix(field)?;
+        (rest.is_empty() || rest.starts_with('.')).then(|| Self {
+            path: format!("{other}{rest}"),
+            ..self.clone()
+        })
+    }
+
     /// Whether it is about a result that is null, which a table leaves out.
     pub fn is_empty_result(&self) -> bool {
         self.text == "null" && is_result_field(&self.path)
@@ -169,6 +178,6 @@ pub fn is_result_field(name: &str) -> bool {
 }
 
 /// Whether a path is that of a result, or of a part of one.
-pub(super) fn is_in_result(path: &str) -> bool {
+pub(crate) fn is_in_result(path: &str) -> bool {
     path.split('.').next().is_some_and(is_result_field)
 }

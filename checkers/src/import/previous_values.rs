@@ -83,7 +83,7 @@ pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Opti
             .fields()
             .find(|(name, value)| *value == expected && is_unused(name) && !is_metadata(name))?;
         Some(FieldRole {
-            function: Some(response.field("f")?.as_name().into()),
+            function: Some(request.field("f")?.as_name().into()),
             ..FieldRole::new(Role::ReplacedValue, &name)
         })
     })

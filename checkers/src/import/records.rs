@@ -26,7 +26,7 @@ use super::{
 };
 use crate::{history::Status, outside::Outside};
 
-pub(super) const REMEDY: &str = "record for each operation its client, what it did, its key and value, and the times of its start and its end; --field start=NAME and the like name other fields";
+pub(super) const REMEDY: &str = "record for each operation its client, what it did, its key and value, and the times of its start and its end; --field start=NAME and the like name other fields, and separate events have a type such as invoke or ok";
 
 /// True for the fields of an object that records a whole operation.
 pub(super) fn is_record(fields: &Fields) -> bool {
@@ -41,7 +41,7 @@ pub(super) fn is_record(fields: &Fields) -> bool {
 /// Whether the fields are of an event: their type says that it is an invocation or a completion.
 pub(super) fn is_event(fields: &Fields) -> bool {
     let said = fields.get(Column::Type).filter(|said| said.is_string());
-    said.is_some_and(|said| Kind::of_event(said, fields).is_some())
+    said.is_some_and(|said| Kind::unless_record(said, fields).is_some())
 }
 
 /// Takes the type for the function in records of whole operations that call it so.

@@ -143,6 +143,14 @@ impl FieldRole {
         }
     }
 
+    /// Gives a role to one text of a field.
+    pub(crate) fn of_text(role: Role, path: &str, text: &str) -> Self {
+        Self {
+            when: Some(text.to_owned()),
+            ..Self::new(role, path)
+        }
+    }
+
     /// Reads the other name of a function, such as `put=PutObject`.
     ///
     /// # Errors
@@ -172,7 +180,7 @@ impl FieldRole {
     }
 
     /// The only function to which it applies, if it has one.
-    pub(super) fn only_function(&self) -> Option<&str> {
+    pub fn only_function(&self) -> Option<&str> {
         let of_outcome = self.outcome().and_then(|word| word.function.as_deref());
         self.function.as_deref().or(of_outcome)
     }
@@ -180,6 +188,26 @@ impl FieldRole {
     /// Whether it is about the field at a path.
     pub(crate) fn is_at(&self, path: &str) -> bool {
         self.meaning.is_none() && names_field(&self.path, path)
+    }
+
+    /// Whether the import has read or ignored the field at a path, or the one that contains it.
+    pub fn covers(&self, path: &str) -> bool {
+        let begins = |own: &str| {
+            let mut names = path.split('.');
+            own.split('.').all(|own| {
+                let name = names.next();
+                name.is_some_and(|name| own == "*" || names_field(own, name))
+            })
+        };
+        self.meaning.is_none()
+            && !self.needs_model()
+            && (begins(&self.path) || self.inner_path().is_some_and(begins))
+    }
+
+    /// Its path within the input or the output of Porcupine's operations, whose members reports name by themselves.
+    pub(super) fn inner_path(&self) -> Option<&str> {
+        let (outer, rest) = self.path.split_once('.')?;
+        matches!(&*plain(outer), "input" | "output").then_some(rest)
     }
 
     /// Whether it gives a role to the field of an operation. Where a write has a value that it has found, a read may have its result.

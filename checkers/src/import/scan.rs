@@ -1,7 +1,7 @@
 //! Turns the text of a file into events, piece by piece and on all cores.
 //!
 //! Each piece is scanned as if it began with an event. If the previous piece turns out to end within one, that result is
-//! discarded, and both are scanned together.
+//! discarded, and both are scanned together. If the layout needs the order of events, one piece is scanned after the other.
 
 use std::{io::BufRead, sync::Arc};
 
@@ -48,21 +48,24 @@ pub(super) fn scan(
     let mut pieces = Pieces::after(lines, reader);
     pieces.splits_long_lines = matches!(syntax, Syntax::Edn | Syntax::Json);
     // The beginning of an event, its line, and how long it has to get before it is scanned again.
-    let (mut rest, mut line, mut enough) = (Vec::new(), 0, 0);
+    let (mut rest, mut line, mut enough) = (Vec::new(), lines + 1, 0);
+    let is_parallel = !layout.needs_order();
     // An error of `None` only ends the reading.
-    let join = |piece: Piece, mut batch: Batch| {
+    let join = |piece: Piece, scanned: Option<Batch>| {
         let io = |(line, source)| Some(ImportError::Io { line, source });
-        if rest.is_empty() {
+        let batch = if let Some(batch) = scanned.filter(|_| rest.is_empty()) {
             rest.extend_from_slice(&piece.text[batch.consumed..]);
+            batch
         } else {
             rest.extend_from_slice(&piece.text);
             bounded::check_whole(rest.len()).map_err(|source| io((line, source)))?;
             if rest.len() < enough && !piece.is_last {
                 return Ok(());
             }
-            batch = scan(&rest, line, piece.is_last);
+            let batch = scan(&rest, line, piece.is_last);
             rest.drain(..batch.consumed);
-        }
+            batch
+        };
         let is_broken = batch.is_broken;
         (line, enough) = (batch.line, 2 * rest.len());
         take(batch)?;
@@ -73,7 +76,7 @@ pub(super) fn scan(
         }
     };
     let ended = pieces.parse(
-        |piece| scan(&piece.text, piece.line + 1, piece.is_last),
+        |piece| is_parallel.then(|| scan(&piece.text, piece.line + 1, piece.is_last)),
         join,
     );
     ended.or_else(|error| error.map_or(Ok(()), Err))

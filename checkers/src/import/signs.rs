@@ -416,13 +416,8 @@ pub fn other_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<OtherOutco
             .and_then(|field| field.signs.get(&*word.text));
         marked.is_some_and(|marked| marked.responses.len() > 1)
     };
-    let mut completions = history
-        .operations
-        .iter()
-        .filter_map(|each| each.action.response.as_deref());
-    let has_several = doubted.tries_weak_signs
-        && (2..=MAX_FUNCTIONS).contains(&responses.writes.len())
-        && completions.any(|response| Raw(response).field("f").is_some());
+    let has_several =
+        doubted.tries_weak_signs && (2..=MAX_FUNCTIONS).contains(&responses.writes.len());
     for function in responses.writes.keys().filter(|_| has_several) {
         let own = outcomes_of(&Responses::of(history, doubted, Some(function)));
         for OtherOutcomes { mut words, .. } in own

@@ -189,7 +189,7 @@ pub(super) fn events(
         let kind = fields
             .get(Column::Client)
             .and(fields.get(Column::Type))
-            .and_then(|said| Kind::of_event(said, fields));
+            .and_then(Kind::of_event);
         let kind = kind.ok_or_else(|| {
             malformed(
                 line,
