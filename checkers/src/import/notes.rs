@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::OtherRoles;
+use super::{OtherRoles, columns::Column};
 use crate::{history::Name, shown};
 
 /// Something that a report says about a file besides its verdict. It succeeds [`Note`], which cannot grow.
@@ -41,11 +41,28 @@ impl Remark {
     #[doc(hidden)]
     pub const NO_READ_VALUES: &str = "no_read_values";
 
+    /// The kind of the remark that a write was accepted although it has replaced another value than it expected.
+    #[doc(hidden)]
+    pub const IGNORED_MISMATCH: &str = "ignored_mismatch";
+
     /// How the list of ignored fields names the numbers that the additions of a counter return.
     #[doc(hidden)]
     pub const SUMS: &str = "the results of additions";
     /// How it names other values than their own in the completions of writes.
     pub(super) const WRITE_VALUES: &str = "the values that writes return";
+    /// How it names the results that some records of writes lack.
+    pub(super) const EMPTY_RESULTS: &str = "the empty results of writes";
+
+    /// Those of its unused fields that no function uses, and that an option can name.
+    #[doc(hidden)]
+    pub fn unknown_fields(&self) -> impl Iterator<Item = &str> {
+        let names = self.unused.iter().map(String::as_str);
+        names.filter(|name| {
+            let column = Column::named(name);
+            !["", Self::SUMS, Self::WRITE_VALUES, Self::EMPTY_RESULTS].contains(name)
+                && column.is_none_or(|(column, _)| Column::OF_VERSIONS.contains(&column))
+        })
+    }
 
     /// The remark on ignored fields, if there are any.
     pub fn unused_fields(names: impl IntoIterator<Item = impl fmt::Display>) -> Option<Self> {

@@ -18,7 +18,8 @@ use super::{
     outcome_words::is_result_field,
     pairing::Operations,
     plain::{self, HeaderLine, Numbers},
-    records, registers, replaced,
+    records, registers,
+    replaced::{self, Swaps},
     roles::{FieldRole, Role},
     scan::scan,
     sessions, siblings,
@@ -181,15 +182,17 @@ impl Paired {
             .map_or_else(|| keys::are_pairs(operations), Ok)?;
         let declared: Vec<_> = layout.declared().cloned().collect();
         remarks.extend(conditions::late_conditions(operations, &declared));
-        if layout.swaps_return_values() && !extras.columns.has(Column::Swapped) {
-            replaced::apply_to_swaps(operations, are_pairs);
-        }
         remarks.extend(conditions::apply(operations, expects_absent, are_pairs));
         if declared
             .iter()
             .any(|field| field.role == Role::ReplacedValue)
         {
-            remarks.extend(layout.replacing.remark(&declared));
+            remarks.extend(layout.replacing.remarks(&declared));
+            let swaps = Swaps {
+                return_values: layout.swaps_return_values(),
+                have_flags: extras.columns.has(Column::Swapped),
+            };
+            remarks.extend(swaps.apply(operations, are_pairs));
             replaced::apply(operations, are_pairs);
         } else if extras.columns.has(Column::Replaced) {
             extras.unknown.insert(Column::Replaced.name().into());
@@ -215,7 +218,7 @@ impl Paired {
             && !self.extras.columns.has(Column::Output);
         names.extend(has_other_values.then(|| Remark::WRITE_VALUES.to_owned()));
         let has_empty_results = records::has_empty_results(&self.operations);
-        names.extend(has_empty_results.then(|| "the empty results of writes".to_owned()));
+        names.extend(has_empty_results.then(|| Remark::EMPTY_RESULTS.to_owned()));
         Remark::unused_fields(names)
     }
 }

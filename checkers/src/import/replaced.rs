@@ -14,7 +14,7 @@ use super::{
     outcome::of_result,
     pairing::{Operation, Operations},
 };
-use crate::outside::Outside;
+use crate::{outside::Outside, shown};
 
 const EMPTY: Raw<'_> = Raw("\"\"");
 
@@ -45,43 +45,47 @@ impl Replacing {
         }
     }
 
-    /// A remark if the role is declared for no particular function, and others than puts and deletes have the values.
-    pub(super) fn remark(&self, declared: &[FieldRole]) -> Option<Remark> {
+    /// If the role is declared for no particular function, puts and deletes have it. These are the other choices.
+    pub(super) fn remarks(&self, declared: &[FieldRole]) -> Vec<Remark> {
         let fields = declared.iter();
         let fields = fields.filter(|field| field.role == Role::ReplacedValue);
-        let functions = self.0.lock().ok()?;
+        let is_open = fields.clone().all(|field| field.function.is_none());
+        let Some(functions) = self.0.lock().ok().filter(|_| is_open) else {
+            return Vec::new();
+        };
         let names = |keep: fn(&Usage) -> bool| -> Vec<_> {
             let kept = functions.iter().filter(|(_, usage)| keep(usage));
             kept.map(|(name, _)| name.as_str()).collect()
         };
-        let (mut assumed, other) = (
-            names(|usage| !usage.is_swap),
-            names(|usage| usage.has_values),
-        );
-        if other.is_empty()
-            || other == assumed
-            || fields.clone().any(|field| field.function.is_some())
-        {
-            return None;
-        }
+        let mut assumed = names(|usage| !usage.is_swap);
+        let mut others = vec![names(|usage| usage.has_values), names(|_| true)];
+        others.retain(|other| !other.is_empty() && *other != assumed);
+        others.dedup();
         assumed.extend(assumed.is_empty().then_some("put"));
-        let only_for = |name: &str| {
-            let function = Some(name.to_owned());
-            fields.clone().map(move |field| FieldRole {
-                function: function.clone(),
-                ..field.clone()
-            })
+        let only_for = |names: &[&str]| {
+            let of_one = |name: &&str| {
+                let function = Some((*name).to_owned());
+                fields.clone().map(move |field| FieldRole {
+                    function: function.clone(),
+                    ..field.clone()
+                })
+            };
+            names.iter().flat_map(of_one).collect()
         };
-        let text = format!(
-            "the replaced value is that of {}",
-            Outside(assumed.join(" and "))
-        );
-        let roles = OtherRoles {
-            assumed: assumed.into_iter().flat_map(only_for).collect(),
-            other: other.into_iter().flat_map(only_for).collect(),
-            is_stricter: false,
+        let remark = |other: &Vec<&str>| {
+            let text = format!(
+                "the replaced value is that of {}; it may be that of {}",
+                Outside(assumed.join(" and ")),
+                Outside(other.join(" and "))
+            );
+            let roles = OtherRoles {
+                assumed: only_for(&assumed),
+                other: only_for(other),
+                is_stricter: other.iter().all(|name| functions[*name].has_values),
+            };
+            Remark::assumption("replacing_functions", text, roles)
         };
-        Some(Remark::assumption("replacing_functions", text, roles))
+        others.iter().map(remark).collect()
     }
 }
 
@@ -114,28 +118,70 @@ pub(super) fn apply(Operations { list, .. }: &mut Operations, are_pairs: bool) {
     }
 }
 
-/// Refuses each compare-and-set that has found another value than it expected, unless the store reports refusals itself.
-pub(super) fn apply_to_swaps(Operations { list, .. }: &mut Operations, are_pairs: bool) {
-    let reads_empty = reads_empty(list);
-    let is_swap = |each: &Operation| each.function == Function::CompareAndSet;
-    if list
-        .iter()
-        .any(|each| is_swap(each) && matches!(each.marks.ending, Ending::Rejected(_)))
-    {
-        return;
-    }
-    for swap in list.iter_mut().filter(|each| is_swap(each)) {
-        let values = if are_pairs {
-            keys::split(swap).map(|(_, values)| values)
-        } else {
-            swap.asked().and_then(Raw::tuple)
+/// What the responses to the compare-and-sets of a file have.
+pub(super) struct Swaps {
+    /// Whether those of a `cas` have the replaced value, as those of a conditional put do.
+    pub(super) return_values: bool,
+    /// Whether they say if they were accepted.
+    pub(super) have_flags: bool,
+}
+
+impl Swaps {
+    /// Refuses each compare-and-set that has found another value than it expected. If the store reports refusals itself,
+    /// returns a remark on the first such operation that it has accepted.
+    pub(super) fn apply(&self, operations: &mut Operations, are_pairs: bool) -> Option<Remark> {
+        let reads_empty = reads_empty(&operations.list);
+        let is_conditional_put = |each: &Operation| each.request_field("expected").is_some();
+        let puts_fill_field = operations.list.iter().any(|each| {
+            let old = found(each, reads_empty).filter(|old| !old.is_null());
+            old.is_some() && old == each.request_field("expected")
+        });
+        let returns_value = |each: &Operation| {
+            each.function == Function::CompareAndSet
+                && (self.return_values || is_conditional_put(each))
         };
-        if let Some([expected, _]) = values
-            && let Some(old) = found(swap, reads_empty || expected == EMPTY)
-            && old.to_json_with(true) != expected.to_json_with(true)
+        let is_refusal = |each: &Operation| matches!(each.marks.ending, Ending::Rejected(_));
+        let mut swaps = operations.list.iter().filter(|each| returns_value(each));
+        let reports_refusals = self.have_flags || swaps.any(is_refusal);
+        for swap in operations
+            .list
+            .iter_mut()
+            .filter(|each| returns_value(each))
         {
+            let values = if are_pairs {
+                keys::split(swap).map(|(_, values)| values)
+            } else {
+                swap.asked().and_then(Raw::tuple)
+            };
+            let Some([expected, new]) = values else {
+                continue;
+            };
+            let Some(old) = found(swap, reads_empty || expected == EMPTY) else {
+                continue;
+            };
+            let is_old = |value: Raw<'_>| old.to_json_with(true) == value.to_json_with(true);
+            // After a success, some stores return nothing or the new value.
+            let may_be_empty = reports_refusals || is_conditional_put(swap) && !puts_fill_field;
+            if is_old(expected) || may_be_empty && old.is_null() || reports_refusals && is_old(new)
+            {
+                continue;
+            }
+            if reports_refusals {
+                let [old, expected] = [old, expected].map(|value| shown::value(&value.0));
+                let position = swap.completed;
+                let text = format!(
+                    "the write in line {} expected {expected}, but replaced {old}",
+                    operations.line(position)
+                );
+                return Some(Remark::new(
+                    Remark::IGNORED_MISMATCH,
+                    Remark::NOT_CHECKED,
+                    text,
+                ));
+            }
             swap.answered = Some(old.0.into());
             swap.marks.ending = Ending::Rejected(Rejection::NotSwapped);
         }
+        None
     }
 }
