@@ -38,6 +38,7 @@ mod released;
 mod report_reference;
 mod reports;
 mod shrinking;
+mod special_conditions;
 mod testing;
 mod texts;
 mod transactions;

@@ -37,8 +37,20 @@ const METADATA: &str = "addr address attempt az conn connection coordinator data
     endpoint fiber goroutine host latency leader node peer pid region replica retries servedby server session term tid \
     took zone";
 
-/// Parts of the words with which a put requires that its key is absent.
-const ABSENCE: &str = "createonly ifabsent ifnew noexist nooverwrite notexist";
+/// Whether a word says that a put requires an absent key.
+fn requires_absence(word: &str) -> bool {
+    let word = plain(word);
+    let parts = "createonly ifabsent ifnew noexist nooverwrite notexist";
+    matches!(&*word, "nx" | "ifmissing") || parts.split(' ').any(|part| word.contains(part))
+}
+
+/// Whether it may say so, or only name a phase of a test or a kind of put.
+pub(crate) fn may_require_absence(word: &str) -> bool {
+    let word = plain(word);
+    requires_absence(&word)
+        || word.ends_with("create")
+        || matches!(&*word, "add" | "insert" | "exclusive")
+}
 
 /// Whether the name of a field says that it is no key, version or outcome. Violations often follow the host, so any such
 /// role would explain them away.
@@ -128,10 +140,7 @@ impl FieldShape {
 /// Whether a successful put has a text such as `IF_NOT_EXISTS` at a path, or a flag with such a name.
 fn demands_absence(write: &Exchange, path: &str) -> bool {
     let request = Raw(&write.request);
-    let says_so = |value: &str| {
-        let text = plain(if value == "true" { path } else { value });
-        text == "nx" || ABSENCE.split(' ').any(|part| text.contains(part))
-    };
+    let says_so = |value: &str| requires_absence(if value == "true" { path } else { value });
     write.ending == Some(Ending::Succeeded)
         && request.field("value").is_some_and(|value| !value.is_null())
         && find(request, path).is_some_and(|value| says_so(&value))

@@ -6,7 +6,7 @@ use super::{
     Convention,
     event::{Event, REQUEST, Version},
 };
-use crate::import::{outcome::is_false, roles::Role};
+use crate::import::{FieldRole, outcome::is_false, roles::Role};
 
 /// The texts that the user has named as signs of a role.
 pub(super) fn declared_texts<'a>(event: &Event<'a>, role: Role) -> impl Iterator<Item = &'a str> {
@@ -18,24 +18,29 @@ pub(super) fn declared_texts<'a>(event: &Event<'a>, role: Role) -> impl Iterator
     fields.filter_map(|field| field.when.as_deref())
 }
 
-/// Whether the field with a role that the user has declared is set.
+/// Whether the field with a role that the user has declared is set. Notes a text in it that has no role.
 fn is_set(event: &Event<'_>, role: Role) -> bool {
     let Some(((path, _), flag)) = event.peek(REQUEST, role).zip(event.given(REQUEST, role)) else {
         return false;
     };
     let fields = event.options.fields.iter();
-    let mut fields = fields.filter(|field| field.role == role && field.is_at(&path.text));
-    fields.any(|field| match &field.when {
+    let fields = fields.filter(|field| field.is_at(&path.text));
+    let matches = |field: &FieldRole| match &field.when {
         Some(text) => flag.as_name().trim_start_matches(':') == text.trim_start_matches(':'),
         None => !is_false(flag) && flag.0 != "\"\"",
-    })
+    };
+    let has_role = fields.clone().any(matches) || path.has_role(Role::Condition);
+    if !has_role && !is_false(flag) && flag.0 != "\"\"" {
+        path.has_open_texts.set(true);
+    }
+    fields.filter(|field| field.role == role).any(matches)
 }
 
 /// Whether a condition is one of the texts that the user has named, and so no version.
-pub(super) fn is_declared_text(event: &Event<'_>, condition: &Version) -> bool {
+pub(super) fn is_declared_text(event: &Event<'_>, condition: &str) -> bool {
     let roles = [Role::IfAbsent, Role::IfPresent, Role::Force].into_iter();
     let mut texts = roles.flat_map(|role| declared_texts(event, role));
-    matches!(condition, Version::Tag(tag) if texts.any(|text| text == *tag))
+    texts.any(|text| text == condition)
 }
 
 /// Whether a write ignores its conditions.
@@ -62,10 +67,9 @@ pub(super) fn is_if_absent(event: &Event<'_>) -> bool {
 
 /// Whether a write requires that its key is absent, and whether it requires that it is present.
 pub(super) fn existence(event: &Event<'_>) -> (bool, bool) {
-    let has_star = event.get(REQUEST, Role::Condition) == Some(Raw("\"*\""));
-    let is_if_match = event
-        .peek(REQUEST, Role::Condition)
-        .is_some_and(|(path, _)| path.name == "ifmatch");
+    let condition = event.peek(REQUEST, Role::Condition);
+    let has_star = condition.is_some_and(|(_, value)| value.0 == "\"*\"");
+    let is_if_match = condition.is_some_and(|(path, _)| path.name == "ifmatch");
     let if_absent =
         is_if_absent(event) || has_star && !is_if_match && event.follows(Convention::StarIsAbsent);
     let if_present = is_set(event, Role::IfPresent) || has_star && !if_absent;
@@ -76,10 +80,10 @@ pub(super) fn existence(event: &Event<'_>) -> (bool, bool) {
     }
 }
 
-/// The number in a condition such as `revision=4`.
+/// The number with which a condition such as `revision == 4` or `rev:4` ends.
 pub(super) fn number_within(condition: &Version) -> Option<u64> {
     let Version::Tag(text) = condition else {
         return None;
     };
-    text.split_once('=')?.1.parse().ok()
+    text.rsplit_once(['=', ':'])?.1.trim().parse().ok()
 }

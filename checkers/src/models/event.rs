@@ -109,13 +109,12 @@ impl<'a> Event<'a> {
 
     /// The field with a role, without noting that. One that is null comes last.
     pub(super) fn peek(&self, side: usize, role: Role) -> Option<(&'a Path, Raw<'a>)> {
-        let has_role = |path: &Path| [path.role, path.second_role].contains(&Some(role));
         // Other names of the value and the key may be those of the other side of a record.
         let is_alias = |path: &Path| {
             role == Role::Value && path.name != "value" || role == Role::Key && path.name != "key"
         };
         self.fields(side)
-            .filter(|(path, _)| has_role(path) && !is_alias(path))
+            .filter(|(path, _)| path.has_role(role) && !is_alias(path))
             .min_by_key(|(path, value)| (value.is_null(), path.rank))
     }
 

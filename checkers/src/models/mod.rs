@@ -95,6 +95,9 @@ pub struct Checked {
     pub judged: Judged<Exchange>,
     /// The names of the fields that the model did not read.
     pub unused: BTreeSet<String>,
+    /// The fields that it has read neither in requests nor in responses, or of which only some texts have roles.
+    #[doc(hidden)]
+    pub unread: Vec<String>,
     /// The conventions that the store may follow, unless they were given.
     #[doc(hidden)]
     pub conventions: Vec<Convention>,
@@ -239,7 +242,13 @@ impl BuiltIn {
         let unused = schema
             .paths
             .iter()
-            .filter(|path| path.is_unused(REQUEST) || path.is_unused(RESPONSE));
+            .filter(|path| path.is_unused(REQUEST) || path.is_unused(RESPONSE))
+            .filter(|path| !path.is_copied)
+            .take(MAX_UNUSED);
+        let unread = unused
+            .clone()
+            .filter(|path| !path.is_used() && !matches!(&*path.text, "" | "value"))
+            .chain(schema.paths.iter().filter(|path| path.has_open_texts.get()));
         let mut other_roles = sample.other_roles(self, &schema);
         other_roles.extend(model.other_roles(&schema));
         other_roles.extend(reader.record_flag.as_deref().map(readings::open_outcome));
@@ -249,15 +258,15 @@ impl BuiltIn {
             .retain(|convention| options.leaves_open(*convention) && model.allows(*convention));
         Ok(Checked {
             judged: check_calls(history, &calls, &mut model, budget)?,
+            unread: unread.map(|path| path.text.clone()).collect(),
             unused: unused
-                .take(MAX_UNUSED)
                 .map(|path| name_in_file(path, &schema).to_owned())
                 .collect(),
             conventions,
             other_roles,
             has_pairs,
             has_owners: schema.paths.iter().any(|path| {
-                path.role == Some(Role::Owner) || path.role == Some(Role::Client) && path.is_used()
+                matches!(path.role, Some(Role::Owner | Role::Client)) && path.is_used()
             }),
             has_results: has_words
                 || schema
@@ -325,7 +334,7 @@ impl<'o> Reader<'o> {
     fn new(options: &'o Options, is_lock: bool, history: &History) -> Self {
         Self {
             options,
-            schema: Schema::new(&options.fields, is_lock, history),
+            schema: Schema::new(options, is_lock, history),
             is_lock,
             keys: NameTable::default(),
             possible: RefCell::default(),

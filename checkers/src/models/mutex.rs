@@ -144,6 +144,16 @@ impl Model for Mutex {
     }
 }
 
+/// The owner that a request names. Within an object of a record, one may rather be part of the response.
+fn named_owner<'a>(event: &Event<'a>) -> Option<Raw<'a>> {
+    let (path, _) = event.peek(REQUEST, Role::Owner)?;
+    let is_of_request = path.depth == 0
+        || path.text.starts_with("value.")
+        || event.peek(REQUEST, Role::Start).is_none()
+        || event.schema.declares(Role::Owner);
+    is_of_request.then(|| event.given(REQUEST, Role::Owner))?
+}
+
 impl Decode for Mutex {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         let acquires = match &*event.function() {
@@ -155,8 +165,7 @@ impl Decode for Mutex {
             [Convention::Reentrant, Convention::Renewable].map(|each| event.follows(each));
         let reentry = (counts || renews).then_some(u32::from(!renews));
         let clients_own = reentry.is_some() || self.kind == BuiltIn::OwnedMutex;
-        let owner = event
-            .given(REQUEST, Role::Owner)
+        let owner = named_owner(event)
             .or_else(|| clients_own.then(|| event.given(REQUEST, Role::Client))?);
         let mut token = event.given(if acquires { RESPONSE } else { REQUEST }, Role::Token);
         let returned = event.peek(RESPONSE, Role::Value).map(|(_, value)| value);

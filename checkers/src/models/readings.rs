@@ -10,7 +10,9 @@ use super::{
     schema::{Path, Schema},
 };
 use crate::import::{
-    FieldRole, OtherRoles, OutcomeWord, event::Function, field_shapes::is_metadata, outcome::plain,
+    FieldRole, OtherRoles, OutcomeWord,
+    event::Function,
+    field_shapes::{is_metadata, may_require_absence},
     roles::Role,
 };
 
@@ -61,8 +63,12 @@ pub enum Convention {
     NamesNextVersion,
     /// A condition of `*` requires an absent key, unlike that of `If-Match`.
     StarIsAbsent,
-    /// An append that expects a length of -1 has no condition.
+    /// An append that expects -1 has no condition.
     MinusOneIsAny,
+    /// A read with a limit may return any number of records.
+    LimitIsHint,
+    /// A tag that no response has returned stands for an absent key.
+    UnseenTagIsAbsent,
     /// The first record of a stream has offset 1.
     OffsetsFromOne,
     /// The flag that the user has named says whether a put may overwrite a value.
@@ -84,6 +90,8 @@ pub struct Options {
     pub outcomes: Vec<OutcomeWord>,
     /// The conventions that the store is known to follow, with [`Convention::Usual`] if it follows no others.
     pub conventions: Vec<Convention>,
+    /// Whether the file is known to have events, in which a `start` or an `end` is not the time of a record.
+    pub has_events: bool,
     /// Whether the reading is described.
     pub explains: bool,
 }
@@ -102,11 +110,8 @@ const RECENT: usize = 16;
 /// The number of paths that are sampled.
 const MAX_PATHS: usize = 100;
 
-/// Whether a text may be the mode of a put that only creates its key.
-fn may_mean_if_absent(text: &str) -> bool {
-    let word = plain(text);
-    word.ends_with("create") || matches!(&*word, "add" | "insert" | "exclusive")
-}
+/// The most texts of one field that are tried as modes.
+const MAX_MODES: usize = 4;
 
 /// How a field was used.
 #[derive(Default)]
@@ -117,8 +122,8 @@ struct Usage {
     is_of_reads: bool,
     /// For each field of responses, how many of these values it had just returned.
     repeats: BTreeMap<usize, usize>,
-    /// The first text of a write in it that may mean a put if absent.
-    creates: Option<String>,
+    /// The first texts of writes in it that may mean a put if absent.
+    creates: BTreeSet<String>,
     /// The values that successful writes have returned in it.
     written: Vec<Version>,
 }
@@ -203,10 +208,11 @@ impl Sample {
             let usage = self.usage.entry(path).or_default();
             usage.requests += 1;
             usage.is_of_reads |= is_read;
-            if let (Version::Tag(text), None) = (&version, &usage.creates)
-                && may_mean_if_absent(text)
+            if let Version::Tag(text) = &version
+                && usage.creates.len() < MAX_MODES
+                && may_require_absence(text)
             {
-                usage.creates = Some(text.to_string());
+                usage.creates.insert(text.to_string());
             }
             for (source, _) in returned
                 .iter()
@@ -270,11 +276,11 @@ impl Sample {
                     .paths
                     .iter()
                     .any(|other| other.role == Some(Role::IfAbsent));
-            let mut mode = FieldRole::new(Role::IfAbsent, &path.text);
-            mode.when = Some(usage.creates.clone().filter(|_| is_open)?);
-            Some(OtherRoles {
+            let texts = usage.creates.iter();
+            let modes = texts.map(|text| FieldRole::of_text(Role::IfAbsent, &path.text, text));
+            (is_open && !usage.creates.is_empty()).then(|| OtherRoles {
                 assumed: vec![FieldRole::new(Role::Ignore, &path.text)],
-                other: vec![mode],
+                other: modes.collect(),
                 is_stricter: true,
             })
         })
@@ -314,7 +320,8 @@ impl Sample {
                 .collect();
             if let Some((role, path, _)) = new.first().copied()
                 && new.iter().all(|(role, path, side)| {
-                    schema.paths[*path].is_unused(*side) && !schema.declares(*role)
+                    let path = &schema.paths[*path];
+                    path.is_unused(*side) && !schema.declares(*role) && !schema.ignores(path)
                 })
             {
                 let is_tag = self.usage.get(&version).is_some_and(Usage::is_unordered);

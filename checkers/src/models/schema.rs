@@ -7,11 +7,13 @@ use hashbrown::HashTable;
 use rustc_hash::FxBuildHasher;
 use sibcheck_checkers_core::raw_json::Raw;
 
+use super::Options;
 use crate::{
     import::{
         FieldRole,
         numbering::{INDEX, Numbering},
         outcome::plain,
+        outcome_words::is_in_result,
         roles::Role,
     },
     sequential::{Exchange, History},
@@ -57,22 +59,30 @@ pub(super) struct Path {
     /// All parts, joined by dots.
     pub(super) text: String,
     pub(super) role: Option<Role>,
-    /// A further role of a field to which the user has given one, as a version that requests have as their condition.
-    pub(super) second_role: Option<Role>,
+    /// The further roles of a field to which the user has given one, as of a version that requests have as their condition.
+    pub(super) further_roles: Vec<Role>,
     /// Among the fields of one role in an event, that with the lowest rank counts.
     pub(super) rank: usize,
     pub(super) depth: usize,
+    /// Whether it is within a field that the import has copied to the place of a declared role.
+    pub(super) is_copied: bool,
     /// Whether its values are tags, which have no order.
     pub(super) is_tag: bool,
     /// For requests and responses: whether a model has read it, and whether it once said something that was not read.
     pub(super) is_read: [Cell<bool>; 2],
     pub(super) is_skipped: [Cell<bool>; 2],
+    /// Whether the user has given roles to some of its texts, but not to all.
+    pub(super) has_open_texts: Cell<bool>,
 }
 
 impl Path {
     /// Whether it has information on one side that no verdict depends on.
     pub(super) fn is_unused(&self, side: usize) -> bool {
         self.is_skipped[side].get() && !self.is_read[side].get()
+    }
+
+    pub(super) fn has_role(&self, role: Role) -> bool {
+        self.role == Some(role) || self.further_roles.contains(&role)
     }
 
     pub(super) fn is_used(&self) -> bool {
@@ -90,6 +100,7 @@ pub(super) struct Field<'t> {
 /// All paths of a file, in the order in which they first occur.
 pub(super) struct Schema<'d> {
     declared: &'d [FieldRole],
+    has_events: bool,
     /// Whether values hold fields, and not the user's data.
     opens_values: bool,
     /// Whether `index` is something other than the number of an event.
@@ -99,11 +110,12 @@ pub(super) struct Schema<'d> {
 }
 
 impl<'d> Schema<'d> {
-    pub(super) fn new(declared: &'d [FieldRole], opens_values: bool, history: &History) -> Self {
+    pub(super) fn new(options: &'d Options, opens_values: bool, history: &History) -> Self {
         let mut numbering = Numbering::default();
         let mut first = history.operations.iter().take(MAX_NUMBERED);
         Self {
-            declared,
+            declared: &options.fields,
+            has_events: options.has_events,
             opens_values,
             has_own_index: first.any(|operation| {
                 let Exchange {
@@ -123,6 +135,19 @@ impl<'d> Schema<'d> {
         self.declared
             .iter()
             .any(|field| field.role == role || field.role == Role::Etag && role == Role::Version)
+    }
+
+    /// Whether the user has said that a field does not matter, except in the roles that it was given.
+    pub(super) fn ignores(&self, path: &Path) -> bool {
+        let mut fields = self.declared.iter();
+        fields.any(|field| field.role == Role::Ignore && field.is_at(&path.text))
+    }
+
+    /// Whether the import gives records a declared part of their result as the output, which is then the user's data.
+    fn has_value_as_output(&self) -> bool {
+        let fields = self.declared.iter();
+        let mut paths = fields.filter_map(|field| field.path_with(Role::Value));
+        paths.any(is_in_result)
     }
 
     /// The role and the rank that a name suggests.
@@ -147,6 +172,7 @@ impl<'d> Schema<'d> {
             .find_map(|(role, names)| Some((*role, names.split(' ').position(|own| own == name)?)));
         let (role, rank) = named.or_else(|| Some((Role::of_column(spelling)?, NAMES.len())))?;
         let role = match (role, parent.map(|parent| &*parent.name)) {
+            (Role::Start | Role::End, _) if self.has_events => return None,
             (Role::Version, Some("compare" | "condition" | "precondition")) => Role::Condition,
             (_, Some(parent))
                 if parent.starts_with("prev") || parent == "compare" && role != Role::Key =>
@@ -185,9 +211,12 @@ impl<'d> Schema<'d> {
             .filter(|(field, _)| field.is_at(&text) && field.role != Role::Expected)
             .filter(|(field, _)| field.function.is_none())
             .map(|(field, rank)| (field.role, rank));
-        let roles: Vec<_> = declared
-            .chain(self.suggested(&name, spelling, outer))
-            .collect();
+        let mut roles: Vec<_> = declared.collect();
+        // Beside roles for some of its texts, only the others are ignored.
+        if roles.iter().any(|(role, _)| *role != Role::Ignore) {
+            roles.retain(|(role, _)| *role != Role::Ignore);
+        }
+        roles.extend(self.suggested(&name, spelling, outer));
         let role = |at: usize| {
             roles.get(at).map(|(role, _)| {
                 if *role == Role::Etag {
@@ -197,10 +226,12 @@ impl<'d> Schema<'d> {
                 }
             })
         };
-        let has_other_texts = self
-            .declared
-            .iter()
-            .any(|field| field.when.is_some() && field.is_at(&text));
+        let mut fields = self.declared.iter();
+        let may_have_several = fields.any(|field| field.when.is_some() && field.is_at(&text))
+            || matches!(
+                role(0),
+                Some(Role::Condition | Role::Version | Role::Accepted)
+            );
         // The version beside the result of a record may be the expected one.
         let is_returned = outer.is_some_and(|outer| outer.role == Some(Role::Output));
         let distance = if is_returned && role(0) == Some(Role::Version) {
@@ -211,22 +242,22 @@ impl<'d> Schema<'d> {
         self.paths.push(Path {
             parent,
             spelling: spelling.into(),
+            is_copied: depth > 0 && self.declared.iter().any(|field| field.covers(&text)),
             text,
             is_tag: roles.iter().any(|(role, _)| *role == Role::Etag)
                 || name == "etag"
                 || name == "ifmatch",
             name,
             role: role(0),
-            second_role: role(1).filter(|_| {
-                matches!(
-                    role(0),
-                    Some(Role::Condition | Role::Version | Role::Accepted)
-                ) || has_other_texts
-            }),
+            further_roles: (1..roles.len())
+                .filter_map(role)
+                .filter(|_| may_have_several)
+                .collect(),
             rank: roles.first().map_or(0, |(_, rank)| *rank) * (MAX_DEPTH + 2) + distance,
             depth,
             is_read: Default::default(),
             is_skipped: Default::default(),
+            has_open_texts: false.into(),
         });
         let paths = &self.paths;
         *self
@@ -262,7 +293,9 @@ impl<'d> Schema<'d> {
                 Some(Role::Value) => self.opens_values && self.paths[path].name == "value",
                 // The import has opened the output of Porcupine's operations.
                 Some(Role::Output) => {
-                    is_response && !self.paths.iter().any(|path| path.name == "input")
+                    is_response
+                        && !self.paths.iter().any(|path| path.name == "input")
+                        && !(self.paths[path].text == "output" && self.has_value_as_output())
                 }
                 Some(_) => false,
             };

@@ -6,7 +6,10 @@
 use std::collections::BTreeMap;
 
 use compact_str::CompactString;
-use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
     Convention,
@@ -27,6 +30,8 @@ struct Said {
     answers: bool,
     /// Whether one is a rejection. Then a success without a result is a yes.
     rejects: bool,
+    /// Whether one says that it has found nothing, as 404 does.
+    misses: bool,
 }
 
 /// The responses to each function of a file.
@@ -58,6 +63,7 @@ impl Answers {
             let result = response.fields().find(|(name, _)| is_result_field(name));
             if matches!(exchange.ending, Some(Ending::Rejected(_))) {
                 said.rejects = true;
+                said.misses |= exchange.ending == Some(Ending::Rejected(Rejection::Missing));
                 continue;
             }
             said.answers |= result.is_some()
@@ -82,10 +88,12 @@ impl Answers {
             || event.schema.declares(Role::Output) && event.follows(Convention::ZeroIsTrue);
         let says_yes =
             |result: Raw<'_>| Some(is_yes(result)? != (result.as_u64().is_some() && is_inverted()));
-        if function == "contains"
+        if function == "contains" && event.is_missing() {
+            return Some(false);
+        } else if function == "contains"
             && !said.answers
-            && said.rejects
-            && rejections(event).next().is_some()
+            && (said.rejects && rejections(event).next().is_some()
+                || said.misses && !event.is_rejected())
         {
             return Some(!event.is_rejected());
         } else if function == "contains" {
@@ -101,10 +109,13 @@ impl Answers {
                 .filter(|count| counts && matches!(count.0, "0" | "1"))
                 .and_then(says_yes);
         }
+        let is_declared = event.options.conventions.contains(&Convention::ZeroIsTrue);
         let answer = match result {
             _ if matches!(&*function, "read" | "get") => return None,
             _ if event.is_rejected() => false,
-            Some(result) if said.yes && (said.no || said.rejects) => says_yes(result)?,
+            Some(result) if said.yes && (said.no || said.rejects) || is_declared => {
+                says_yes(result)?
+            }
             _ => said.rejects.then_some(true)?,
         };
         if result.is_some() {

@@ -3,19 +3,23 @@
 //! A record never moves, so all reads together say which one is at each offset that was read. Each append is held to that,
 //! and a state needs only the length.
 
-use std::collections::BTreeMap;
+use std::{
+    cmp::Ordering,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     Convention, Decode,
-    conditions::is_forced,
+    conditions::{existence, is_declared_text, is_forced},
     event::{Event, REQUEST, RESPONSE, Value, integer, unknown, value},
+    schema::Schema,
     written::Written,
 };
 use crate::{
     history::TimeNs,
-    import::{outcome::plain, roles::Role},
+    import::{FieldRole, OtherRoles, outcome::plain, roles::Role},
     sequential::{Call, Model, Step},
 };
 
@@ -29,18 +33,32 @@ pub(super) struct Stream {
     /// The last offset at which a record was read.
     offsets: BTreeMap<(u32, Value), i128>,
     written: Written<(u32, Value)>,
+    /// The keys with an append of no records, which may create an empty stream.
+    may_be_empty: BTreeSet<u32>,
+}
+
+#[derive(PartialEq, Eq, Hash)]
+pub(super) struct Append {
+    key: u32,
+    records: Vec<Value>,
+    /// Whether it requires earlier records.
+    if_present: bool,
+    /// The lengths that it has found according to its condition, its response, and the reads.
+    expected: Option<i128>,
+    returned: Option<i128>,
+    read_at: Option<i128>,
 }
 
 #[derive(PartialEq, Eq, Hash)]
 pub(super) enum Request {
-    /// The key, the records, and the lengths that its condition, its response and the reads say it found.
-    Append(u32, Vec<Value>, [Option<i128>; 3]),
+    Append(Append),
     /// An append that did not find this length.
     Rejected(i128),
     /// The least and the greatest length that a read allows.
     Length(i128, i128),
     /// A read that differs from another at this offset.
     Differs(i128),
+    BeyondLimit,
 }
 
 impl Model for Stream {
@@ -54,34 +72,14 @@ impl Model for Stream {
 
     fn step(&mut self, &length: &i128, request: &Request, _: Option<&()>) -> Step<i128> {
         match request {
-            Request::Append(_, _, [expected, returned, _])
-                if [expected, returned]
-                    .iter()
-                    .any(|found| found.is_some_and(|found| found != length)) =>
-            {
-                Step::refuse("the stream has another length")
-            }
-            Request::Append(_, _, [.., Some(offset)]) if *offset != length => {
-                Step::refuse("a read shows it at another offset")
-            }
-            Request::Append(key, records, _) => {
-                for (offset, record) in (length..).zip(records) {
-                    if let Some(read) = self
-                        .records
-                        .get(&(*key, offset))
-                        .filter(|read| *read != record)
-                    {
-                        return Step::refuse(format!("{READ_LATER} {read} at offset {offset}"));
-                    }
-                }
-                Step::Next(length + records.len() as i128)
-            }
+            Request::Append(append) => self.append(length, append),
             Request::Rejected(expected) if *expected == length => {
                 Step::refuse("its condition holds")
             }
             Request::Length(least, most) if !(*least..=*most).contains(&length) => {
                 Step::refuse("the stream has another length")
             }
+            Request::BeyondLimit => Step::refuse("it has returned more records than its limit"),
             Request::Differs(offset) => {
                 Step::refuse(format!("the stream has another record at offset {offset}"))
             }
@@ -94,23 +92,34 @@ impl Model for Stream {
     }
 
     fn is_read_only(&self, request: &Request, _: Option<&()>) -> Option<bool> {
-        Some(!matches!(request, Request::Append(_, records, _) if !records.is_empty()))
+        Some(!matches!(request, Request::Append(append) if !append.records.is_empty()))
     }
 
     fn is_observation(&self, request: &Request, (): &()) -> bool {
-        !matches!(request, Request::Append(_, _, [None, None, _]))
+        !matches!(
+            request,
+            Request::Append(Append {
+                expected: None,
+                returned: None,
+                if_present: false,
+                ..
+            })
+        )
     }
 
     fn is_too_late(&self, length: &i128, request: &Request, _: Option<&()>) -> bool {
         match request {
-            Request::Append(_, _, found) => found.iter().flatten().any(|found| found < length),
+            Request::Append(append) => [append.expected, append.returned, append.read_at]
+                .iter()
+                .flatten()
+                .any(|found| found < length),
             Request::Length(_, most) => most < length,
             _ => false,
         }
     }
 
     fn deadline(&self, request: &Request) -> Option<TimeNs> {
-        let Request::Append(key, records, _) = request else {
+        let Request::Append(Append { key, records, .. }) = request else {
             return None;
         };
         records
@@ -121,6 +130,54 @@ impl Model for Stream {
 }
 
 impl Stream {
+    fn append(&self, length: i128, append: &Append) -> Step<i128> {
+        let differs = |found: Option<i128>| found.is_some_and(|found| found != length);
+        if differs(append.expected) || differs(append.returned) {
+            return Step::refuse("the stream has another length");
+        } else if append.if_present && length == 0 && !self.may_be_empty.contains(&append.key) {
+            return Step::refuse("the stream does not exist");
+        } else if differs(append.read_at) {
+            return Step::refuse("a read shows it at another offset");
+        }
+        for (offset, record) in (length..).zip(&append.records) {
+            let read = self.records.get(&(append.key, offset));
+            if let Some(read) = read.filter(|read| *read != record) {
+                return Step::refuse(format!("{READ_LATER} {read} at offset {offset}"));
+            }
+        }
+        Step::Next(length + append.records.len() as i128)
+    }
+
+    /// What an append has done or found, unless it was rejected for an unknown reason.
+    fn decode_append(&mut self, event: &Event<'_>) -> Result<Option<Request>, String> {
+        let (expected, if_present) = conditions(event)?;
+        let given = event.value(REQUEST)?;
+        event.reject_if(event.flag() == Some(false));
+        if event.is_rejected() {
+            return Ok(match (expected, if_present) {
+                (None, true) => Some(Request::Length(0, 0)),
+                (Some(expected), false) if !event.is_missing() => Some(Request::Rejected(expected)),
+                _ => None,
+            });
+        }
+        let single = (!given.is_array()).then_some(given);
+        let records: Vec<_> = given.items().chain(single).map(value).collect();
+        self.may_be_empty
+            .extend(records.is_empty().then_some(event.key));
+        for record in &records {
+            self.written.write((event.key, record.clone()));
+        }
+        let before = new_length(event)?.map(|length| length.saturating_sub(records.len() as i128));
+        Ok(Some(Request::Append(Append {
+            key: event.key,
+            records,
+            if_present,
+            expected,
+            returned: offset(event, RESPONSE, Role::Offset)?.or(before),
+            read_at: None,
+        })))
+    }
+
     /// Notes the records that a read has returned from an offset on.
     fn read(&mut self, from: i128, event: &Event<'_>) -> Result<Request, String> {
         let mut end = from;
@@ -138,15 +195,30 @@ impl Stream {
             self.written.read((event.key, record), event.completed);
             end = end.saturating_add(1);
         }
-        let limit = event
-            .given(REQUEST, Role::Limit)
-            .and_then(|limit| integer(limit).ok());
-        let is_full = limit.is_some_and(|limit| limit > 0 && limit == end - from);
         let least = if end == from { 0 } else { end };
-        Ok(Request::Length(
-            least,
-            if is_full { i128::MAX } else { end },
-        ))
+        let Some(limit) = event.given(REQUEST, Role::Limit) else {
+            return Ok(Request::Length(least, end));
+        };
+        // A limit of 0 or less stands for none.
+        let order = integer(limit).ok().map(|limit| {
+            if limit > 0 {
+                (end - from).cmp(&limit)
+            } else {
+                Ordering::Less
+            }
+        });
+        // Only a limit that does not count records suggests the convention.
+        let is_hint = if matches!(order, None | Some(Ordering::Greater)) {
+            event.follows(Convention::LimitIsHint)
+        } else {
+            event.options.conventions.contains(&Convention::LimitIsHint)
+        };
+        Ok(match order {
+            _ if is_hint => Request::Length(least, i128::MAX),
+            Some(Ordering::Greater) => Request::BeyondLimit,
+            Some(Ordering::Equal) => Request::Length(least, i128::MAX),
+            _ => Request::Length(least, end),
+        })
     }
 }
 
@@ -187,13 +259,34 @@ fn expected_length(event: &Event<'_>) -> Result<Option<i128>, String> {
         }
         Some(length) => integer(length).map(Some),
         None => {
-            let Some(version) = event.given(REQUEST, Role::Condition) else {
+            let version = event.given(REQUEST, Role::Condition).filter(|version| {
+                version.0 != "\"*\"" && !is_declared_text(event, &version.as_name())
+            });
+            let Some(version) = version else {
                 return Ok(None);
             };
+            if version.0 == "-1" {
+                return Ok((!event.follows(Convention::MinusOneIsAny)).then_some(0));
+            }
             let is_next = integer(version).is_ok() && event.names_next_version();
             Ok(length_at(version, event)?.map(|length| length - i128::from(is_next)))
         }
     }
+}
+
+/// The length that an append expects by all its conditions, and whether it requires earlier records.
+fn conditions(event: &Event<'_>) -> Result<(Option<i128>, bool), String> {
+    let expected = expected_length(event)?;
+    if is_forced(event) {
+        return Ok((None, false));
+    }
+    let (if_absent, if_present) = existence(event);
+    let word = event.peek(REQUEST, Role::Condition);
+    let must_exist = word.is_some_and(|(_, word)| plain(word.0) == "streamexists");
+    Ok((
+        expected.or(if_absent.then_some(0)),
+        if_present || must_exist,
+    ))
 }
 
 /// The length after an append, if the user has named the field with its version.
@@ -210,26 +303,9 @@ impl Decode for Stream {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         let request = match &*event.function() {
             "append" => {
-                let expected = expected_length(event)?.filter(|_| !is_forced(event));
-                let given = event.value(REQUEST)?;
-                event.reject_if(event.flag() == Some(false));
-                if event.is_rejected() {
-                    return Ok(expected
-                        .filter(|_| !event.is_missing())
-                        .map(|expected| (Request::Rejected(expected), Some(()))));
-                }
-                let records: Vec<_> = given
-                    .items()
-                    .chain((!given.is_array()).then_some(given))
-                    .map(value)
-                    .collect();
-                for record in &records {
-                    self.written.write((event.key, record.clone()));
-                }
-                let offset = offset(event, RESPONSE, Role::Offset)?
-                    .or(new_length(event)?
-                        .map(|length| length.saturating_sub(records.len() as i128)));
-                Request::Append(event.key, records, [expected, offset, None])
+                return Ok(self
+                    .decode_append(event)?
+                    .map(|request| (request, event.response())));
             }
             "read" | "length" | "tail" | "checktail" if !event.has_read() => return Ok(None),
             "read" if event.given(REQUEST, Role::From) == Some(Raw("\"start\"")) => {
@@ -254,16 +330,37 @@ impl Decode for Stream {
         Ok(Some((request, event.response())))
     }
 
+    /// An expected offset may also be that of the last record, which is a version.
+    fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
+        let mut paths = schema.paths.iter();
+        let path = paths.find(|path| path.name == "expectedoffset" && path.is_used())?;
+        let is_open = !schema.declares(Role::ExpectedLength) && !schema.declares(Role::Condition);
+        is_open.then(|| OtherRoles {
+            assumed: vec![FieldRole::new(Role::ExpectedLength, &path.text)],
+            other: vec![FieldRole::new(Role::Condition, &path.text)],
+            is_stricter: false,
+        })
+    }
+
     /// Makes the records that nobody has read alike, and gives an append the offset at which it alone can have been read.
     fn refine(&mut self, call: &mut Option<Call<Self>>) {
-        let Some((Request::Append(key, records, [.., found]), _)) = call else {
+        let Some((
+            Request::Append(Append {
+                key,
+                records,
+                read_at,
+                ..
+            }),
+            _,
+        )) = call
+        else {
             return;
         };
         for (at, record) in (0..).zip(records) {
             let place = (*key, record.clone());
             match self.offsets.get(&place) {
                 None => record.clear(),
-                Some(offset) if self.written.of(&place).writes == 1 => *found = Some(offset - at),
+                Some(offset) if self.written.of(&place).writes == 1 => *read_at = Some(offset - at),
                 Some(_) => {}
             }
         }

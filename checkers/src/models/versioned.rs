@@ -49,8 +49,13 @@ pub(super) struct Versioned {
     expected_field: Option<String>,
     /// The first text in the user's field for a put if absent.
     first_mode: Option<Value>,
-    /// The versions that were returned so far, if the user has named one such text.
+    /// The first versions that were returned.
     returned: BTreeSet<Version>,
+    /// The tags that puts have expected without a rejection, although they were not among them.
+    unseen_tags: BTreeSet<Version>,
+    reads_unseen_as_absent: bool,
+    /// The field in which a put has expected -1, if that may require an absent key.
+    minus_one: Option<String>,
     /// Whether some put if absent has returned its own value, and whether some has returned null.
     has_own_results: bool,
     has_null_results: bool,

@@ -26,6 +26,9 @@ use crate::{
 /// The greatest number that may be a mode of a put, although it is also a version.
 const MAX_MODE: u64 = 4;
 
+/// The most returned versions that are kept to tell conditions from special texts, which occur early in a history.
+const MAX_RETURNED: usize = 1_000;
+
 /// Whether the user has said that the `version` of a record is the returned one.
 fn is_only_returned(event: &Event<'_>) -> bool {
     let mut fields = event.options.fields.iter();
@@ -99,11 +102,7 @@ impl Versioned {
     }
 
     /// Refuses a field for a put if absent whose other texts are versions, unless it is the condition too.
-    fn demand_condition(
-        &mut self,
-        event: &Event<'_>,
-        returned: Option<&Version>,
-    ) -> Result<(), String> {
+    fn demand_condition(&self, event: &Event<'_>) -> Result<(), String> {
         if declared_texts(event, Role::IfAbsent).next().is_none() {
             return Ok(());
         }
@@ -119,8 +118,27 @@ impl Versioned {
                 Outside(&path.text)
             ));
         }
-        self.returned.extend(returned.cloned());
         Ok(())
+    }
+
+    /// Notes a condition that may be the store's way to require an absent key.
+    fn note_sentinel(&mut self, event: &Event<'_>, expected: Option<&Version>) {
+        if let Some(tag @ Version::Tag(_)) = expected
+            && !event.is_rejected()
+            && self.returned.len() < MAX_RETURNED
+            && !self.returned.contains(tag)
+        {
+            self.unseen_tags.insert(tag.clone());
+            self.reads_unseen_as_absent = event.follows(Convention::UnseenTagIsAbsent);
+        }
+        // A put without a condition is not rejected. A declared field has no usual meaning.
+        if let Some((path, Raw("-1"))) = event.peek(REQUEST, Role::Condition)
+            && (event.is_rejected() && !event.is_missing() && path.name != "expected"
+                || event.schema.declares(Role::Condition))
+            && !is_declared_text(event, "-1")
+        {
+            self.minus_one.get_or_insert_with(|| path.text.clone());
+        }
     }
 
     /// See [`Request::expected`]. Only a `cas` can expect null.
@@ -156,7 +174,9 @@ impl Versioned {
 
     /// Replaces a text by the version that the whole file shows it to stand for.
     fn settle(&self, condition: &mut Version) {
-        if !self.keeps_tombstones && self.tags_of_absence == slice::from_ref(condition) {
+        if !self.keeps_tombstones && self.tags_of_absence == slice::from_ref(condition)
+            || self.reads_unseen_as_absent && self.unseen_tags.contains(condition)
+        {
             *condition = ABSENT;
         } else if let Some(number) =
             number_within(condition).filter(|_| self.returns_versions && !self.returns_tags)
@@ -243,9 +263,9 @@ impl Versioned {
         };
         let returned =
             returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
-        let expected = named
-            .or(bare)
-            .filter(|version| !is_declared_text(event, version));
+        let expected = named.or(bare).filter(
+            |version| !matches!(version, Version::Tag(tag) if is_declared_text(event, tag)),
+        );
         let expected = expected.filter(|_| !is_forced(event));
         (expected, returned)
     }
@@ -289,8 +309,10 @@ impl Versioned {
         if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
             self.demand_flag(event, &written);
         }
+        self.note_sentinel(event, expected.as_ref());
         let mut request = Request::default();
-        if event.is_rejected() && !event.is_missing() && if_present && expected.is_some() {
+        let has_two_conditions = if_present && (if_absent || expected.is_some());
+        if event.is_rejected() && !event.is_missing() && has_two_conditions {
             // Either of its two conditions may have been false.
             return request;
         } else if event.is_missing() || event.is_rejected() && if_present {
@@ -344,9 +366,12 @@ impl Decode for Versioned {
         self.has_keys |= event.key > 0;
         self.demand_one_mode(event)?;
         let returned = self.version(event, RESPONSE, Role::Version);
-        self.demand_condition(event, returned.as_ref())?;
+        self.demand_condition(event)?;
         self.returns_versions |= returned.is_some();
         self.returns_tags |= matches!(returned, Some(Version::Tag(_)));
+        if self.returned.len() < MAX_RETURNED {
+            self.returned.extend(returned.clone());
+        }
         let request = match &*event.function() {
             "get" | "read" | "range" | "0" if !event.has_read() => return Ok(None),
             "get" | "read" | "range" | "0" => self.get(event, returned)?,
@@ -425,6 +450,14 @@ impl Decode for Versioned {
     }
 
     fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
+        if let Some(path) = &self.minus_one {
+            let flag = |role| vec![FieldRole::of_text(role, path, "-1")];
+            return Some(OtherRoles {
+                assumed: flag(Role::Force),
+                other: flag(Role::IfAbsent),
+                is_stricter: true,
+            });
+        }
         // Clients may know how the store numbers its versions.
         let is_open =
             self.compares_values() && self.is_ordered() && !schema.declares(Role::Expected);
@@ -440,6 +473,7 @@ impl Decode for Versioned {
         match convention {
             Convention::VersionsRestart => self.has_first && !self.counts,
             Convention::StoreRevision => self.has_keys,
+            Convention::UnseenTagIsAbsent => self.returns_tags,
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
             Convention::Preloaded => self.has_unwritten && !self.counts,

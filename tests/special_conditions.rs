@@ -1,0 +1,158 @@
+//! Built-in models check conditions on existence, special versions, and the limits of reads.
+
+use crate::readings::{edn, verify};
+
+#[test]
+fn each_condition_is_seen_to_hold_and_to_fail() {
+    for (flags, history, right, wrong) in [
+        (
+            "stream --field if-present=xx",
+            "1 append :value 1 :xx X > :ok; 1 length > :ok :value 1",
+            "false",
+            "true",
+        ),
+        (
+            "stream --field if-present=xx",
+            "1 append :key 1 :value 1 > :ok; 1 append :key X :value 2 :xx true > :ok :status 404",
+            "2",
+            "1",
+        ),
+        (
+            "stream",
+            "1 append :key 1 :value 1 > :ok; 1 append :key X :value 2 :expected-revision \"stream_exists\" > :ok",
+            "1",
+            "2",
+        ),
+        (
+            "stream --field if-absent=base=new --field condition=base",
+            "1 append :value 1 :base \"new\" > :ok; 1 append :value 2 :base X > :ok",
+            "1",
+            "\"new\"",
+        ),
+        (
+            "stream --convention usual",
+            "1 append :value 1 :expected-version -1 > :ok; 1 append :value 2 :expected-version X > :ok",
+            "1",
+            "-1",
+        ),
+        (
+            "stream --convention usual",
+            "1 append :value [1 2] > :ok; 1 read :limit X > :ok :value [1 2]",
+            "2",
+            "1",
+        ),
+        (
+            "stream --convention limit-is-hint",
+            "1 append :value [1 2] > :ok; 1 read :limit \"1KB\" > :ok :value X",
+            "[1]",
+            "[2]",
+        ),
+        (
+            "revisioned --convention unseen-tag-is-absent",
+            "1 put :value 1 :if-match \"none\" > :ok :etag \"a\"; 1 put :value 2 :if-match X > :ok :etag \"b\"",
+            "\"a\"",
+            "\"none\"",
+        ),
+        (
+            "revisioned",
+            "1 put :value 1 > :ok :version 5; 1 put :value 2 :if-version \"mod_revision == X\" > :ok :version 6",
+            "5",
+            "4",
+        ),
+        (
+            "revisioned --field if-present=xx",
+            "1 put :value 1 > :ok; 1 put :value 2 :xx true :nx X > :ok :status 412; 1 get > :ok :value 1",
+            "true",
+            "false",
+        ),
+        (
+            "revisioned --field if-absent=base=new --field force=base=any --field condition=base",
+            "1 put :value 1 :base \"new\" > :ok :version 1; 1 put :value 2 :base \"any\" > :ok :version 2; 1 put :value 3 :base X > :ok",
+            "2",
+            "1",
+        ),
+        (
+            "stream",
+            "1 append :key X :value [] > :ok; 1 append :key 2 :value 2 :expected-revision \"stream_exists\" > :ok",
+            "2",
+            "1",
+        ),
+        (
+            "set",
+            "1 add :value 1 > :ok; 1 contains :value 2 > :ok :status 404; 1 contains :value X > :ok :status 200",
+            "1",
+            "2",
+        ),
+        (
+            "set",
+            "1 add :value 1 > :ok; 1 contains :value 1 > :ok :value true; 1 contains :value X > :ok :status 404",
+            "2",
+            "1",
+        ),
+        (
+            "set --field output=rc --convention zero-is-true",
+            "1 add :value 1 > :ok :rc 0; 1 add :value X > :ok :rc 0; 1 contains :value 1 > :ok :rc 0",
+            "2",
+            "1",
+        ),
+    ] {
+        let flags = format!("--model {flags}");
+        verify("each", &edn(&history.replace('X', right)), &flags).expect(0, &[]);
+        let flags = format!("{flags} --convention usual");
+        verify("each", &edn(&history.replace('X', wrong)), &flags).expect(1, &[]);
+    }
+}
+
+#[test]
+fn a_special_value_whose_meaning_decides_gives_unknown() {
+    for (model, history, valid) in [
+        (
+            "stream",
+            "1 append :value 1 :expected-version -1 > :ok; 1 append :value 2 :expected-version -1 > :ok; 1 length > :ok :value 2",
+            "--convention minus-one-is-any",
+        ),
+        (
+            "stream",
+            "1 append :value [1 2] > :ok; 1 read :limit {:count 1} > :ok :value [1]",
+            "--convention limit-is-hint",
+        ),
+        (
+            "stream --convention offsets-from-one",
+            "1 append :value 1 :expected-offset 0 > :ok :offset 1; 1 append :value 2 :expected-offset 1 > :ok :offset 2",
+            "--field condition=expected-offset",
+        ),
+        (
+            "revisioned",
+            "1 put :value 1 :if-match \"none\" > :ok :etag \"a\"",
+            "--convention unseen-tag-is-absent",
+        ),
+        (
+            "revisioned --field condition=base",
+            "1 put :value 1 :base -1 > :ok :version 1; 1 put :value 2 :base -1 > :ok :version 2; 1 get > :ok :value 2",
+            "--field force='base=-1'",
+        ),
+        (
+            "revisioned",
+            "1 put :value 1 :if-version -1 > :ok :status 412; 1 get > :ok :value nil",
+            "--field force='if-version=-1'",
+        ),
+    ] {
+        let text = edn(history);
+        verify("special", &text, &format!("--model {model}")).expect(3, &[valid]);
+        verify("special", &text, &format!("--model {model} {valid}")).expect(0, &[]);
+    }
+    let any = edn(
+        "1 put :value 1 :if-version -1 > :ok; 1 put :value 2 :if-version -1 > :ok; 1 get > :ok :value 2",
+    );
+    verify("special", &any, "--model revisioned").expect(0, &[]);
+}
+
+#[test]
+fn an_owner_within_the_response_of_a_record_is_not_that_of_its_request() {
+    let records = r#"{"user":"bo","op":"lock","start":1,"end":2,"lock":{"owner":{"name":"bo"}}}
+        {"user":"X","op":"unlock","start":3,"end":4}
+        {"user":"cy","op":"lock","start":5,"end":6,"lock":{"owner":{"name":"cy"}}}"#;
+    for (user, code) in [("bo", 0), ("cy", 1)] {
+        verify("owner", &records.replace('X', user), "--model owned-mutex").expect(code, &[]);
+    }
+}
