@@ -151,19 +151,22 @@ pub(super) fn reversal(
     reading: &mut Reading,
 ) -> Result<Option<(Alternative, String)>, Failure> {
     let (violation, none) = (reading.headline(), Alternative::default());
-    let mut best = None;
+    let mut steps = Vec::new();
     for _ in 0..MAX_ROUNDS {
-        let start = match &best {
+        let start = match steps.last() {
             Some((taken, base)) => (taken, base),
             None => (&none, &*reading),
         };
         match round(arguments, input, start, violation.as_deref())? {
             Round::Reversed(alternative, found) => return Ok(Some((alternative, found))),
-            Round::Further(alternative, changed) => best = Some((alternative, *changed)),
+            Round::Further(alternative, changed) => steps.push((alternative, *changed)),
             Round::Unchanged => break,
         }
     }
-    if let Some((alternative, changed)) = best.filter(|(taken, found)| found.is_plausible(taken)) {
+    let best = steps
+        .into_iter()
+        .rfind(|(taken, found)| found.is_plausible(taken));
+    if let Some((alternative, changed)) = best {
         let flags = typed(&alternative.other);
         let text = if reading.model.is_some() {
             *reading = changed;
