@@ -187,7 +187,8 @@ fn a_part_of_a_result_does_not_hide_the_rest() {
         {"op":"get","start":7,"end":8,"response":{"text":2,"sum":"b"}}
         {"op":"put","request":{"text":3,"sum":"X"},"start":9,"end":10,"response":{}}"#;
     let roles = "--field value=request.text --field output=response.text";
-    verify("rest", &records.replace('X', "b"), roles).expect(0, &[]);
+    let confirmed = format!("{roles} --field ignore=request.sum --field ignore=response.sum");
+    verify("rest", &records.replace('X', "b"), &confirmed).expect(0, &[]);
     verify("rest", &records.replace('X', "a"), roles).expect(3, &["condition=request.sum"]);
 }
 
@@ -317,7 +318,13 @@ fn one_text_of_a_field_may_mean_if_absent() {
     let table = "op,value,mode,start,end\nput,a,add,1,2\nput,b,X,3,4\nget,b,,5,6\n";
     let [right, wrong] = ["overwrite", "add"].map(|mode| table.replace('X', mode));
     verify("mode", &right, "--field if-absent=mode").expect(2, &["several texts"]);
-    verify("mode", &right, "--field if-absent=mode=add").expect(0, &[]);
+    verify("mode", &right, "--field if-absent=mode=add").expect(3, &["--field ignore=mode"]);
+    verify(
+        "mode",
+        &right,
+        "--field ignore=mode --field if-absent=mode=add",
+    )
+    .expect(0, &[]);
     verify("mode", &wrong, "--field if-absent=mode=add").expect(1, &[]);
     let tags = "op,value,if_match,etag,start,end\nput,a,unset,t1,1,2\nput,b,X,t2,3,4\n";
     for (tag, code) in [("t1", 0), ("unset", 1), ("t0", 1)] {
@@ -367,7 +374,7 @@ fn a_mode_that_is_never_refused_shows_a_condition() {
     };
     verify("modes", &history("mode", ":ok"), "").expect(3, &["mode may be a condition"]);
     verify("modes", &history("host", ":ok"), "").expect(0, &[]);
-    let role = "--field if-absent=mode=new";
+    let role = "--field if-absent=mode=new --field ignore=mode";
     verify("modes", &history("mode", ":ok"), role).expect(1, &[]);
     verify("modes", &history("mode", ":fail"), role).expect(0, &[]);
 }
@@ -453,7 +460,7 @@ fn a_request_may_say_in_words_that_its_key_must_be_absent() {
     for (condition, option) in [
         (
             r#":existence "EXPECT_NOT_EXIST""#,
-            "--field if-absent=existence",
+            "--field if-absent='existence=EXPECT_NOT_EXIST'",
         ),
         (":create-only true", "--field if-absent=create-only"),
     ] {
@@ -531,7 +538,7 @@ fn a_written_value_may_be_deep_within_a_response() {
     verify(
         "deep",
         records,
-        "--model stream --field output=events.*.payload",
+        "--model stream --field output=events.*.payload --field ignore=events.*.n",
     )
     .expect(0, &[]);
 }
@@ -652,12 +659,17 @@ fn the_other_members_beside_a_declared_value_are_not_lost() {
     )
     .expect(0, &[]);
     let own = edn("1 add :value {:body 2 :amount 99} > :ok; 1 read > :ok :value {:body 2}");
-    verify("members", &own, &format!("{option} --model counter")).expect(0, &[]);
+    verify(
+        "members",
+        &own,
+        &format!("{option} --model counter --field ignore=value.amount"),
+    )
+    .expect(0, &[]);
     let tags = edn(
         r#"1 put :value {:body 1} > :ok :value {:body 1 :rev "a"}; 1 put :value {:body 2 :rev "a"} > :ok :value {:body 2 :rev "b"};
         1 put :value {:body 3 :rev X} > :ok :value {:body 3 :rev "c"}; 1 get > :ok :value {:body 3 :rev "c"}"#,
     );
-    verify("members", &tags.replace('X', r#""b""#), option).expect(0, &["value.rev"]);
+    verify("members", &tags.replace('X', r#""b""#), option).expect(3, &["ignore=value.rev"]);
     verify("members", &tags.replace('X', r#""a""#), option).expect(3, &["condition=value.rev"]);
 }
 
@@ -852,11 +864,11 @@ fn a_value_in_another_place_is_no_violation() {
     for (history, flags) in [
         (
             "1 write :value {:n 1} > :ok; 1 read > :ok :value {:data {:n X} :age 7}",
-            "--field value=value.data",
+            "--field value=value.data --field ignore=value.age",
         ),
         (
             "1 append :value [{:body 1}] :expected-length 0 > :ok; 1 read > :ok :value [{:body X :at 0}]",
-            "--model stream --field value=value.*.body",
+            "--model stream --field value=value.*.body --field ignore=value.*.at",
         ),
     ] {
         let [right, wrong] = ["1", "2"].map(|value| edn(&history.replace('X', value)));

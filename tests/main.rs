@@ -9,6 +9,7 @@ mod cli;
 mod controls;
 mod corpora;
 mod demo;
+mod described_files;
 mod determinism;
 mod documents;
 mod durable;

@@ -4,7 +4,7 @@
 
 use std::fmt::Write;
 
-use crate::readings::{edn, verify};
+use crate::readings::{edn, verify, verify_confirmed};
 
 #[test]
 fn models_keep_what_they_have_seen() {
@@ -99,7 +99,8 @@ fn assert_disagree(history: &str, option: &str) {
     let said = verify("disagree", &text, "--format json").expect(3, &[option]);
     for (before, after, code) in [("violated with ", " (", 1), ("but not with ", ";", 0)] {
         let flags = said.stdout.split(before).nth(1).unwrap();
-        verify("disagree", &text, flags.split(after).next().unwrap()).expect(code, &[]);
+        let flags = flags.split(after).next().unwrap();
+        verify_confirmed("disagree", &text, flags).expect(code, &[]);
     }
 }
 
@@ -368,8 +369,9 @@ fn a_model_compares_values_if_the_store_has_no_versions() {
          1 put :value 3 :expected {:held X} > :ok; 1 get > :ok :value 3",
     );
     for model in ["", "--model revisioned"] {
-        let flags = format!("{model} --field expected=expected.held");
-        verify("values", &nested.replace('X', "2"), &flags).expect(0, &["not used: expected"]);
+        let flags =
+            format!("{model} --field expected=expected.held --field ignore=expected.exists");
+        verify("values", &nested.replace('X', "2"), &flags).expect(0, &[]);
         verify("values", &nested.replace('X', "1"), &flags).expect(1, &[]);
     }
 }

@@ -231,6 +231,17 @@ pub(crate) fn verify(name: &str, text: &str, flags: &str) -> Said {
     run_line(&folder, &format!("verify history {flags}"))
 }
 
+/// The same, and again with the options by which the report asks to confirm unused fields.
+pub(crate) fn verify_confirmed(name: &str, text: &str, flags: &str) -> Said {
+    let said = verify(name, text, flags);
+    let words = said.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    let Some((_, rest)) = words.split_once("confirm the others with ") else {
+        return said;
+    };
+    let (ignored, _) = rest.split_once(" read as ").unwrap();
+    verify(name, text, &format!("{flags} {ignored}"))
+}
+
 #[test]
 fn a_deciding_assumption_gives_unknown_and_both_options_settle_it() {
     let siblings = edn(

@@ -90,7 +90,7 @@ pub use field_shapes::{FieldShape, unused_paths};
 #[doc(hidden)]
 pub use nested_values::{
     expects_no_value, reads_list_values, reads_wrap_values, result_beside_values, values_elsewhere,
-    writes_list_values,
+    writes_wrap_values,
 };
 pub use notes::{Note, Remark};
 #[doc(hidden)]

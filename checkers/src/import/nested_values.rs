@@ -123,22 +123,21 @@ pub fn reads_list_values(history: &History) -> bool {
             .any(|item| written.contains(item.0))
 }
 
-/// Whether every put has a list, although no read returns one, and some return an item of one.
-pub fn writes_list_values(history: &History) -> bool {
+/// Whether every put has a list or an object, although no read returns one, and some return a part of one.
+pub fn writes_wrap_values(history: &History) -> bool {
     let (reads, writes) = reads_and_writes(history);
     let given = |event| Raw(event).field("value").filter(|value| !value.is_null());
     let puts = || writes.iter().filter(|write| !is_swap(write));
     let written = || puts().filter_map(|write| given(&write.request));
-    let found = || {
-        reads
-            .iter()
-            .filter_map(|read| given(read.response.as_deref()?))
-    };
-    let items = written_values(&writes);
-    written().next().is_some()
-        && written().all(Raw::is_array)
-        && !found().any(Raw::is_array)
-        && found().any(|value| items.contains(&canonical(value)))
+    let found = reads
+        .iter()
+        .filter_map(|read| given(read.response.as_deref()?));
+    let has_parts = |value: Raw<'_>| value.is_array() || value.is_object();
+    written().next().is_some() && written().all(has_parts) && !found.clone().any(has_parts) && {
+        let found = found.map(canonical).collect();
+        let mut all = writes.iter().filter_map(|write| given(&write.request));
+        all.any(|value| path_of_written(value, &found, MAX_DEPTH).is_some())
+    }
 }
 
 /// The path of an unused field in which reads have written values, if they return nothing but their arguments, or flags that nobody wrote.

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers::{
     Claim,
     history::Tombstones,
-    import::{self, FieldRole, OutcomeWord},
+    import::{self, FieldRole, OutcomeWord, Role},
     models::{self, BuiltIn, Convention},
     registers::Budget,
     transactions,
@@ -228,6 +228,18 @@ impl Arguments {
         options.conventions.clone_from(&self.conventions);
         options.explains = self.explain;
         options
+    }
+
+    pub(super) fn declares(&self, role: Role) -> bool {
+        self.fields
+            .iter()
+            .any(|field| field.path_with(role).is_some())
+    }
+
+    /// Whether the user describes a file that `verify` cannot read by its names.
+    pub(super) fn describes_file(&self) -> bool {
+        let mut fields = self.fields.iter();
+        !self.functions.is_empty() || fields.any(|field| field.path_with(Role::Ignore).is_none())
     }
 
     /// Whether only a built-in model can do what the flags ask.

@@ -5,7 +5,7 @@ use sibcheck_checkers::{
     import::{
         FieldShape, Format, Note, Remark, Role, expects_no_value, is_result_field,
         reads_list_values, reads_wrap_values, result_beside_values, unused_paths, values_elsewhere,
-        writes_list_values,
+        writes_wrap_values,
     },
     judged::Conditional,
     models::BuiltIn,
@@ -67,8 +67,8 @@ fn unread_values(
     let find = |history: &History| {
         if has_one_value && reads_list_values(history) {
             return Some("reads return what was written within a list; name its place, as in --field output=result.0".to_owned());
-        } else if (has_one_value || model.is_none()) && writes_list_values(history) {
-            return Some("writes have what is read within a list; name its place, as in --field put:value=args.0".to_owned());
+        } else if (has_one_value || model.is_none()) && writes_wrap_values(history) {
+            return Some("writes have what is read within a list or an object; name its place, as in --field put:value=args.0".to_owned());
         } else if reads_wrap_values(history, model.is_some()) {
             return Some("reads return what was written within other fields; name it, as in --field value=records.*.body".to_owned());
         }
@@ -120,6 +120,36 @@ fn unread_values(
     Ok(None)
 }
 
+/// Why the user's description of a file is incomplete. Where the usual names do not hold, any other field may matter too.
+fn undeclared_fields(arguments: &Arguments, reading: &Reading) -> Option<String> {
+    if !arguments.describes_file() || reading.outcome() == Outcome::Unknown {
+        return None;
+    }
+    let mut names: Vec<&str> = if let Some(model) = &reading.model {
+        model.unread.iter().map(String::as_str).collect()
+    } else {
+        let remarks = reading.remarks.iter();
+        remarks.flat_map(Remark::unknown_fields).collect()
+    };
+    names.retain(|name| {
+        let mut fields = arguments.fields.iter();
+        !fields.any(|field| field.only_function().is_none() && field.covers(name))
+            && !arguments.outcomes.iter().any(|word| word.is_at(name))
+    });
+    let ignored = names.iter().map(|name| Flag::field(Role::Ignore, name));
+    let ignored: Vec<_> = ignored.collect();
+    let verdict = match reading.headline() {
+        Some(violation) => format!("violated ({violation})"),
+        None => "valid".to_owned(),
+    };
+    (!ignored.is_empty()).then(|| {
+        format!(
+            "{verdict} unless what was not read matters; give such fields their roles, and confirm the others with {}",
+            typed(&ignored)
+        )
+    })
+}
+
 /// Why a verdict cannot stand, if it cannot.
 fn doubt(
     arguments: &Arguments,
@@ -128,6 +158,9 @@ fn doubt(
 ) -> Result<Option<String>, Failure> {
     if reading.outcome() == Outcome::Violated && reading.may_lack_writes() {
         return Ok(Some("the lines after the error may have writes that explain what was read before it; correct the file".to_owned()));
+    }
+    if reading.outcome() == Outcome::Valid && reading.has(Remark::IGNORED_MISMATCH) {
+        return Ok(Some("a write was accepted although it replaced another value than it expected; either the store has ignored its condition, or the role replaced-value is not for that function".to_owned()));
     }
     if let Some(why) = unread_values(arguments, input, reading)? {
         return Ok(Some(why));
@@ -166,8 +199,9 @@ fn doubt(
             BuiltIn::Versioned | BuiltIn::Revisioned | BuiltIn::Stream
         )
     });
-    if reading.outcome() == Outcome::Valid && is_register && reading.has(Remark::IGNORED_CONDITIONS)
-    {
+    // A replaced value may show that a condition was false.
+    let is_open = reading.outcome() == Outcome::Valid || arguments.declares(Role::ReplacedValue);
+    if is_open && is_register && reading.has(Remark::IGNORED_CONDITIONS) {
         return Ok(Some("the conditions of puts were not checked; give --model revisioned for that, or --object register to ignore them".to_owned()));
     } else if reading.outcome() == Outcome::Valid
         && (is_register || has_versions)
@@ -253,7 +287,8 @@ impl Reading {
 /// Judges a file, and again under each alternative.
 pub(super) fn settle(arguments: &Arguments, input: &Input) -> Result<Reading, Failure> {
     let mut reading = Reading::of(arguments, input)?;
-    if let Some(why) = doubt(arguments, input, &mut reading)?
+    let why = doubt(arguments, input, &mut reading)?;
+    if let Some(why) = why.or_else(|| undeclared_fields(arguments, &reading))
         && let Found::Judged(judged) = reading.judgement.found
     {
         reading.judgement.found = Found::Judged(Box::new(Conditional::new(judged, why)));

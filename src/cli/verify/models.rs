@@ -7,9 +7,10 @@ use sibcheck_checkers::{
     format::{AnyHistory, read_recorded},
     history::Status,
     import::{
-        self, OtherRoles, Remark, Role, Verbatim, import_verbatim, import_verbatim_with_roles,
+        self, Format, OtherRoles, Remark, Role, Verbatim, import_verbatim,
+        import_verbatim_with_roles,
     },
-    models::{BuiltIn, Checked, Convention},
+    models::{BuiltIn, Checked, Convention, Options},
     outside::{self, Outside},
 };
 use sibcheck_reports::{Found, Judgement, Source};
@@ -51,6 +52,8 @@ pub(super) struct ModelReading {
     pub(super) model: BuiltIn,
     pub(super) conventions: Vec<Convention>,
     pub(super) other_roles: Vec<OtherRoles>,
+    /// See [`Checked::unread`].
+    pub(super) unread: Vec<String>,
     /// The role of a bare `version`, if the store may choose its versions itself.
     pub(super) bare_condition: Option<import::FieldRole>,
     /// Whether values may be pairs of a key and a value.
@@ -94,6 +97,12 @@ pub(super) fn verbatim(arguments: &Arguments, input: &Input) -> Result<Verbatim,
     import_verbatim(&events[..], &arguments.known()).map_err(|error| input.not_imported(&error))
 }
 
+fn options(arguments: &Arguments, format: Format) -> Options {
+    let mut options = arguments.model_options();
+    options.has_events = format != Format::Records;
+    options
+}
+
 /// Checks a file against the given model.
 pub(super) fn check(
     arguments: &Arguments,
@@ -113,7 +122,7 @@ pub(super) fn check_detected(
         // The other import would stop at a function that the user has already explained.
         Err(failure) => return (!arguments.functions.is_empty()).then_some(Err(failure)),
     };
-    let model = BuiltIn::detect_with(&file.history, &arguments.model_options())?;
+    let model = BuiltIn::detect_with(&file.history, &options(arguments, file.format))?;
     Some(judge(arguments, input, &Choice::BuiltIn(model), file))
 }
 
@@ -185,8 +194,7 @@ fn judge(
             "a model takes null as it is; leave --null out, and record such reads as info",
         ));
     }
-    let mut fields = arguments.fields.iter();
-    if fields.any(|field| field.path_with(Role::ReplacedValue).is_some()) {
+    if arguments.declares(Role::ReplacedValue) {
         return Err(Failure::usage(
             "the role replaced-value is only for registers; for a model, name it as the output, with --convention returns-old-value",
         ));
@@ -195,7 +203,7 @@ fn judge(
     let (name, judged) = match model {
         Choice::BuiltIn(model) => {
             let checked = model
-                .check_with(history, arguments.budget(), &arguments.model_options())
+                .check_with(history, arguments.budget(), &options(arguments, format))
                 .map_err(|error| input.refuse(format!("model {model}: {error}")))?;
             remarks.extend(Remark::unused_fields(checked.unused.iter().map(Outside)));
             remarks.extend(limits(*model, &checked));
@@ -204,6 +212,7 @@ fn judge(
                 fails_at_once: checked.fails_at_once(),
                 conventions: checked.conventions,
                 other_roles: checked.other_roles,
+                unread: checked.unread,
                 has_pairs: checked.has_pairs,
                 has_results: checked.has_results,
                 bare_condition: checked.bare_condition,

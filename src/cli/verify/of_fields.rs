@@ -18,6 +18,9 @@ use super::{
     unused_fields,
 };
 
+/// The name that the import gives a declared output.
+const OUTPUT: &str = "output";
+
 /// Whether a model of a lock has read the file.
 pub(super) fn is_lock(reading: &Reading) -> bool {
     matches!(
@@ -183,6 +186,21 @@ fn value_paths(arguments: &Arguments) -> Vec<&str> {
         .collect()
 }
 
+fn output_paths(arguments: &Arguments) -> impl Iterator<Item = &str> {
+    let fields = arguments.fields.iter();
+    fields.filter_map(|field| field.path_with(Role::Output))
+}
+
+/// A word with the paths that its field has in the file.
+fn in_file(arguments: &Arguments, word: &OutcomeWord) -> Vec<OutcomeWord> {
+    let moved = output_paths(arguments).filter_map(|path| word.moved(OUTPUT, path));
+    let mut words: Vec<_> = moved.collect();
+    if words.is_empty() {
+        words.push(word.clone());
+    }
+    words
+}
+
 /// The other outcomes that responses may show.
 fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<Alternative> {
     let (unused, model) = (unused_fields(&reading.remarks), reading.model.as_ref());
@@ -198,17 +216,29 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
     let tries_weak_signs = reading.judged().is_some_and(|judged| {
         judged.outcome() == Outcome::Violated && judged.object() != "transactions"
     });
+    // The import has renamed a declared output, but options name the fields of the file.
+    let renamed = arguments
+        .outcomes
+        .iter()
+        .flat_map(|word| output_paths(arguments).filter_map(|path| word.moved(path, OUTPUT)));
+    let declared: Vec<_> = arguments.outcomes.iter().cloned().chain(renamed).collect();
     let doubted = Doubted {
         unused: &unused,
-        declared: &arguments.outcomes,
+        declared: &declared,
         tries_weak_signs,
         numbers,
     };
     let ways = other_outcomes(history, doubted);
     let alternative = |way: &OtherOutcomes, outcome: fn(&OutcomeWord) -> OutcomeWord| {
-        let flags = |outcome| way.words.iter().map(outcome).map(Flag::Outcome).collect();
+        let words = way.words.iter().flat_map(|word| in_file(arguments, word));
+        let flags = |outcome: fn(&_) -> _| {
+            words
+                .clone()
+                .map(|word| Flag::Outcome(outcome(&word)))
+                .collect()
+        };
         Alternative {
-            assumed: flags(OutcomeWord::as_success as fn(&_) -> _),
+            assumed: flags(OutcomeWord::as_success),
             other: flags(outcome),
             needs_evidence: way.is_guess,
         }
@@ -229,7 +259,8 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
         }
     }
     // A set's rejection says what it holds, which an error does not.
-    if tries_weak_signs && model.is_some_and(|reading| reading.model == BuiltIn::Set) {
+    let is_set = model.is_some_and(|reading| reading.model == BuiltIn::Set);
+    if tries_weak_signs && is_set && !arguments.declares(Role::Output) {
         // The conventions say what an empty result means.
         let open = ways.iter().filter(|way| {
             arguments.conventions.is_empty() || !way.words.iter().any(OutcomeWord::is_empty_result)

@@ -1,0 +1,205 @@
+//! A file that the user describes gets a verdict only once each of its fields is accounted for.
+
+use crate::readings::{edn, verify, verify_confirmed};
+
+#[test]
+fn a_field_without_a_role_must_be_confirmed() {
+    for (history, flags, ignored) in [
+        (
+            "1 Store :value 1 :ttl 5 > :ok; 1 get > :ok :value X",
+            "--function put=Store",
+            "ignore=ttl",
+        ),
+        (
+            "1 put :body {:n 1 :base 4} > :ok; 1 get > :ok :body {:n X}",
+            "--field value=body.n",
+            "ignore=body.base",
+        ),
+        (
+            "1 put :args [1 7] > :ok; 1 get > :ok :value X",
+            "--field put:value=args.0",
+            "ignore=args.1",
+        ),
+        (
+            "1 put :value {:n 1 :nx true} > :ok; 1 get > :ok :value {:n X}",
+            "--model revisioned --field value=value.n",
+            "ignore=value.nx",
+        ),
+        (
+            "1 cas :args [nil 0] > :ok; 1 put :args [1 \"fast\"] > :ok; 1 get > :ok :value X",
+            "--field put:value=args.0 --field cas:expected=args.0 --field cas:value=args.1",
+            "ignore=args.1",
+        ),
+        (
+            "1 add :value 1 :xx true > :ok; 1 read > :ok :value X",
+            "--model counter --field if-present=xx",
+            "ignore=xx",
+        ),
+    ] {
+        for (read, code) in [("1", 0), ("nil", 1)] {
+            let text = edn(&history.replace('X', read));
+            verify("fields", &text, flags).expect(3, &[ignored]);
+            verify_confirmed("fields", &text, flags).expect(code, &[]);
+        }
+    }
+}
+
+#[test]
+fn fields_that_have_roles_need_no_confirmation() {
+    let records = r#"{"op":"put","request":{"doc":{"version":9}},"start":1,"end":2,"response":{}}
+        {"op":"get","start":3,"end":4,"response":{"doc":{"version":9}},"code":"FINE"}"#;
+    for model in ["", "--model revisioned"] {
+        let roles = "--field value=request.doc --field value=response.doc --outcome ok=code=FINE";
+        verify("used", records, &format!("{roles} {model}")).expect(0, &[]);
+    }
+}
+
+#[test]
+fn an_ignored_field_describes_nothing_and_need_not_occur() {
+    let history = edn("1 put :value 1 :ttl 5 > :ok; 1 get > :ok :value 1");
+    verify("absent", &history, "--field ignore=error-code").expect(0, &["not used: ttl"]);
+}
+
+#[test]
+fn an_ignored_object_keeps_its_declared_members() {
+    let history =
+        edn("1 put :value 1 > :ok :head {:rev 5 :id 1}; 1 put :value 2 > :ok :head {:rev X :id 1}");
+    let flags = "--field ignore=head --field version=head.rev";
+    for (revision, code) in [("6", 0), ("4", 1)] {
+        verify("members", &history.replace('X', revision), flags).expect(code, &[]);
+    }
+}
+
+#[test]
+fn a_declared_version_may_be_ignored_in_requests() {
+    let history =
+        edn("1 put :value 1 > :ok; 1 get > :ok :value 1 :rev 1; 1 put :value 2 :rev 2 > :ok");
+    verify("requests", &history, "--field version=rev").expect(3, &["ignore=rev"]);
+    verify(
+        "requests",
+        &history,
+        "--field version=rev --field ignore=rev",
+    )
+    .expect(0, &[]);
+}
+
+#[test]
+fn a_completion_has_the_function_of_its_invocation_across_pieces_of_a_file() {
+    let round = |at: u32| {
+        let (client, old) = (at % 2, at - 1);
+        format!(
+            "{{\"type\":\"invoke\",\"client\":{client},\"f\":\"getset\",\"value\":{at}}}\n\
+             {{\"type\":\"invoke\",\"client\":2,\"f\":\"get\"}}\n\
+             {{\"type\":\"ok\",\"client\":{client},\"reply\":{old}}}\n\
+             {{\"type\":\"ok\",\"client\":2,\"reply\":{at}}}\n"
+        )
+    };
+    let right: String = (1..20_000).map(round).collect();
+    let flags = "--function put=getset --field getset:replaced-value=reply --initial 0";
+    verify("pieces", &right, flags).expect(0, &[]);
+    let wrong = right.replace(
+        "\"client\":0,\"reply\":18001}",
+        "\"client\":0,\"reply\":18000}",
+    );
+    verify("pieces", &wrong, flags).expect(1, &[]);
+    verify("pieces", &format!("{right}{{\"type\":\"ok\"}}\n"), flags).expect(2, &["line 79997"]);
+}
+
+#[test]
+fn a_conditional_write_is_held_to_the_value_that_it_replaced() {
+    let history = edn(
+        "1 put :value 1 > :ok :old nil; 1 put :value 2 > :ok :old 1; 1 put :value 3 :expected 1 > :ok :old 2; 1 get > :ok :value X",
+    );
+    for (read, code) in [("2", 0), ("3", 1)] {
+        verify(
+            "old",
+            &history.replace('X', read),
+            "--field replaced-value=old",
+        )
+        .expect(code, &[]);
+    }
+    let accepted = edn("1 put :value 1 > :ok; 1 cas :value [1 3] > :ok :swapped true :old X");
+    let flags = "--field cas:replaced-value=old";
+    verify("old", &accepted.replace('X', "1"), flags).expect(0, &[]);
+    verify("old", &accepted.replace('X', "9"), flags)
+        .expect(3, &["line 4 expected 1, but replaced 9"]);
+}
+
+#[test]
+fn declared_parts_of_arguments_and_results_are_read() {
+    for (history, flags, right, wrong) in [
+        (
+            "1 append :value {:body 1} > :ok; 1 append :value {:body 2} > :ok; 1 read :value {:at 1} > :ok :value {:body [X]}",
+            "--model stream --field value=value.body --field from=value.at",
+            "2",
+            "1",
+        ),
+        (
+            "1 txn :args [[:append 1 1]] > :ok :args [[:append 1 1]]; 1 txn :args [[:r 1 nil]] > :ok :args [[:r 1 nil]] :res [[:r 1 [X]]]",
+            "--field output=res",
+            "1",
+            "9",
+        ),
+    ] {
+        verify("parts", &edn(&history.replace('X', right)), flags).expect(0, &[]);
+        verify("parts", &edn(&history.replace('X', wrong)), flags).expect(1, &[]);
+    }
+    let wrapped = edn("1 put :input {:n 1} > :ok; 1 get > :ok :value 1");
+    verify("parts", &wrapped, "").expect(3, &["within a list or an object"]);
+}
+
+#[test]
+fn the_other_parts_of_porcupines_operations_must_be_confirmed() {
+    let operations = r#"{"Input":{"op":"put","args":[1,"fast"]},"Output":{},"Call":1,"Return":2}
+        {"Input":{"op":"get"},"Output":{"kvs":[{"value":X,"lease":7}]},"Call":3,"Return":4}"#;
+    for model in ["", "--model revisioned"] {
+        let flags = format!("--field put:value=args.0 --field output=kvs.0.value {model}");
+        let right = operations.replace('X', "1");
+        verify("porcupine", &right, &flags).expect(3, &["args.1", "kvs.0.lease"]);
+        verify_confirmed("porcupine", &right, &flags).expect(0, &[]);
+        verify_confirmed("porcupine", &operations.replace('X', "null"), &flags).expect(1, &[]);
+    }
+}
+
+#[test]
+fn a_column_without_a_name_needs_no_confirmation() {
+    let table = ",op,value,start,end\n0,Store,1,1,2\n1,get,1,3,4\n";
+    for model in ["", "--model revisioned"] {
+        verify("unnamed", table, &format!("--function put=Store {model}")).expect(0, &[]);
+    }
+}
+
+#[test]
+fn a_declared_output_may_hold_outcomes() {
+    let history = edn(
+        r#"1 put :value 1 > :ok :said "OK"; 1 put :value 2 > :ok :said "EXISTS"; 1 get > :ok :said 1"#,
+    );
+    let (output, outcome) = ("--field output=said", "--outcome 'rejected=said=EXISTS'");
+    for text in [history.replace(":f :put :type  :ok", ":type :ok"), history] {
+        verify("said", &text, output).expect(3, &[outcome]);
+        verify("said", &text, &format!("{output} {outcome}")).expect(0, &[]);
+        verify("said", &text, &format!("{output} --outcome ok=said=EXISTS")).expect(1, &[]);
+    }
+}
+
+#[test]
+fn a_conditional_put_may_return_nothing_after_a_success() {
+    let table = "op,value,expected,before,start,end\nput,1,,,1,2\nput,2,,1,3,4\nput,3,2,,5,6\nget,X,,,7,8\n";
+    let flags = "--field replaced-value=before --expects-absent no";
+    for (read, code) in [("3", 0), ("2", 1)] {
+        verify("nothing", &table.replace('X', read), flags).expect(code, &[]);
+    }
+}
+
+#[test]
+fn an_event_may_have_a_start_that_is_no_time() {
+    let events = r#"{"client":1,"type":"enter","op":"append","value":"a"}
+        {"client":1,"type":"exit","start":{"seq":X},"end":{"seq":1}}"#;
+    for (offset, code) in [("0", 0), ("5", 1)] {
+        let flags = "--model stream --field offset=start.seq";
+        verify_confirmed("start", &events.replace('X', offset), flags).expect(code, &[]);
+    }
+    let read = edn("1 append :value [1 2] > :ok; 1 read :start 1 > :ok :value [2]");
+    verify("start", &read, "--model stream").expect(3, &["--field from=start"]);
+    verify("start", &read, "--model stream --field from=start").expect(0, &[]);
+}
