@@ -183,6 +183,15 @@ fn a_declared_output_may_hold_outcomes() {
 }
 
 #[test]
+fn the_rest_of_a_field_named_output_may_hold_outcomes() {
+    let history = edn(
+        r#"1 put :value 1 > :ok :output {:code "OK"}; 1 put :value 2 > :ok :output {:code "DUPLICATE"}; 1 get > :ok :output {:code "OK" :v 1}"#,
+    );
+    verify("rest", &history, "--field output=output.v")
+        .expect(3, &["rejected=output.code=DUPLICATE"]);
+}
+
+#[test]
 fn a_conditional_put_may_return_nothing_after_a_success() {
     let table = "op,value,expected,before,start,end\nput,1,,,1,2\nput,2,,1,3,4\nput,3,2,,5,6\nget,X,,,7,8\n";
     let flags = "--field replaced-value=before --expects-absent no";
@@ -202,4 +211,8 @@ fn an_event_may_have_a_start_that_is_no_time() {
     let read = edn("1 append :value [1 2] > :ok; 1 read :start 1 > :ok :value [2]");
     verify("start", &read, "--model stream").expect(3, &["--field from=start"]);
     verify("start", &read, "--model stream --field from=start").expect(0, &[]);
+    let timed = edn(
+        "1 add :value 1 :start 1 > :ok :end 2; 1 contains :value 1 :start 3 > :ok :value false :end 4",
+    );
+    verify("start", &timed, "").expect(1, &[]);
 }

@@ -78,7 +78,7 @@ fn each_condition_is_seen_to_hold_and_to_fail() {
             "1",
         ),
         (
-            "set",
+            "set --outcome rejected=status=404",
             "1 add :value 1 > :ok; 1 contains :value 2 > :ok :status 404; 1 contains :value X > :ok :status 200",
             "1",
             "2",
@@ -154,5 +154,10 @@ fn an_owner_within_the_response_of_a_record_is_not_that_of_its_request() {
         {"user":"cy","op":"lock","start":5,"end":6,"lock":{"owner":{"name":"cy"}}}"#;
     for (user, code) in [("bo", 0), ("cy", 1)] {
         verify("owner", &records.replace('X', user), "--model owned-mutex").expect(code, &[]);
+    }
+    let requests = r#"{"client":1,"op":"lock","start":1,"end":2,"request":{"owner":"bo"}}
+        {"client":2,"op":"unlock","start":3,"end":4,"request":{"owner":"X"}}"#;
+    for (owner, code) in [("bo", 0), ("cy", 1)] {
+        verify("owner", &requests.replace('X', owner), "").expect(code, &[]);
     }
 }

@@ -167,7 +167,7 @@ impl Layout {
         let input = input_of(given);
         let inner = input.map(Fields::of);
         let mut event = Event::new(given, inner.as_ref().unwrap_or(given), &values);
-        let invoked = self.invoked_function(&event);
+        let invoked = self.track_function(&event);
         let function = event.function.or(invoked.as_deref().map(Raw));
         event.function = function;
         event.is_read = function.is_some_and(|name| self.is_read(name));
@@ -241,7 +241,7 @@ impl Layout {
     }
 
     /// Notes the function of an invocation, and returns it for a completion that has none.
-    fn invoked_function(&self, event: &Event<'_>) -> Option<String> {
+    fn track_function(&self, event: &Event<'_>) -> Option<String> {
         if !self.needs_order() {
             return None;
         }
@@ -333,9 +333,9 @@ impl Layout {
     fn add_others(&self, fields: &mut Fields, object: Raw<'_>, event: &Event<'_>) {
         let (taken, paths) = (fields.columns(), self.paths(event));
         let input = input_of(event.given);
-        let has_data =
+        let is_result =
             |output| event.is_read || event.function.is_none() || first_verb(output).is_some();
-        let has_own_output = event.declared_as(Role::Output).is_some_and(has_data)
+        let has_own_output = event.declared_as(Role::Output).is_some_and(is_result)
             && event.kind().is_some_and(|kind| kind != Kind::Invoke);
         for (name, value) in object.fields() {
             let column = Column::named(&name);
@@ -384,7 +384,7 @@ impl Layout {
                 && input.is_none();
             match column {
                 _ if is_declared => {}
-                // A model opens objects itself.
+                // Only a model opens objects itself.
                 None if !self.is_verbatim && paths.lead_into(&name) => {
                     paths.add_other_members(fields, &name, value);
                 }

@@ -161,9 +161,12 @@ impl Swaps {
             };
             let is_old = |value: Raw<'_>| old.to_json_with(true) == value.to_json_with(true);
             // After a success, some stores return nothing or the new value.
-            let may_be_empty = reports_refusals || is_conditional_put(swap) && !puts_fill_field;
-            if is_old(expected) || may_be_empty && old.is_null() || reports_refusals && is_old(new)
-            {
+            let shows_success = if old.is_null() {
+                reports_refusals || is_conditional_put(swap) && !puts_fill_field
+            } else {
+                reports_refusals && is_old(new)
+            };
+            if is_old(expected) || shows_success {
                 continue;
             }
             if reports_refusals {

@@ -395,7 +395,7 @@ impl Signs<'_> {
 }
 
 /// Other outcomes for some writes.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct OtherOutcomes {
     /// The texts that show them.

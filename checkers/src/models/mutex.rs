@@ -11,7 +11,11 @@ use super::{
     event::{Event, REQUEST, RESPONSE, Value, Version, unknown, value},
 };
 use crate::{
-    import::{is_result_field, outcome::is_false, roles::Role},
+    import::{
+        is_result_field,
+        outcome::{is_false, plain},
+        roles::Role,
+    },
     sequential::{Call, Model, Step},
 };
 
@@ -144,11 +148,17 @@ impl Model for Mutex {
     }
 }
 
-/// The owner that a request names. Within an object of a record, one may rather be part of the response.
+/// The owner that a request names. Within other objects of a record than its request, one is part of the response.
 fn named_owner<'a>(event: &Event<'a>) -> Option<Raw<'a>> {
     let (path, _) = event.peek(REQUEST, Role::Owner)?;
-    let is_of_request = path.depth == 0
-        || path.text.starts_with("value.")
+    let is_request = |name: &str| {
+        Role::of_column(name) == Some(Role::Value)
+            || matches!(&*plain(name), "body" | "params" | "req" | "request")
+    };
+    let is_of_request = path
+        .text
+        .split_once('.')
+        .is_none_or(|(outer, _)| is_request(outer))
         || event.peek(REQUEST, Role::Start).is_none()
         || event.schema.declares(Role::Owner);
     is_of_request.then(|| event.given(REQUEST, Role::Owner))?

@@ -90,8 +90,8 @@ pub struct Options {
     pub outcomes: Vec<OutcomeWord>,
     /// The conventions that the store is known to follow, with [`Convention::Usual`] if it follows no others.
     pub conventions: Vec<Convention>,
-    /// Whether the file is known to have events, in which a `start` or an `end` is not the time of a record.
-    pub has_events: bool,
+    /// Whether a field named `start` is an argument or a result, as in the events of a stream, and not a time.
+    pub start_is_data: bool,
     /// Whether the reading is described.
     pub explains: bool,
 }

@@ -100,7 +100,7 @@ pub(super) struct Field<'t> {
 /// All paths of a file, in the order in which they first occur.
 pub(super) struct Schema<'d> {
     declared: &'d [FieldRole],
-    has_events: bool,
+    start_is_data: bool,
     /// Whether values hold fields, and not the user's data.
     opens_values: bool,
     /// Whether `index` is something other than the number of an event.
@@ -115,7 +115,7 @@ impl<'d> Schema<'d> {
         let mut first = history.operations.iter().take(MAX_NUMBERED);
         Self {
             declared: &options.fields,
-            has_events: options.has_events,
+            start_is_data: options.start_is_data,
             opens_values,
             has_own_index: first.any(|operation| {
                 let Exchange {
@@ -172,7 +172,7 @@ impl<'d> Schema<'d> {
             .find_map(|(role, names)| Some((*role, names.split(' ').position(|own| own == name)?)));
         let (role, rank) = named.or_else(|| Some((Role::of_column(spelling)?, NAMES.len())))?;
         let role = match (role, parent.map(|parent| &*parent.name)) {
-            (Role::Start | Role::End, _) if self.has_events => return None,
+            (Role::Start, _) if self.start_is_data && name == "start" => return None,
             (Role::Version, Some("compare" | "condition" | "precondition")) => Role::Condition,
             (_, Some(parent))
                 if parent.starts_with("prev") || parent == "compare" && role != Role::Key =>

@@ -6,10 +6,7 @@
 use std::collections::BTreeMap;
 
 use compact_str::CompactString;
-use sibcheck_checkers_core::{
-    ending::{Ending, Rejection},
-    raw_json::Raw,
-};
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     Convention,
@@ -30,8 +27,6 @@ struct Said {
     answers: bool,
     /// Whether one is a rejection. Then a success without a result is a yes.
     rejects: bool,
-    /// Whether one says that it has found nothing, as 404 does.
-    misses: bool,
 }
 
 /// The responses to each function of a file.
@@ -63,7 +58,6 @@ impl Answers {
             let result = response.fields().find(|(name, _)| is_result_field(name));
             if matches!(exchange.ending, Some(Ending::Rejected(_))) {
                 said.rejects = true;
-                said.misses |= exchange.ending == Some(Ending::Rejected(Rejection::Missing));
                 continue;
             }
             said.answers |= result.is_some()
@@ -92,8 +86,8 @@ impl Answers {
             return Some(false);
         } else if function == "contains"
             && !said.answers
-            && (said.rejects && rejections(event).next().is_some()
-                || said.misses && !event.is_rejected())
+            && said.rejects
+            && rejections(event).next().is_some()
         {
             return Some(!event.is_rejected());
         } else if function == "contains" {

@@ -9,6 +9,7 @@ use sibcheck_checkers::{
     },
     judged::Conditional,
     models::BuiltIn,
+    outside::Outside,
     sequential::History,
 };
 use sibcheck_reports::Found;
@@ -144,7 +145,8 @@ fn undeclared_fields(arguments: &Arguments, reading: &Reading) -> Option<String>
     };
     (!ignored.is_empty()).then(|| {
         format!(
-            "{verdict} unless what was not read matters; give such fields their roles, and confirm the others with {}",
+            "{verdict} without reading {}; give a role to each field that matters, and confirm the others with {}",
+            Outside(names.join(", ")),
             typed(&ignored)
         )
     })

@@ -10,7 +10,7 @@ use sibcheck_checkers::{
         self, Format, OtherRoles, Remark, Role, Verbatim, import_verbatim,
         import_verbatim_with_roles,
     },
-    models::{BuiltIn, Checked, Convention, Options},
+    models::{BuiltIn, Checked, Convention},
     outside::{self, Outside},
 };
 use sibcheck_reports::{Found, Judgement, Source};
@@ -97,12 +97,6 @@ pub(super) fn verbatim(arguments: &Arguments, input: &Input) -> Result<Verbatim,
     import_verbatim(&events[..], &arguments.known()).map_err(|error| input.not_imported(&error))
 }
 
-fn options(arguments: &Arguments, format: Format) -> Options {
-    let mut options = arguments.model_options();
-    options.has_events = format != Format::Records;
-    options
-}
-
 /// Checks a file against the given model.
 pub(super) fn check(
     arguments: &Arguments,
@@ -122,7 +116,7 @@ pub(super) fn check_detected(
         // The other import would stop at a function that the user has already explained.
         Err(failure) => return (!arguments.functions.is_empty()).then_some(Err(failure)),
     };
-    let model = BuiltIn::detect_with(&file.history, &options(arguments, file.format))?;
+    let model = BuiltIn::detect_with(&file.history, &arguments.model_options())?;
     Some(judge(arguments, input, &Choice::BuiltIn(model), file))
 }
 
@@ -202,8 +196,10 @@ fn judge(
     let mut built_in = None;
     let (name, judged) = match model {
         Choice::BuiltIn(model) => {
+            let mut options = arguments.model_options();
+            options.start_is_data = *model == BuiltIn::Stream && format != Format::Records;
             let checked = model
-                .check_with(history, arguments.budget(), &options(arguments, format))
+                .check_with(history, arguments.budget(), &options)
                 .map_err(|error| input.refuse(format!("model {model}: {error}")))?;
             remarks.extend(Remark::unused_fields(checked.unused.iter().map(Outside)));
             remarks.extend(limits(*model, &checked));

@@ -191,14 +191,25 @@ fn output_paths(arguments: &Arguments) -> impl Iterator<Item = &str> {
     fields.filter_map(|field| field.path_with(Role::Output))
 }
 
-/// A word with the paths that its field has in the file.
-fn in_file(arguments: &Arguments, word: &OutcomeWord) -> Vec<OutcomeWord> {
-    let moved = output_paths(arguments).filter_map(|path| word.moved(OUTPUT, path));
-    let mut words: Vec<_> = moved.collect();
-    if words.is_empty() {
-        words.push(word.clone());
+/// The other outcomes, first under the paths that a declared output has in the file. It may have a field `output` too.
+fn in_file(arguments: &Arguments, ways: Vec<OtherOutcomes>) -> Vec<OtherOutcomes> {
+    let paths_in_file = |word: &OutcomeWord| {
+        let moved = output_paths(arguments).filter_map(|path| word.moved(OUTPUT, path));
+        let moved: Vec<_> = moved.collect();
+        if moved.is_empty() {
+            vec![word.clone()]
+        } else {
+            moved
+        }
+    };
+    let mut all = Vec::new();
+    for way in ways {
+        let mut moved = way.clone();
+        moved.words = way.words.iter().flat_map(paths_in_file).collect();
+        all.extend((moved.words != way.words).then_some(moved));
+        all.push(way);
     }
-    words
+    all
 }
 
 /// The other outcomes that responses may show.
@@ -228,17 +239,11 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
         tries_weak_signs,
         numbers,
     };
-    let ways = other_outcomes(history, doubted);
+    let ways = in_file(arguments, other_outcomes(history, doubted));
     let alternative = |way: &OtherOutcomes, outcome: fn(&OutcomeWord) -> OutcomeWord| {
-        let words = way.words.iter().flat_map(|word| in_file(arguments, word));
-        let flags = |outcome: fn(&_) -> _| {
-            words
-                .clone()
-                .map(|word| Flag::Outcome(outcome(&word)))
-                .collect()
-        };
+        let flags = |outcome| way.words.iter().map(outcome).map(Flag::Outcome).collect();
         Alternative {
-            assumed: flags(OutcomeWord::as_success),
+            assumed: flags(OutcomeWord::as_success as fn(&_) -> _),
             other: flags(outcome),
             needs_evidence: way.is_guess,
         }
@@ -248,7 +253,7 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
         .map(|way| alternative(way, Clone::clone))
         .collect();
     if tries_weak_signs {
-        let of_reads = other_read_outcomes(history, doubted);
+        let of_reads = in_file(arguments, other_read_outcomes(history, doubted));
         all.extend(of_reads.iter().map(|way| alternative(way, Clone::clone)));
         for way in absence_by_value(history, &value_paths(arguments)) {
             let mut absence = alternative(&way, Clone::clone);
