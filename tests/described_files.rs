@@ -216,3 +216,16 @@ fn an_event_may_have_a_start_that_is_no_time() {
     );
     verify("start", &timed, "").expect(1, &[]);
 }
+
+#[test]
+fn a_read_whose_result_lacks_the_declared_part_has_found_nothing() {
+    let records = r#"{"op":"put","value":"a","start":1,"end":2}
+        {"op":"get","start":3,"end":4,"response":{"rows":[{"text":"a"}]}}
+        {"op":"X","value":"b","start":5,"end":6}
+        {"op":"get","start":7,"end":8,"response":{"rows":[]}}"#;
+    for model in ["", "--model revisioned"] {
+        let flags = format!("--field output=response.rows.0.text {model}");
+        verify("lacks", &records.replace('X', "delete"), &flags).expect(0, &[]);
+        verify("lacks", &records.replace('X', "put"), &flags).expect(1, &[]);
+    }
+}

@@ -193,12 +193,15 @@ impl Layout {
             self.add_others(&mut request, input, &event);
             fields.add("input", Raw(&object_of(&request)?));
         }
-        let taken = fields.columns();
-        self.add_others(&mut fields, Raw(&text), &event);
         // A response leaves out a nested value that does not exist.
         let is_nested_value = |field: &FieldRole| {
             matches!(field.role, Role::Value | Role::Output) && field.path.contains('.')
         };
+        if self.lacks_declared_result(&event) {
+            fields.add("output", Raw::NULL);
+        }
+        let taken = fields.columns();
+        self.add_others(&mut fields, Raw(&text), &event);
         if self.declared().any(is_nested_value)
             && !taken.has(Column::Output)
             && !fields.columns().has(Column::Value)
@@ -206,6 +209,23 @@ impl Layout {
             fields.add("value", Raw::NULL);
         }
         Some(fields)
+    }
+
+    /// Whether a read has a result that lacks the part which is declared as its value.
+    fn lacks_declared_result(&self, event: &Event<'_>) -> bool {
+        let is_value = |field: &FieldRole| matches!(field.role, Role::Value | Role::Output);
+        let is_part = |field: &FieldRole| {
+            is_value(field)
+                && field.path.contains('.')
+                && is_in_result(&field.path)
+                && self.is_for(field, event.function)
+        };
+        let result = event.given.get(Column::Output);
+        event.is_read
+            && result.is_some_and(|result| result.is_object() || result.is_array())
+            && self.declared().any(is_part)
+            && !event.found.iter().any(|(field, _)| is_part(field))
+            && event.declared_as(Role::Output).is_none()
     }
 
     /// The declared fields that an event has, at its top or within its value or output.
