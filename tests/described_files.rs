@@ -229,3 +229,17 @@ fn a_read_whose_result_lacks_the_declared_part_has_found_nothing() {
         verify("lacks", &records.replace('X', "put"), &flags).expect(1, &[]);
     }
 }
+
+#[test]
+fn a_returned_version_is_not_taken_for_the_condition_of_its_record() {
+    let operations = r#"{"Input":{"op":"put","value":1},"Output":{"rev":1},"Call":1,"Return":2}
+        {"Input":{"op":"put","value":2,"rev":1},"Output":{"rev":2},"Call":3,"Return":4}"#;
+    let whole = "--field condition=Input.rev --field version=Output.rev";
+    verify(
+        "sides",
+        operations,
+        "--field condition=rev --field version=rev",
+    )
+    .expect(2, &[whole]);
+    verify("sides", operations, whole).expect(0, &[]);
+}

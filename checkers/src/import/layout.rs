@@ -118,6 +118,8 @@ pub(super) struct Layout {
     declared: Vec<(FieldRole, AtomicBool)>,
     /// The function that each client has last invoked, as JSON, if [`Self::needs_order`].
     invoked: Mutex<BTreeMap<String, String>>,
+    /// Whether the result of a record had a path that is also declared as a condition.
+    mixes_sides: AtomicBool,
     pub(super) replacing: Replacing,
 }
 
@@ -238,10 +240,18 @@ impl Layout {
         let values = self.declared.iter().filter_map(|(field, is_found)| {
             let output = given.get(Column::Output);
             let output = output.filter(|_| !field.role.is_condition());
-            let value = [Some(object), given.get(Column::Value), output]
-                .into_iter()
-                .flatten()
-                .find_map(|object| find(object, &field.path))
+            let within = |object: Option<Raw<'t>>| find(object?, &field.path);
+            let value = within(Some(object))
+                .or_else(|| within(given.get(Column::Value)))
+                .or_else(|| {
+                    let value = within(output)?;
+                    let is_condition =
+                        |other: &FieldRole| other.role.is_condition() && other.is_at(&field.path);
+                    if is_record && field.needs_model() && self.declared().any(is_condition) {
+                        self.mixes_sides.store(true, Ordering::Relaxed);
+                    }
+                    Some(value)
+                })
                 .or_else(|| {
                     let is_about_null = field.outcome()?.is_empty_result();
                     (is_record && is_about_null).then(|| "null".into())
@@ -434,8 +444,16 @@ impl Layout {
         DeclaredPaths::of(fields.filter(|field| self.is_for(field, event.function)))
     }
 
-    /// Refuses a path that no event had. One that is ignored may be that of an error, which not every run has.
+    /// Refuses a path that is ambiguous, or that no event had. One that is ignored may be that of an error, which not every run has.
     pub(super) fn demand_all(&self) -> Result<(), ImportError> {
+        if self.mixes_sides.load(Ordering::Relaxed) {
+            return Err(ImportError::Fault(super::Fault {
+                line: 1,
+                problem: "the path of a condition also leads into the results of records"
+                    .to_owned(),
+                remedy: "give whole paths, as in --field condition=Input.rev --field version=Output.rev",
+            }));
+        }
         let Some((field, _)) = self.declared.iter().find(|(field, is_found)| {
             field.meaning.is_none()
                 && field.role != Role::Ignore

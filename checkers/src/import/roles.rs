@@ -205,7 +205,7 @@ impl FieldRole {
     }
 
     /// Its path within the input or the output of Porcupine's operations, whose members reports name by themselves.
-    pub(super) fn inner_path(&self) -> Option<&str> {
+    pub(crate) fn inner_path(&self) -> Option<&str> {
         let (outer, rest) = self.path.split_once('.')?;
         matches!(&*plain(outer), "input" | "output").then_some(rest)
     }

@@ -242,7 +242,10 @@ impl<'d> Schema<'d> {
         self.paths.push(Path {
             parent,
             spelling: spelling.into(),
-            is_copied: depth > 0 && self.declared.iter().any(|field| field.covers(&text)),
+            is_copied: self.declared.iter().any(|field| {
+                depth > 0 && field.covers(&text)
+                    || field.needs_model() && field.inner_path() == Some(&text)
+            }),
             text,
             is_tag: roles.iter().any(|(role, _)| *role == Role::Etag)
                 || name == "etag"
