@@ -620,3 +620,26 @@ fn a_compare_and_set_that_returns_false_may_have_been_refused() {
         verify("false", &history.replace('X', "3"), &option).expect(1, &[]);
     }
 }
+
+#[test]
+fn a_false_flag_beside_words_of_a_timeout_may_leave_the_outcome_open() {
+    let history = edn(
+        r#"1 put :value 1 > :ok :succeeded true; 2 put :value 2 > :ok :succeeded false :cause "X"; 1 get > :ok :value 2"#,
+    );
+    for model in ["", "--model revisioned"] {
+        let (timeout, open) = (
+            history.replace('X', "Timeout"),
+            "--outcome 'unknown=cause=Timeout'",
+        );
+        verify("cause", &timeout, model).expect(3, &[open]);
+        verify("cause", &timeout, &format!("{model} {open}")).expect(0, &[]);
+        verify("cause", &history.replace('X', "Quota"), model).expect(1, &[]);
+    }
+}
+
+#[test]
+fn a_declared_failure_is_not_asked_about_again() {
+    let table = "op,value,error,start,end\nget,,Busy,1,2\nput,1,,3,4\nget,,Busy,5,6\nget,1,,7,8\n";
+    verify("again", table, "").expect(3, &["missing=error=Busy"]);
+    verify("again", table, "--outcome failed=error=Busy").expect(0, &[]);
+}

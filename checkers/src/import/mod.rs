@@ -99,7 +99,7 @@ pub use plain::write_registers;
 #[doc(hidden)]
 pub use previous_values::{found_values, previous_values};
 #[doc(hidden)]
-pub use read_signs::{absence_by_value, other_read_outcomes};
+pub use read_signs::{absence_by_value, doubtful_rejections, other_read_outcomes};
 #[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 #[doc(hidden)]

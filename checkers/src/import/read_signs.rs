@@ -1,5 +1,4 @@
-//! Finds signs that a read which seems to have returned a value has failed, or has found nothing. Either could explain a
-//! violation.
+//! Finds signs that a read has failed or found nothing, or that a rejection was a timeout. Each could explain a violation.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +7,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     nested_values::written_values,
     outcome_words::{OutcomeWord, is_result_field},
-    sign_words::{Doubted, Sign, sign, stem},
+    sign_words::{Doubted, Sign, leaves_outcome_open, sign, stem},
     signs::OtherOutcomes,
     verbatim::is_read,
 };
@@ -106,4 +105,28 @@ pub fn absence_by_value(history: &History, paths: &[&str]) -> Vec<OtherOutcomes>
             }
         })
         .collect()
+}
+
+/// The texts in unused fields of rejections that speak of a timeout or a connection, as signs of a rejection.
+pub fn doubtful_rejections(history: &History, doubted: Doubted<'_>) -> Vec<OutcomeWord> {
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    let rejected = exchanges.filter(|each| matches!(each.ending, Some(Ending::Rejected(_))));
+    let responses = rejected.filter_map(|each| {
+        let as_rejection = each.rejection.as_ref().map(|rejection| &*rejection.1);
+        each.response.as_deref().or(as_rejection)
+    });
+    let mut words = Vec::new();
+    for (name, text) in responses.flat_map(|response| Raw(response).fields()) {
+        let word = OutcomeWord::rejection(&name, &stem(text));
+        if text.is_string()
+            && words.len() < MAX_TRIED
+            && doubted.has_ignored(&name)
+            && leaves_outcome_open(text.0)
+            && !doubted.declared.iter().any(|own| own.explains(&name, text))
+            && !words.contains(&word)
+        {
+            words.push(word);
+        }
+    }
+    words
 }

@@ -293,9 +293,19 @@ pub(super) fn of_object(
 }
 
 /// The alternatives to what the import has assumed.
-pub(super) fn of_remarks(reading: &Reading) -> impl Iterator<Item = Alternative> {
+pub(super) fn of_remarks(
+    arguments: &Arguments,
+    reading: &Reading,
+) -> impl Iterator<Item = Alternative> {
+    let is_declared = |field: &FieldRole| {
+        let mut declared = arguments.outcomes.iter();
+        field
+            .outcome()
+            .is_some_and(|word| declared.any(|own| own.as_success() == word.as_success()))
+    };
     let remarks = reading.remarks.iter();
     let roles = remarks.filter_map(|remark| remark.other_roles.as_ref());
+    let roles = roles.filter(move |roles| !roles.other.iter().all(is_declared));
     of_roles(roles, reading.outcome() == Outcome::Violated)
 }
 

@@ -4,8 +4,8 @@ use sibcheck_checkers::{
     Outcome,
     import::{
         Doubted, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role, absence_by_value,
-        found_values, is_result_field, names_field, other_outcomes, other_read_outcomes,
-        previous_values, unused_paths,
+        doubtful_rejections, found_values, is_result_field, names_field, other_outcomes,
+        other_read_outcomes, previous_values, unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -255,6 +255,18 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
     if tries_weak_signs {
         let of_reads = in_file(arguments, other_read_outcomes(history, doubted));
         all.extend(of_reads.iter().map(|way| alternative(way, Clone::clone)));
+        let rejections = doubtful_rejections(history, doubted);
+        all.extend((!rejections.is_empty()).then(|| {
+            Alternative {
+                other: rejections
+                    .iter()
+                    .map(OutcomeWord::as_unknown)
+                    .map(Flag::Outcome)
+                    .collect(),
+                assumed: rejections.into_iter().map(Flag::Outcome).collect(),
+                needs_evidence: false,
+            }
+        }));
         for way in absence_by_value(history, &value_paths(arguments)) {
             let mut absence = alternative(&way, Clone::clone);
             // The user may have taken that value for the initial one.

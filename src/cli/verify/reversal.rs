@@ -44,7 +44,7 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
         (None, None) => Vec::new(),
     };
     // Two assumptions may each explain the violation of one operation. A model has too many for all pairs.
-    let of_import: Vec<_> = of_remarks(reading).collect();
+    let of_import: Vec<_> = of_remarks(arguments, reading).collect();
     let pairs = all
         .iter()
         .filter(|_| is_violated && reading.model.is_none())
