@@ -243,3 +243,11 @@ fn a_returned_version_is_not_taken_for_the_condition_of_its_record() {
     .expect(2, &[whole]);
     verify("sides", operations, whole).expect(0, &[]);
 }
+
+#[test]
+fn the_results_of_writes_are_tried_as_old_values() {
+    let table = "op,value,returned,start,end\ninsert,1,,1,2\ninsert,2,1,3,4\ninsert,3,2,5,6\ninsert,4,X,7,8\nget,,4,9,10\n";
+    verify("results", &table.replace('X', "3"), "--function put=insert").expect(0, &[]);
+    verify("results", &table.replace('X', "2"), "--function put=insert")
+        .expect(3, &["replaced-value=returned"]);
+}

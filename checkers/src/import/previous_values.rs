@@ -20,7 +20,12 @@ const MIN_NUMBERS: usize = 12;
 const FITTING_PER_EXCEPTION: usize = 8;
 
 /// The first unused field in which writes return values of other writes that may have come before, with few exceptions.
-pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Option<String> {
+/// In a file that the user has described, two different numbers are enough.
+pub fn previous_values(
+    history: &History,
+    is_described: bool,
+    is_unused: impl Fn(&str) -> bool,
+) -> Option<String> {
     let writes = || {
         history.operations.iter().filter_map(|operation| {
             write_function(&operation.action)?;
@@ -59,6 +64,7 @@ pub fn previous_values(history: &History, is_unused: impl Fn(&str) -> bool) -> O
             || name.starts_with("old")
             || name.starts_with("replaced")
             || values.iter().any(|value| value.is_string())
+            || is_described && distinct.len() > 1
             || values.len() >= MIN_NUMBERS && distinct.len() >= MIN_NUMBERS.min(first_invoked.len())
     };
     let (name, _) = fields.into_iter().find(|(name, (fitting, others))| {

@@ -42,8 +42,9 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
     let is = |names: &str| names.split(' ').any(|own| own == name);
     let model = reading.model.as_ref().map(|reading| reading.model);
     let is_lock = is_lock(reading);
-    let is_key = is("name lock lockhandle lockkey lockname lockpath resource path pk row")
-        || path.ends_with("_id") && is("id");
+    let is_key =
+        is("name leasename lock lockhandle lockkey lockname lockpath resource path pk row")
+            || path.ends_with("_id") && is("id");
     let mut roles = Vec::new();
     if reading.outcome() == Outcome::Violated {
         let key = match reading.judged() {
@@ -157,7 +158,8 @@ fn of_previous_values(
             && arguments
                 .model_options()
                 .leaves_open(Convention::ReturnsOldValue);
-        is_open.then(|| previous_values(history, is_result_field))??;
+        is_open
+            .then(|| previous_values(history, arguments.describes_file(), is_result_field))??;
         let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
         return Some(Alternative::new(usual, other));
     }
@@ -167,7 +169,10 @@ fn of_previous_values(
     let unused = unused_fields(&reading.remarks);
     let is_unused = |name: &str| unused.iter().any(|word| names_field(word, name));
     let replaced = match reading.outcome() {
-        Outcome::Valid => Flag::field(Role::ReplacedValue, &previous_values(history, is_unused)?),
+        Outcome::Valid => Flag::field(
+            Role::ReplacedValue,
+            &previous_values(history, arguments.describes_file(), is_unused)?,
+        ),
         Outcome::Violated => Flag::Field(found_values(history, is_unused)?),
         Outcome::Unknown => return None,
     };
