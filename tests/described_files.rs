@@ -251,3 +251,34 @@ fn the_results_of_writes_are_tried_as_old_values() {
     verify("results", &table.replace('X', "2"), "--function put=insert")
         .expect(3, &["replaced-value=returned"]);
 }
+
+#[test]
+fn a_value_may_stand_for_none() {
+    for (history, flags, absent) in [
+        (
+            r#"1 read > :ok :value nil; 1 cas :value ["0000000000000000000000000000000000000000" "a"] > :ok; 1 read > :ok :value X"#,
+            "",
+            r#"--absent '"0000000000000000000000000000000000000000"'"#,
+        ),
+        (
+            r#"1 write :value "" > :ok; 1 read > :ok :value nil; 1 publish :value "a" > :ok; 1 read > :ok :value X"#,
+            "--function write=publish",
+            r#"--absent '""'"#,
+        ),
+    ] {
+        let [right, wrong] = [r#""a""#, "nil"].map(|value| edn(&history.replace('X', value)));
+        verify("none", &right, flags).expect(3, &[absent]);
+        verify("none", &right, &format!("{flags} --absent null")).expect(1, &[]);
+        verify("none", &right, &format!("{flags} {absent}")).expect(0, &[]);
+        verify("none", &wrong, &format!("{flags} {absent}")).expect(1, &[]);
+    }
+    let created = edn(r#"1 cas :value ["none" 1] > :ok :old nil; 1 read > :ok :value X"#);
+    for (read, code) in [("1", 0), ("nil", 1)] {
+        let flags = "--absent none --field cas:replaced-value=old";
+        verify("none", &created.replace('X', read), flags).expect(code, &[]);
+    }
+    let versions = edn("1 put :value 1 > :ok :version 1; 1 put :value 2 :if-version 7 > :ok");
+    verify("none", &versions, "--absent none").expect(2, &["takes no --absent"]);
+    let set = edn("1 add :value 1 > :ok; 1 read > :ok :value [1]");
+    verify("none", &set, "--absent 1").expect(0, &["--absent applies only to registers"]);
+}

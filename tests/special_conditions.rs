@@ -127,6 +127,11 @@ fn a_special_value_whose_meaning_decides_gives_unknown() {
             "--convention unseen-tag-is-absent",
         ),
         (
+            "revisioned",
+            "1 cas :value \"a\" :expected \"0000000000000000000000000000000000000000\" > :ok; 1 cas :value \"b\" :expected \"a\" > :ok",
+            "--convention unseen-tag-is-absent",
+        ),
+        (
             "revisioned --field condition=base",
             "1 put :value 1 :base -1 > :ok :version 1; 1 put :value 2 :base -1 > :ok :version 2; 1 get > :ok :value 2",
             "--field force='base=-1'",

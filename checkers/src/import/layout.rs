@@ -9,7 +9,8 @@ use std::{
     },
 };
 
-use sibcheck_checkers_core::raw_json::Raw;
+use serde_json::Value as Json;
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     ImportError,
@@ -324,6 +325,14 @@ impl Layout {
     /// The same for a name in an event.
     fn function(&self, name: Raw<'_>) -> Option<&str> {
         self.meaning(name.as_name().trim_start_matches(':'))
+    }
+
+    /// The value that the user has declared to stand for none.
+    pub(super) fn absent(&self) -> Option<&Json> {
+        self.declared().find_map(|field| match &field.meaning {
+            Some(Meaning::Absent(value)) => Some(value),
+            _ => None,
+        })
     }
 
     /// Whether the user has said that a compare-and-set returns the value that it has found.

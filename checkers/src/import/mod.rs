@@ -25,6 +25,7 @@
     )
 )]
 
+pub(crate) mod absent;
 mod batch;
 mod call_list;
 mod calls;
@@ -83,6 +84,8 @@ use std::{
 use serde_json::Value as Json;
 use sibcheck_checkers_core::raw_json::Raw;
 
+#[doc(hidden)]
+pub use absent::possible_absent;
 pub use described::Described;
 pub use encoding::open;
 #[doc(hidden)]

@@ -7,6 +7,7 @@ use sibcheck_checkers_core::{bounded, numbers::make_numbers_exact};
 
 use super::{
     Choices, Fault, Format, ImportError, Imported, Known, Note, Remark, Verbatim,
+    absent::make_absent,
     batch::{Batch, Extras, Syntax},
     calls,
     columns::Column,
@@ -190,6 +191,7 @@ impl Paired {
             remarks.extend(layout.replacing.remarks(&declared));
             let swaps = Swaps {
                 return_values: layout.swaps_return_values(),
+                absent: layout.absent(),
                 have_flags: extras.columns.has(Column::Swapped),
             };
             remarks.extend(swaps.apply(operations, are_pairs));
@@ -197,7 +199,11 @@ impl Paired {
         } else if extras.columns.has(Column::Replaced) {
             extras.unknown.insert(Column::Replaced.name().into());
         }
-        registers::interpret(operations, are_pairs, settings, remarks)
+        let (mut history, notes) = registers::interpret(operations, are_pairs, settings, remarks)?;
+        if let Some(absent) = layout.absent() {
+            make_absent(&mut history, absent);
+        }
+        Ok((history, notes))
     }
 
     /// A remark on the fields of events that an object does not use.

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Mutex};
 
+use serde_json::Value as Json;
 use sibcheck_checkers_core::{
     ending::{Ending, Rejection},
     raw_json::Raw,
@@ -119,14 +120,16 @@ pub(super) fn apply(Operations { list, .. }: &mut Operations, are_pairs: bool) {
 }
 
 /// What the responses to the compare-and-sets of a file have.
-pub(super) struct Swaps {
+pub(super) struct Swaps<'a> {
     /// Whether those of a `cas` have the replaced value, as those of a conditional put do.
     pub(super) return_values: bool,
     /// Whether they say if they were accepted.
     pub(super) have_flags: bool,
+    /// A value that they may have in the place of null.
+    pub(super) absent: Option<&'a Json>,
 }
 
-impl Swaps {
+impl Swaps<'_> {
     /// Refuses each compare-and-set that has found another value than it expected. If the store reports refusals itself,
     /// returns a remark on the first such operation that it has accepted.
     pub(super) fn apply(&self, operations: &mut Operations, are_pairs: bool) -> Option<Remark> {
@@ -159,7 +162,11 @@ impl Swaps {
             let Some(old) = found(swap, reads_empty || expected == EMPTY) else {
                 continue;
             };
-            let is_old = |value: Raw<'_>| old.to_json_with(true) == value.to_json_with(true);
+            let held = |value: Raw<'_>| {
+                Some(value.to_json_with(true))
+                    .filter(|value| !value.is_null() && Some(value) != self.absent)
+            };
+            let is_old = |value| held(old) == held(value);
             // After a success, some stores return nothing or the new value.
             let shows_success = if old.is_null() {
                 reports_refusals || is_conditional_put(swap) && !puts_fill_field

@@ -2,6 +2,7 @@
 
 use std::{borrow::Cow, fmt, str::FromStr};
 
+use serde_json::Value as Json;
 use sibcheck_checkers_core::raw_json::Raw;
 use strum::VariantNames;
 
@@ -117,6 +118,8 @@ pub(super) enum Meaning {
     /// The function that is named by the path stands for this one.
     Function(String),
     Outcome(OutcomeWord),
+    /// This value of a register stands for none.
+    Absent(Json),
 }
 
 impl From<OutcomeWord> for FieldRole {
@@ -148,6 +151,14 @@ impl FieldRole {
         Self {
             when: Some(text.to_owned()),
             ..Self::new(role, path)
+        }
+    }
+
+    /// Declares a value that stands for none.
+    pub fn of_absent(value: Json) -> Self {
+        Self {
+            meaning: Some(Meaning::Absent(value)),
+            ..Self::new(Role::Value, "")
         }
     }
 

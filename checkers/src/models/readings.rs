@@ -67,7 +67,7 @@ pub enum Convention {
     MinusOneIsAny,
     /// A read with a limit may return any number of records.
     LimitIsHint,
-    /// A tag that no response has returned stands for an absent key.
+    /// A tag that no response has returned, or a hash of zeros, stands for an absent key.
     UnseenTagIsAbsent,
     /// The first record of a stream has offset 1.
     OffsetsFromOne,

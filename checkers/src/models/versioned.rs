@@ -54,6 +54,8 @@ pub(super) struct Versioned {
     /// The tags that puts have expected without a rejection, although they were not among them.
     unseen_tags: BTreeSet<Version>,
     reads_unseen_as_absent: bool,
+    /// Whether a written or expected value is a hash of zeros.
+    has_zeros: bool,
     /// The field in which a put has expected -1, if that may require an absent key.
     minus_one: Option<String>,
     /// Whether some put if absent has returned its own value, and whether some has returned null.

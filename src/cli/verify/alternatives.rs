@@ -4,9 +4,10 @@ use std::fmt;
 
 use sibcheck_checkers::{
     AnyJudged, Outcome,
-    import::{FieldRole, OtherRoles, OutcomeWord, Remark, Role},
+    import::{FieldRole, OtherRoles, OutcomeWord, Remark, Role, possible_absent},
     models::{BuiltIn, Convention},
     outside::Outside,
+    registers::history::Action,
 };
 
 use super::{Arguments, Choice, Deleted, ModelReading, Reading, YesOrNo};
@@ -22,6 +23,7 @@ pub(super) enum Flag {
     ShowsTombstones(bool),
     Keyed(bool),
     Initial(String),
+    Absent(String),
     Preloaded,
     Object(&'static str),
     Model(BuiltIn),
@@ -59,6 +61,7 @@ impl fmt::Display for Flag {
             }
             Self::Keyed(yes) => write!(f, "--keyed {}", word(yes)),
             Self::Initial(value) => write!(f, "--initial {}", Outside(shell_words::quote(value))),
+            Self::Absent(value) => write!(f, "--absent {}", Outside(shell_words::quote(value))),
             Self::Preloaded => f.write_str("--preloaded"),
             Self::Object(name) => write!(f, "--object {name}"),
             Self::Model(model) => write!(f, "--model {model}"),
@@ -91,6 +94,7 @@ impl Arguments {
                 }
                 Flag::Keyed(yes) => all.keyed = word(yes),
                 Flag::Initial(value) => all.initial = Some(value),
+                Flag::Absent(value) => all.absent = Some(value),
                 Flag::Preloaded => all.preloaded = true,
                 Flag::Object(name) => all.object = name.parse().ok(),
                 Flag::Model(model) => all.model = Some(Choice::BuiltIn(model)),
@@ -261,6 +265,18 @@ pub(super) fn of_object(
     }
     if judged.outcome() == Outcome::Valid && reading.has(Remark::DROPPED_TOMBSTONES) {
         add(Flag::ShowsTombstones(false), Flag::ShowsTombstones(true));
+    }
+    if is_violated
+        && arguments.absent.is_none()
+        && let Some(registers) = judged
+            .of::<Action>()
+            .filter(|_| reading.judgement.source.is_some())
+        && let Some(value) = possible_absent(&registers.history, arguments.describes_file())
+    {
+        add(
+            Flag::Absent("null".to_owned()),
+            Flag::Absent(value.to_string()),
+        );
     }
     // A rejection may be about a version, which says nothing of the value.
     if judged.outcome() == Outcome::Valid && reading.has_failed_swaps() {

@@ -48,7 +48,7 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "the one that the history names; else linearizable for registers, eventual for siblings"))]
     pub(super) claim: Option<Claimed>,
 
-    #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "null", "expects_absent", "revisions"], help = format!(
+    #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "absent", "null", "expects_absent", "revisions"], help = format!(
         "The sequential model for linearizability: your own in a .py or .mjs file, or {} [default: detected]", BuiltIn::NAMES.join(", ")
     ))]
     pub(super) model: Option<Choice>,
@@ -113,6 +113,15 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, conflicts_with = "initial")]
     pub(super) preloaded: bool,
 
+    /// A value of registers in foreign files that stands for none, as JSON or as a word [default: null]
+    #[arg(
+        long,
+        value_name = "VALUE",
+        allow_negative_numbers = true,
+        hide_short_help = true
+    )]
+    pub(super) absent: Option<String>,
+
     /// What a read of null or nil means in foreign files
     #[arg(long, value_enum, default_value = "absent")]
     pub(super) null: Null,
@@ -168,6 +177,14 @@ pub(super) enum Deleted {
     Reaped,
 }
 
+/// A value that is given as JSON or as a word.
+fn value(text: &str) -> Json {
+    match text {
+        "nil" => Json::Null,
+        text => serde_json::from_str(text).unwrap_or_else(|_| text.into()),
+    }
+}
+
 impl Arguments {
     /// The claim for a history that is not of transactions.
     pub(super) fn claim(&self) -> Result<Option<Claim>, String> {
@@ -188,22 +205,25 @@ impl Arguments {
 
     /// Everything that the command line says about a file of another tool.
     pub(super) fn known(&self) -> import::Known {
-        let initial = self.initial.as_deref().map(|value| match value {
-            "nil" => Json::Null,
-            value => serde_json::from_str(value).unwrap_or_else(|_| value.into()),
-        });
         import::Known {
             options: self.options(),
-            initial,
+            initial: self.initial.as_deref().map(value),
             null_is_unknown: matches!(self.null, Null::Unknown),
             object: self.object,
         }
     }
 
-    /// The roles of fields, the names of functions, and the words for outcomes.
+    /// The roles of fields, the names of functions, the words for outcomes, and the value that stands for none.
     pub(super) fn roles(&self) -> Vec<FieldRole> {
         let outcomes: Vec<_> = self.outcomes().cloned().map(FieldRole::from).collect();
-        [&self.fields[..], &self.functions, &outcomes].concat()
+        let absent = self.absent.as_deref().map(value).map(FieldRole::of_absent);
+        [
+            &self.fields[..],
+            &self.functions,
+            &outcomes,
+            absent.as_slice(),
+        ]
+        .concat()
     }
 
     /// The declared outcomes. Of two for one text, the later counts.

@@ -197,6 +197,9 @@ impl Reading {
         });
         if (!is_understood || arguments.needs_model()) && arguments.allows_detection() {
             match models::check_detected(arguments, input) {
+                Some(Ok(_)) if arguments.absent.is_some() => {
+                    return Err(input.refuse("a built-in model would check more of it, and takes no --absent; leave that out, or give --object register"));
+                }
                 Some(Ok(reading)) => return Ok(reading),
                 Some(Err(failure)) if imported.is_err() || arguments.needs_model() => {
                     return Err(failure);
@@ -218,10 +221,7 @@ impl Reading {
             },
             mut remarks,
         ) = imported.map_err(|error| input.not_imported(&error))?;
-        if arguments.preloaded && !matches!(history, AnyHistory::Registers(_)) {
-            let text = "--preloaded applies only to registers".to_owned();
-            remarks.push(Remark::new("unused_option", "ignored", text));
-        }
+        remarks.extend(unused_options(arguments, &history));
         let initials = match &history {
             AnyHistory::Registers(history)
                 if remarks
@@ -250,6 +250,26 @@ impl Reading {
             ..Self::new(judgement, remarks)
         })
     }
+}
+
+/// The remarks on flags that need registers.
+fn unused_options(arguments: &Arguments, history: &AnyHistory) -> Vec<Remark> {
+    if matches!(history, AnyHistory::Registers(_)) {
+        return Vec::new();
+    }
+    let flags = [
+        ("--preloaded", arguments.preloaded),
+        ("--absent", arguments.absent.is_some()),
+    ];
+    let given = flags.into_iter().filter(|(_, is_given)| *is_given);
+    let remark = |(flag, _)| {
+        Remark::new(
+            "unused_option",
+            "ignored",
+            format!("{flag} applies only to registers"),
+        )
+    };
+    given.map(remark).collect()
 }
 
 /// The names of the fields that a reading has not used.
@@ -290,6 +310,11 @@ fn verify_own(
             } else {
                 "--initial"
             },
+        ),
+        (
+            arguments.absent.is_some(),
+            "which value is absent",
+            "--absent",
         ),
         (arguments.object.is_some(), "its data type", "--object"),
     ] {

@@ -46,6 +46,7 @@ pub(super) fn stricter_model(
     let arguments = &Arguments {
         preloaded: false,
         initial: None,
+        absent: None,
         ..arguments.clone()
     };
     let unused = unused_fields(&reading.remarks);

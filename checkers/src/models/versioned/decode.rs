@@ -8,6 +8,7 @@ use super::{ABSENT, Request, UNREAD, Versioned};
 use crate::{
     import::{
         FieldRole, OtherRoles,
+        absent::is_zeros,
         outcome::{is_false, of_result},
         roles::Role,
     },
@@ -141,6 +142,17 @@ impl Versioned {
         }
     }
 
+    /// A value, or null for a hash of zeros if that stands for an absent key.
+    fn unless_zeros(&mut self, event: &Event<'_>, raw: Raw<'_>) -> Value {
+        let is_hash = raw.is_string() && is_zeros(raw.0.trim_matches('"'));
+        self.has_zeros |= is_hash;
+        if is_hash && event.follows(Convention::UnseenTagIsAbsent) {
+            NULL
+        } else {
+            value(raw)
+        }
+    }
+
     /// See [`Request::expected`]. Only a `cas` can expect null.
     fn bare_expected(&mut self, event: &Event<'_>) -> Option<(Value, bool)> {
         let (path, raw) = event.peek(REQUEST, Role::Condition)?;
@@ -158,7 +170,7 @@ impl Versioned {
         {
             return None;
         }
-        let expected = value(raw);
+        let expected = self.unless_zeros(event, raw);
         self.expected_field.get_or_insert_with(|| path.text.clone());
         // A number beside a text is no value of the same kind.
         let is_like_new =
@@ -383,7 +395,8 @@ impl Decode for Versioned {
                 self.put(event, NULL, returned)
             }
             "put" | "write" | "set" | "setnx" | "cas" | "txn" | "1" => {
-                self.put(event, value(event.value(REQUEST)?), returned)
+                let written = self.unless_zeros(event, event.value(REQUEST)?);
+                self.put(event, written, returned)
             }
             "delete" => self.put(event, NULL, returned),
             // Redis and etcd return how many keys they have deleted.
@@ -473,7 +486,7 @@ impl Decode for Versioned {
         match convention {
             Convention::VersionsRestart => self.has_first && !self.counts,
             Convention::StoreRevision => self.has_keys,
-            Convention::UnseenTagIsAbsent => self.returns_tags,
+            Convention::UnseenTagIsAbsent => self.returns_tags || self.has_zeros,
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
             Convention::Preloaded => self.has_unwritten && !self.counts,

@@ -1,0 +1,55 @@
+//! Values with which a store says that a register has none, as Git does with a hash of zeros and MQTT with an empty payload.
+
+use serde_json::Value as Json;
+
+use crate::registers::history::{Action, History, ValueId};
+
+/// The fewest zeros that look like a hash.
+const MIN_ZEROS: usize = 32;
+
+/// Whether a text is a hash of zeros.
+pub(crate) fn is_zeros(text: &str) -> bool {
+    text.len() >= MIN_ZEROS && text.bytes().all(|byte| byte == b'0')
+}
+
+/// The first written or expected text that may stand for no value: a hash of zeros, or with `may_be_empty` an empty one.
+pub fn possible_absent(history: &History, may_be_empty: bool) -> Option<&Json> {
+    let given = history
+        .operations
+        .iter()
+        .flat_map(|operation| match operation.action {
+            Action::Write(value) => [Some(value), None],
+            Action::CompareAndSet { expected, new, .. } => [Some(expected), Some(new)],
+            _ => [None, None],
+        });
+    let mut given = given.flatten().map(|id| history.value(id));
+    let may_be_absent = |text: &str| is_zeros(text) || may_be_empty && text.is_empty();
+    given.find(|value| value.as_str().is_some_and(may_be_absent))
+}
+
+/// Replaces a value of an imported history by null.
+pub(super) fn make_absent(history: &mut History, absent: &Json) {
+    let id_of = |wanted: &Json| {
+        let mut values = (0..).zip(&history.tables.values);
+        values.find_map(|(id, value): (ValueId, _)| (value == wanted).then_some(id))
+    };
+    let Some((absent, null)) = id_of(absent).zip(id_of(&Json::Null)) else {
+        return;
+    };
+    let replace = |value: &mut ValueId| {
+        if *value == absent {
+            *value = null;
+        }
+    };
+    replace(&mut history.tables.initial);
+    for operation in &mut history.operations {
+        match &mut operation.action {
+            Action::Read(Some(value)) | Action::Write(value) => replace(value),
+            Action::CompareAndSet { expected, new, .. } => {
+                replace(expected);
+                replace(new);
+            }
+            Action::Read(None) | Action::Append(_) => {}
+        }
+    }
+}
