@@ -228,28 +228,34 @@ fn a_read_whose_result_lacks_the_declared_part_has_found_nothing() {
         verify("lacks", &records.replace('X', "delete"), &flags).expect(0, &[]);
         verify("lacks", &records.replace('X', "put"), &flags).expect(1, &[]);
     }
+    let timeout = r#"{"Input":{"op":"put","value":1},"Output":{},"Call":1,"Return":2}
+        {"Input":{"op":"get"},"Output":{"Val":1},"Call":3,"Return":4}
+        {"Input":{"op":"get"},"Output":{"Unknown":true},"Call":5,"Return":6}"#;
+    verify("lacks", timeout, "--field output=Output.Val").expect(0, &[]);
 }
 
 #[test]
 fn a_returned_version_is_not_taken_for_the_condition_of_its_record() {
     let operations = r#"{"Input":{"op":"put","value":1},"Output":{"rev":1},"Call":1,"Return":2}
-        {"Input":{"op":"put","value":2,"rev":1},"Output":{"rev":2},"Call":3,"Return":4}"#;
+        {"Input":{"op":"put","value":2,"rev":X},"Output":{"rev":2},"Call":3,"Return":4}"#;
     let whole = "--field condition=Input.rev --field version=Output.rev";
-    verify(
-        "sides",
-        operations,
-        "--field condition=rev --field version=rev",
-    )
-    .expect(2, &[whole]);
-    verify("sides", operations, whole).expect(0, &[]);
+    let short = "--field condition=rev --field version=rev";
+    for flags in [whole, short] {
+        verify("sides", &operations.replace('X', "1"), flags).expect(0, &[]);
+        verify("sides", &operations.replace('X', "7"), flags).expect(1, &[]);
+    }
+    let record = r#"{"op":"put","value":1,"response":{"rev":1},"start":1,"end":2}"#;
+    verify("sides", record, short).expect(2, &["the name of the result"]);
 }
 
 #[test]
 fn the_results_of_writes_are_tried_as_old_values() {
-    let table = "op,value,returned,start,end\ninsert,1,,1,2\ninsert,2,1,3,4\ninsert,3,2,5,6\ninsert,4,X,7,8\nget,,4,9,10\n";
-    verify("results", &table.replace('X', "3"), "--function put=insert").expect(0, &[]);
-    verify("results", &table.replace('X', "2"), "--function put=insert")
-        .expect(3, &["replaced-value=returned"]);
+    let table = "op,value,returned,start,end\ninsert,1,,1,2\ninsert,2,1,3,4\ninsert,3,2,5,6\ninsert,4,3,7,8\ninsert,5,X,9,10\nget,5,,11,12\n";
+    let (names, role) = ("--function put=insert", "--field replaced-value=returned");
+    let [right, wrong] = ["4", "3"].map(|old| table.replace('X', old));
+    verify("results", &right, names).expect(0, &[]);
+    verify("results", &wrong, names).expect(3, &[role]);
+    verify("results", &wrong, &format!("{names} {role}")).expect(1, &["Lost update"]);
 }
 
 #[test]

@@ -10,7 +10,10 @@ use std::{
 };
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
     ImportError,
@@ -18,7 +21,7 @@ use super::{
     event::Function,
     members::{DeclaredPaths, is_data},
     micro_ops::first_verb,
-    outcome::{Kind, plain},
+    outcome::{self, Kind, Source, plain},
     outcome_words::{is_in_result, is_result_field},
     replaced::Replacing,
     roles::{FieldRole, Meaning, Role, find},
@@ -37,6 +40,11 @@ fn input_of(given: &Fields) -> Option<Raw<'_>> {
             && given.get(Column::Function).is_none()
             && given.spelling(Column::Value) == Some("input")
     })
+}
+
+/// Whether a value is declared within another field.
+fn is_nested_value(field: &FieldRole) -> bool {
+    matches!(field.role, Role::Value | Role::Output) && field.path.contains('.')
 }
 
 /// An event with the values of its declared fields.
@@ -196,15 +204,12 @@ impl Layout {
             self.add_others(&mut request, input, &event);
             fields.add("input", Raw(&object_of(&request)?));
         }
-        // A response leaves out a nested value that does not exist.
-        let is_nested_value = |field: &FieldRole| {
-            matches!(field.role, Role::Value | Role::Output) && field.path.contains('.')
-        };
-        if self.lacks_declared_result(&event) {
+        if input.is_none() && self.lacks_declared_result(&event) {
             fields.add("output", Raw::NULL);
         }
         let taken = fields.columns();
         self.add_others(&mut fields, Raw(&text), &event);
+        // A response leaves out a nested value that does not exist.
         if self.declared().any(is_nested_value)
             && !taken.has(Column::Output)
             && !fields.columns().has(Column::Value)
@@ -214,21 +219,34 @@ impl Layout {
         Some(fields)
     }
 
-    /// Whether a read has a result that lacks the part which is declared as its value.
+    /// Whether a read has a result that reports no error, and lacks the part which is declared as its value.
     fn lacks_declared_result(&self, event: &Event<'_>) -> bool {
-        let is_value = |field: &FieldRole| matches!(field.role, Role::Value | Role::Output);
         let is_part = |field: &FieldRole| {
-            is_value(field)
-                && field.path.contains('.')
+            is_nested_value(field)
                 && is_in_result(&field.path)
                 && self.is_for(field, event.function)
         };
-        let result = event.given.get(Column::Output);
+        let has_answered = |result: Raw<'_>| {
+            let ending = || outcome::ending(Kind::Ok, &Fields::of(result), Source::Record);
+            result.is_array()
+                || result.is_object()
+                    && matches!(
+                        ending(),
+                        Ending::Succeeded | Ending::Rejected(Rejection::Missing)
+                    )
+        };
         event.is_read
-            && result.is_some_and(|result| result.is_object() || result.is_array())
             && self.declared().any(is_part)
             && !event.found.iter().any(|(field, _)| is_part(field))
             && event.declared_as(Role::Output).is_none()
+            && event.given.get(Column::Output).is_some_and(has_answered)
+    }
+
+    /// Whether a path that a model reads, such as that of a version, is declared as a condition too.
+    fn is_also_condition(&self, field: &FieldRole) -> bool {
+        let is_condition =
+            |other: &FieldRole| other.role.is_condition() && other.is_at(&field.path);
+        field.needs_model() && self.declared().any(is_condition)
     }
 
     /// The declared fields that an event has, at its top or within its value or output.
@@ -242,21 +260,21 @@ impl Layout {
             let output = given.get(Column::Output);
             let output = output.filter(|_| !field.role.is_condition());
             let within = |object: Option<Raw<'t>>| find(object?, &field.path);
-            let value = within(Some(object))
-                .or_else(|| within(given.get(Column::Value)))
-                .or_else(|| {
-                    let value = within(output)?;
-                    let is_condition =
-                        |other: &FieldRole| other.role.is_condition() && other.is_at(&field.path);
-                    if is_record && field.needs_model() && self.declared().any(is_condition) {
-                        self.mixes_sides.store(true, Ordering::Relaxed);
-                    }
-                    Some(value)
-                })
-                .or_else(|| {
-                    let is_about_null = field.outcome()?.is_empty_result();
-                    (is_record && is_about_null).then(|| "null".into())
-                })?;
+            let outside = within(Some(object)).or_else(|| within(given.get(Column::Value)));
+            let in_result = outside.is_none().then(|| within(output)).flatten();
+            // A record has a declared field on both sides, where this one would be its own condition.
+            if in_result.is_some() && is_record && self.is_also_condition(field) {
+                is_found.store(true, Ordering::Relaxed);
+                // Each side of Porcupine's operations keeps its members, unless a declared output replaces them.
+                let keeps_members = input_of(given).is_some()
+                    && self.declared().all(|other| other.role != Role::Output);
+                self.mixes_sides.fetch_or(!keeps_members, Ordering::Relaxed);
+                return None;
+            }
+            let value = outside.or(in_result).or_else(|| {
+                let is_about_null = field.outcome()?.is_empty_result();
+                (is_record && is_about_null).then(|| "null".into())
+            })?;
             is_found.store(true, Ordering::Relaxed);
             Some((field, value))
         });
@@ -385,7 +403,10 @@ impl Layout {
                     word.explains(&name, value) && column.is_none() && !self.is_verbatim
                 }
                 // A table has its columns in all rows.
-                _ if value.is_null() && column.is_none() && !says_more(field.role) => {
+                _ if value.is_null()
+                    && (column.is_none() || field.role == Role::ReplacedValue)
+                    && !says_more(field.role) =>
+                {
                     field.is_at(&name)
                 }
                 _ => {
@@ -454,13 +475,13 @@ impl Layout {
     }
 
     /// Refuses a path that is ambiguous, or that no event had. One that is ignored may be that of an error, which not every run has.
-    pub(super) fn demand_all(&self) -> Result<(), ImportError> {
+    pub(super) fn check_paths(&self) -> Result<(), ImportError> {
         if self.mixes_sides.load(Ordering::Relaxed) {
             return Err(ImportError::Fault(super::Fault {
                 line: 1,
                 problem: "the path of a condition also leads into the results of records"
                     .to_owned(),
-                remedy: "give whole paths, as in --field condition=Input.rev --field version=Output.rev",
+                remedy: "begin the path of the returned version with the name of the result, as in response.rev",
             }));
         }
         let Some((field, _)) = self.declared.iter().find(|(field, is_found)| {

@@ -113,7 +113,7 @@ impl Paired {
             let mut text = Vec::new();
             bounded::read_whole(&mut reader, &mut text).map_err(io)?;
             table.scan(&text, layout, |batch| paired.take(batch))?;
-            return layout.demand_all().map(|()| paired);
+            return layout.check_paths().map(|()| paired);
         }
         let start = json::between(beginning);
         if let Some(object) =
@@ -130,7 +130,7 @@ impl Paired {
             (syntax, format == Format::Records, layout),
             |batch| paired.take(batch),
         )?;
-        layout.demand_all().map(|()| paired)
+        layout.check_paths().map(|()| paired)
     }
 
     fn take(&mut self, batch: Batch) -> Result<(), ImportError> {
