@@ -153,16 +153,17 @@ fn a_special_value_whose_meaning_decides_gives_unknown() {
 }
 
 #[test]
-fn an_owner_within_the_response_of_a_record_is_not_that_of_its_request() {
-    let records = r#"{"user":"bo","op":"lock","start":1,"end":2,"lock":{"owner":{"name":"bo"}}}
-        {"user":"X","op":"unlock","start":3,"end":4}
-        {"user":"cy","op":"lock","start":5,"end":6,"lock":{"owner":{"name":"cy"}}}"#;
-    for (user, code) in [("bo", 0), ("cy", 1)] {
-        verify("owner", &records.replace('X', user), "--model owned-mutex").expect(code, &[]);
-    }
-    let requests = r#"{"client":1,"op":"lock","start":1,"end":2,"request":{"owner":"bo"}}
-        {"client":2,"op":"unlock","start":3,"end":4,"request":{"owner":"X"}}"#;
-    for (owner, code) in [("bo", 0), ("cy", 1)] {
-        verify("owner", &requests.replace('X', owner), "").expect(code, &[]);
-    }
+fn an_owner_within_an_object_of_a_record_may_be_that_of_its_response() {
+    let records = r#"{"user":"bo","op":"lock","start":1,"end":2,"lock":{"owner":"Bo"}}
+        {"user":"bo","op":"unlock","start":3,"end":4}
+        {"user":"cy","op":"lock","start":5,"end":6,"lock":{"owner":"Cy"}}"#;
+    let ignored = "--field ignore=lock.owner";
+    verify("owner", records, "--model owned-mutex").expect(3, &[ignored]);
+    verify("owner", records, &format!("--model owned-mutex {ignored}")).expect(0, &[]);
+    let requests = r#"{"client":1,"op":"lock","start":1,"end":2,"payload":{"owner":"bo"}}
+        {"client":1,"op":"unlock","start":3,"end":4,"payload":{"owner":"X"}}"#;
+    let role = "--field owner=payload.owner";
+    verify("owner", &requests.replace('X', "bo"), "").expect(0, &[]);
+    verify("owner", &requests.replace('X', "cy"), "").expect(3, &[role]);
+    verify("owner", &requests.replace('X', "cy"), role).expect(1, &[]);
 }

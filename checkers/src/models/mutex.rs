@@ -9,13 +9,10 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     BuiltIn, Convention, Decode,
     event::{Event, REQUEST, RESPONSE, Value, Version, unknown, value},
+    schema::Schema,
 };
 use crate::{
-    import::{
-        is_result_field,
-        outcome::{is_false, plain},
-        roles::Role,
-    },
+    import::{FieldRole, OtherRoles, is_result_field, outcome::is_false, roles::Role},
     sequential::{Call, Model, Step},
 };
 
@@ -148,17 +145,10 @@ impl Model for Mutex {
     }
 }
 
-/// The owner that a request names. Within other objects of a record than its request, one is part of the response.
+/// The owner that a request names. Within an object of a record, one may rather be part of the response.
 fn named_owner<'a>(event: &Event<'a>) -> Option<Raw<'a>> {
     let (path, _) = event.peek(REQUEST, Role::Owner)?;
-    let is_request = |name: &str| {
-        Role::of_column(name) == Some(Role::Value)
-            || matches!(&*plain(name), "body" | "params" | "req" | "request")
-    };
-    let is_of_request = path
-        .text
-        .split_once('.')
-        .is_none_or(|(outer, _)| is_request(outer))
+    let is_of_request = path.depth == 0
         || event.peek(REQUEST, Role::Start).is_none()
         || event.schema.declares(Role::Owner);
     is_of_request.then(|| event.given(REQUEST, Role::Owner))?
@@ -214,6 +204,16 @@ impl Decode for Mutex {
             token: token.filter(|_| !is_refused).map(Version::of),
         };
         Ok(Some((request, event.response())))
+    }
+
+    fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
+        let mut paths = schema.paths.iter();
+        let path = paths.find(|path| path.role == Some(Role::Owner) && path.is_unused(REQUEST))?;
+        Some(OtherRoles {
+            assumed: vec![FieldRole::new(Role::Ignore, &path.text)],
+            other: vec![FieldRole::new(Role::Owner, &path.text)],
+            is_stricter: true,
+        })
     }
 
     fn allows(&self, convention: Convention) -> bool {
