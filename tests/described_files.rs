@@ -231,7 +231,20 @@ fn a_read_whose_result_lacks_the_declared_part_has_found_nothing() {
     let timeout = r#"{"Input":{"op":"put","value":1},"Output":{},"Call":1,"Return":2}
         {"Input":{"op":"get"},"Output":{"Val":1},"Call":3,"Return":4}
         {"Input":{"op":"get"},"Output":{"Unknown":true},"Call":5,"Return":6}"#;
-    verify("lacks", timeout, "--field output=Output.Val").expect(0, &[]);
+    for text in [timeout, &timeout.replace("true", r#"true,"Val":0"#)] {
+        verify_confirmed("lacks", text, "--field output=Output.Val").expect(0, &[]);
+    }
+    let error = edn(
+        "1 put :value 1 > :ok; 1 get > :ok :response {:kv {:val 1}}; 1 get > :ok :response {:status 503}",
+    );
+    for model in ["", "--model revisioned"] {
+        verify(
+            "lacks",
+            &error,
+            &format!("--field output=response.kv.val {model}"),
+        )
+        .expect(0, &[]);
+    }
 }
 
 #[test]

@@ -10,10 +10,7 @@ use std::{
 };
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{
-    ending::{Ending, Rejection},
-    raw_json::Raw,
-};
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     ImportError,
@@ -108,8 +105,15 @@ impl<'e> Event<'e> {
     fn add_outcome(&self, fields: &mut Fields) {
         let mut found = self.found.iter();
         let status = found.find_map(|(field, value)| field.outcome()?.status(*value, self.is_read));
+        if let Some(status) = status {
+            self.add_status(fields, status);
+        }
+    }
+
+    /// Gives a completion a status, which counts before its type.
+    fn add_status(&self, fields: &mut Fields, status: Raw<'_>) {
         let kind = self.kind();
-        if let Some(status) = status.filter(|_| kind != Some(Kind::Invoke)) {
+        if kind != Some(Kind::Invoke) && !fields.columns().has(Column::Status) {
             fields.add("status", status);
             if kind.is_some() {
                 fields.add("type", Raw("\"ok\""));
@@ -187,6 +191,7 @@ impl Layout {
             .retain(|(field, _)| self.is_for(field, function));
         let (mut fields, mut request) = (Fields::new(true), input.map(|_| Fields::new(true)));
         event.add_outcome(&mut fields);
+        self.add_rest_of_result(&mut fields, &event);
         if let Some(name) = function.filter(|_| invoked.is_some() && input.is_none()) {
             self.add(&mut fields, "f", name);
         }
@@ -204,9 +209,6 @@ impl Layout {
             self.add_others(&mut request, input, &event);
             fields.add("input", Raw(&object_of(&request)?));
         }
-        if input.is_none() && self.lacks_declared_result(&event) {
-            fields.add("output", Raw::NULL);
-        }
         let taken = fields.columns();
         self.add_others(&mut fields, Raw(&text), &event);
         // A response leaves out a nested value that does not exist.
@@ -219,27 +221,34 @@ impl Layout {
         Some(fields)
     }
 
-    /// Whether a read has a result that reports no error, and lacks the part which is declared as its value.
-    fn lacks_declared_result(&self, event: &Event<'_>) -> bool {
+    /// Adds what a result says besides its declared part: that it reports an error, or that a read has found nothing.
+    fn add_rest_of_result(&self, fields: &mut Fields, event: &Event<'_>) {
+        let result = event.given.get(Column::Output);
+        let Some(result) = result.filter(|result| result.is_object() || result.is_array()) else {
+            return;
+        };
         let is_part = |field: &FieldRole| {
             is_nested_value(field)
                 && is_in_result(&field.path)
                 && self.is_for(field, event.function)
         };
-        let has_answered = |result: Raw<'_>| {
-            let ending = || outcome::ending(Kind::Ok, &Fields::of(result), Source::Record);
-            result.is_array()
-                || result.is_object()
-                    && matches!(
-                        ending(),
-                        Ending::Succeeded | Ending::Rejected(Rejection::Missing)
-                    )
-        };
-        event.is_read
-            && self.declared().any(is_part)
-            && !event.found.iter().any(|(field, _)| is_part(field))
-            && event.declared_as(Role::Output).is_none()
-            && event.given.get(Column::Output).is_some_and(has_answered)
+        let is_value =
+            |field: &FieldRole| is_part(field) || field.path_with(Role::Output).is_some();
+        let has_value = event.found.iter().any(|(field, _)| is_value(field));
+        let has_other = event
+            .declared_as(Role::Value)
+            .is_some_and(|value| !value.is_null());
+        let lacks_part = event.is_read && !has_value && !has_other && self.declared().any(is_part);
+        // Only Porcupine's output is known to have outcomes beside a value, and not the user's data.
+        let is_porcupine = input_of(event.given).is_some();
+        if !(lacks_part || is_porcupine && has_value) {
+            return;
+        }
+        match outcome::ending(Kind::Ok, &Fields::of(result), Source::Record) {
+            Ending::Unknown | Ending::Failed => event.add_status(fields, Raw("\"info\"")),
+            _ if !is_porcupine => _ = fields.add("output", Raw::NULL),
+            _ => {}
+        }
     }
 
     /// Whether a path that a model reads, such as that of a version, is declared as a condition too.

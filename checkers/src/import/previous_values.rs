@@ -20,7 +20,7 @@ const MIN_NUMBERS: usize = 12;
 const FITTING_PER_EXCEPTION: usize = 8;
 
 /// The first unused field in which writes return values of other writes that may have come before, with few exceptions.
-/// In a file that the user has described, three different numbers are enough.
+/// In a file that the user has described, two different numbers are enough.
 pub fn previous_values(
     history: &History,
     is_described: bool,
@@ -64,7 +64,7 @@ pub fn previous_values(
             || name.starts_with("old")
             || name.starts_with("replaced")
             || values.iter().any(|value| value.is_string())
-            || is_described && distinct.len() > 2
+            || is_described && distinct.len() > 1
             || values.len() >= MIN_NUMBERS && distinct.len() >= MIN_NUMBERS.min(first_invoked.len())
     };
     let (name, _) = fields.into_iter().find(|(name, (fitting, others))| {
