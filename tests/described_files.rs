@@ -301,3 +301,18 @@ fn a_value_may_stand_for_none() {
     let set = edn("1 add :value 1 > :ok; 1 read > :ok :value [1]");
     verify("none", &set, "--absent 1").expect(0, &["--absent applies only to registers"]);
 }
+
+#[test]
+fn one_outcome_does_not_account_for_the_other_values_of_its_field() {
+    let history = edn(
+        "1 Store :value 1 > :ok :rc 1; 1 Store :value 2 > :ok :rc 7 :accepted false; 1 get > :ok :value 2",
+    );
+    let flags = "--function put=Store --model revisioned --outcome ok=rc=1";
+    verify("values", &history, flags).expect(3, &["ignore=rc"]);
+    verify(
+        "values",
+        &history,
+        &format!("{flags} --outcome unknown=rc=7"),
+    )
+    .expect(0, &[]);
+}

@@ -325,7 +325,12 @@ fn the_values_of_a_key_are_not_suggested_as_refusals() {
                  3,lock,back,busy,5,6\n2,unlock,back,released,7,8\n3,lock,back,acquired,9,10\n";
     let options = "--field key=door --outcome 'rejected=state=busy'";
     verify("door", table, "--model mutex").expect(3, &[options]);
-    verify("door", table, &format!("--model mutex {options}")).expect(0, &[]);
+    verify(
+        "door",
+        table,
+        &format!("--model mutex {options} --field ignore=state"),
+    )
+    .expect(0, &[]);
 }
 
 #[test]

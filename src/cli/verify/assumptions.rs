@@ -135,7 +135,6 @@ fn undeclared_fields(arguments: &Arguments, reading: &Reading) -> Option<String>
     names.retain(|name| {
         let mut fields = arguments.fields.iter();
         !fields.any(|field| field.only_function().is_none() && field.covers(name))
-            && !arguments.outcomes.iter().any(|word| word.is_at(name))
     });
     let ignored = names.iter().map(|name| Flag::field(Role::Ignore, name));
     let ignored: Vec<_> = ignored.collect();
