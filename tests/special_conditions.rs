@@ -167,3 +167,12 @@ fn an_owner_within_an_object_of_a_record_may_be_that_of_its_response() {
     verify("owner", &requests.replace('X', "cy"), "").expect(3, &[role]);
     verify("owner", &requests.replace('X', "cy"), role).expect(1, &[]);
 }
+
+#[test]
+fn a_detected_model_is_confirmed_with_the_convention_of_its_proof() {
+    let history = edn(
+        "1 lock :ttl 9 > :ok; 1 lock > :ok; 1 unlock > :ok; 1 unlock > :ok; 2 lock > :ok; 3 lock > :ok",
+    );
+    verify("confirm", &history, "")
+        .expect(3, &["violated with --model mutex --convention reentrant"]);
+}

@@ -229,7 +229,11 @@ fn doubt(
         .has(Remark::UNUSED_FIELDS)
         .then_some("ignores the fields below")
         .or(detected.fails_at_once.then_some("starts empty"));
-    Ok(why.map(|why| format!("violated with --model {} ({violation}), which {why}; correct the reading with --field, --outcome or a model of your own, or confirm it with that option", detected.model)))
+    let flags = detected
+        .chosen
+        .clone()
+        .unwrap_or_else(|| Flag::Model(detected.model).to_string());
+    Ok(why.map(|why| format!("violated with {flags} ({violation}), which {why}; correct the reading with --field, --outcome or a model of your own, or confirm it with that option")))
 }
 
 impl Reading {

@@ -52,6 +52,8 @@ pub(super) struct ModelReading {
     pub(super) model: BuiltIn,
     pub(super) conventions: Vec<Convention>,
     pub(super) other_roles: Vec<OtherRoles>,
+    /// The flags of the alternative that has replaced the first reading, as they are typed.
+    pub(super) chosen: Option<String>,
     /// See [`Checked::unread`].
     pub(super) unread: Vec<String>,
     /// The role of a bare `version`, if the store may choose its versions itself.
@@ -208,6 +210,7 @@ fn judge(
                 fails_at_once: checked.fails_at_once(),
                 conventions: checked.conventions,
                 other_roles: checked.other_roles,
+                chosen: None,
                 unread: checked.unread,
                 has_pairs: checked.has_pairs,
                 has_results: checked.has_results,

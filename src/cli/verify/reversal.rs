@@ -11,7 +11,7 @@ use sibcheck_checkers::{
 
 use super::{
     Arguments, Reading,
-    alternatives::{Alternative, of_model, of_object, of_remarks, typed},
+    alternatives::{Alternative, Flag, of_model, of_object, of_remarks, typed},
     input::Input,
     of_fields::{is_lock, of_fields},
     prefix::Prefix,
@@ -170,6 +170,12 @@ pub(super) fn reversal(
         let flags = typed(&alternative.other);
         let text = if reading.model.is_some() {
             *reading = changed;
+            if let Some(model) = &mut reading.model {
+                let named = [Flag::Model(model.model)]
+                    .into_iter()
+                    .chain(alternative.other);
+                model.chosen = Some(typed(&named.collect::<Vec<_>>()));
+            }
             format!("{flags}; the other readings are violated sooner")
         } else {
             format!("the proof is for this reading; {flags} gives another violation")
