@@ -160,6 +160,12 @@ fn an_owner_within_an_object_of_a_record_may_be_that_of_its_response() {
     let ignored = "--field ignore=lock.owner";
     verify("owner", records, "--model owned-mutex").expect(3, &[ignored]);
     verify("owner", records, &format!("--model owned-mutex {ignored}")).expect(0, &[]);
+    verify(
+        "owner",
+        &records.replace("\"lock\":", "\"data\":"),
+        "--model owned-mutex",
+    )
+    .expect(3, &["ignore=value.owner"]);
     let requests = r#"{"client":1,"op":"lock","start":1,"end":2,"payload":{"owner":"bo"}}
         {"client":1,"op":"unlock","start":3,"end":4,"payload":{"owner":"X"}}"#;
     let role = "--field owner=payload.owner";

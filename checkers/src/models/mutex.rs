@@ -20,6 +20,8 @@ pub(super) struct Mutex {
     kind: BuiltIn,
     /// Whether some acquisition has returned something.
     has_answers: bool,
+    /// Whether some operation has its client as its owner, for lack of another.
+    has_client_owners: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -62,6 +64,7 @@ impl Mutex {
         Self {
             kind,
             has_answers: false,
+            has_client_owners: false,
         }
     }
 }
@@ -149,6 +152,7 @@ impl Model for Mutex {
 fn named_owner<'a>(event: &Event<'a>) -> Option<Raw<'a>> {
     let (path, _) = event.peek(REQUEST, Role::Owner)?;
     let is_of_request = path.depth == 0
+        || path.text.starts_with("value.")
         || event.peek(REQUEST, Role::Start).is_none()
         || event.schema.declares(Role::Owner);
     is_of_request.then(|| event.given(REQUEST, Role::Owner))?
@@ -165,8 +169,9 @@ impl Decode for Mutex {
             [Convention::Reentrant, Convention::Renewable].map(|each| event.follows(each));
         let reentry = (counts || renews).then_some(u32::from(!renews));
         let clients_own = reentry.is_some() || self.kind == BuiltIn::OwnedMutex;
-        let owner = named_owner(event)
-            .or_else(|| clients_own.then(|| event.given(REQUEST, Role::Client))?);
+        let named = named_owner(event);
+        self.has_client_owners |= clients_own && named.is_none();
+        let owner = named.or_else(|| clients_own.then(|| event.given(REQUEST, Role::Client))?);
         let mut token = event.given(if acquires { RESPONSE } else { REQUEST }, Role::Token);
         let returned = event.peek(RESPONSE, Role::Value).map(|(_, value)| value);
         if let Some(flag @ Raw("true" | "false" | "\"t\"" | "\"f\"")) = returned {
@@ -208,11 +213,21 @@ impl Decode for Mutex {
 
     fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
         let mut paths = schema.paths.iter();
-        let path = paths.find(|path| path.role == Some(Role::Owner) && path.is_unused(REQUEST))?;
-        Some(OtherRoles {
-            assumed: vec![FieldRole::new(Role::Ignore, &path.text)],
-            other: vec![FieldRole::new(Role::Owner, &path.text)],
-            is_stricter: true,
+        let path = paths.find(|path| path.role == Some(Role::Owner) && path.depth > 0)?;
+        // The value may have another name in the file, and a declared path may leave it out.
+        let declared = path.text.strip_prefix("value.").unwrap_or(&path.text);
+        let named = vec![FieldRole::new(Role::Owner, declared)];
+        let ignored = vec![FieldRole::new(Role::Ignore, &path.text)];
+        let is_stricter = path.is_unused(REQUEST);
+        let (assumed, other) = if is_stricter {
+            (ignored, named)
+        } else {
+            (named, ignored)
+        };
+        (is_stricter || self.has_client_owners && path.is_used()).then_some(OtherRoles {
+            assumed,
+            other,
+            is_stricter,
         })
     }
 
