@@ -109,8 +109,8 @@ pub fn absence_by_value(history: &History, paths: &[&str]) -> Vec<OtherOutcomes>
 
 /// The texts in unused fields of rejections that speak of a timeout or a connection, as signs of a rejection.
 pub fn doubtful_rejections(history: &History, doubted: Doubted<'_>) -> Vec<OutcomeWord> {
-    let exchanges = history.operations.iter().map(|operation| &operation.action);
-    let rejected = exchanges.filter(|each| matches!(each.ending, Some(Ending::Rejected(_))));
+    let exchanges = || history.operations.iter().map(|operation| &operation.action);
+    let rejected = exchanges().filter(|each| matches!(each.ending, Some(Ending::Rejected(_))));
     let responses = rejected.filter_map(|each| {
         let as_rejection = each.rejection.as_ref().map(|rejection| &*rejection.1);
         each.response.as_deref().or(as_rejection)
@@ -128,5 +128,17 @@ pub fn doubtful_rejections(history: &History, doubted: Doubted<'_>) -> Vec<Outco
             words.push(word);
         }
     }
+    // A text that successes have too may name a connection.
+    let responses = exchanges()
+        .filter(|each| each.ending == Some(Ending::Succeeded))
+        .filter_map(|each| each.response.as_deref());
+    let is_usual = |word: &OutcomeWord| {
+        responses.clone().any(|response| {
+            Raw(response)
+                .field(&word.path)
+                .is_some_and(|text| leaves_outcome_open(text.0))
+        })
+    };
+    words.retain(|word| !is_usual(word));
     words
 }
