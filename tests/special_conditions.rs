@@ -182,3 +182,16 @@ fn a_detected_model_is_confirmed_with_the_convention_of_its_proof() {
     verify("confirm", &history, "")
         .expect(3, &["violated with --model mutex --convention reentrant"]);
 }
+
+#[test]
+fn versions_beside_the_value_in_an_output_are_tried() {
+    let operations = r#"{"Input":{"op":"put","value":"a"},"Output":{"version":2},"Call":1,"Return":2}
+        {"Input":{"op":"put","value":"b"},"Output":{"version":X},"Call":3,"Return":4}
+        {"Input":{"op":"get"},"Output":{"value":"b","version":X},"Call":5,"Return":6}"#;
+    let results = edn(
+        "1 put :value 1 > :ok :result {:version 2}; 1 put :value 2 > :ok :result {:version 1}; 1 get > :ok :value 2",
+    );
+    verify("output", &results, "").expect(3, &["--model revisioned"]);
+    verify("output", &operations.replace('X', "3"), "").expect(0, &[]);
+    verify("output", &operations.replace('X', "1"), "").expect(3, &["--model revisioned"]);
+}

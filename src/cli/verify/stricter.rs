@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::{
     Outcome,
-    import::{Note, Remark, Role},
+    import::{Note, Remark, Role, is_result_field},
     models::{BuiltIn, Convention},
 };
 
@@ -69,10 +69,20 @@ pub(super) fn stricter_model(
     alternative
         .other
         .extend(preloaded.filter(|_| model == BuiltIn::Revisioned));
+    let plain = arguments.with(&alternative.other);
     // Without these fields the model has to agree, or it has misread something else.
-    let ignored = unused.iter().map(|name| Flag::field(Role::Ignore, name));
-    let ignored: Vec<_> = ignored.collect();
-    let plain = arguments.with(&alternative.other).with(&ignored);
+    // Reads may need their results, though.
+    let agrees_without = |keeps_results: bool| -> Result<bool, Failure> {
+        let ignored = unused
+            .iter()
+            .filter(|name| !(keeps_results && is_result_field(name)));
+        let ignored: Vec<_> = ignored
+            .map(|name| Flag::field(Role::Ignore, name))
+            .collect();
+        let reading = attempt(&plain.with(&ignored), input)?;
+        Ok(reading.is_some_and(|reading| reading.outcome() == Outcome::Valid))
+    };
+    let has_results = unused.iter().any(|name| is_result_field(name));
     // A convention may remove a violation, and a further field then show another.
     for is_first in [true, false] {
         let arguments = arguments.with(&alternative.other);
@@ -82,7 +92,7 @@ pub(super) fn stricter_model(
         if is_first
             && model == BuiltIn::Revisioned
             && stricter.outcome() != Outcome::Valid
-            && attempt(&plain, input)?.is_none_or(|plain| plain.outcome() != Outcome::Valid)
+            && !(agrees_without(false)? || has_results && agrees_without(true)?)
         {
             let condition = possible_condition(&stricter);
             return Ok(Stricter::Misreads { condition });
