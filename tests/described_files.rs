@@ -257,6 +257,12 @@ fn a_returned_version_is_not_taken_for_the_condition_of_its_record() {
         verify("sides", &operations.replace('X', "1"), flags).expect(0, &[]);
         verify("sides", &operations.replace('X', "7"), flags).expect(1, &[]);
     }
+    verify(
+        "sides",
+        &operations.replace('X', "7"),
+        "--field condition=rev",
+    )
+    .expect(3, &["rev"]);
     let record = r#"{"op":"put","value":1,"response":{"rev":1},"start":1,"end":2}"#;
     verify("sides", record, short).expect(2, &["the name of the result"]);
 }

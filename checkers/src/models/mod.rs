@@ -245,10 +245,8 @@ impl BuiltIn {
             .filter(|path| path.is_unused(REQUEST) || path.is_unused(RESPONSE))
             .filter(|path| !path.is_copied)
             .take(MAX_UNUSED);
-        let unread = unused
-            .clone()
-            .filter(|path| !path.is_used() && !matches!(&*path.text, "" | "value"))
-            .chain(schema.paths.iter().filter(|path| path.has_open_texts.get()));
+        let unread = unused.clone().filter(|path| path.is_unread());
+        let unread = unread.chain(schema.paths.iter().filter(|path| path.has_open_texts.get()));
         let mut other_roles = sample.other_roles(self, &schema);
         other_roles.extend(model.other_roles(&schema));
         other_roles.extend(reader.record_flag.as_deref().map(readings::open_outcome));

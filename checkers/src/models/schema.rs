@@ -64,6 +64,8 @@ pub(super) struct Path {
     /// Among the fields of one role in an event, that with the lowest rank counts.
     pub(super) rank: usize,
     pub(super) depth: usize,
+    /// Whether the user has given it a role.
+    is_declared: bool,
     /// Whether it is within a field that the import has copied to the place of a declared role.
     pub(super) is_copied: bool,
     /// Whether its values are tags, which have no order.
@@ -79,6 +81,13 @@ impl Path {
     /// Whether it has information on one side that no verdict depends on.
     pub(super) fn is_unused(&self, side: usize) -> bool {
         self.is_skipped[side].get() && !self.is_read[side].get()
+    }
+
+    /// Whether an unused field can be confirmed by its name. That of a declared condition may be a version in responses.
+    pub(super) fn is_unread(&self) -> bool {
+        let is_returned =
+            self.is_declared && self.role == Some(Role::Condition) && self.further_roles.is_empty();
+        (!self.is_used() || is_returned) && !matches!(&*self.text, "" | "value")
     }
 
     pub(super) fn has_role(&self, role: Role) -> bool {
@@ -216,6 +225,7 @@ impl<'d> Schema<'d> {
         if roles.iter().any(|(role, _)| *role != Role::Ignore) {
             roles.retain(|(role, _)| *role != Role::Ignore);
         }
+        let is_declared = !roles.is_empty();
         roles.extend(self.suggested(&name, spelling, outer));
         let role = |at: usize| {
             roles.get(at).map(|(role, _)| {
@@ -242,6 +252,7 @@ impl<'d> Schema<'d> {
         self.paths.push(Path {
             parent,
             spelling: spelling.into(),
+            is_declared,
             is_copied: self.declared.iter().any(|field| {
                 depth > 0 && field.covers(&text)
                     || field.needs_model() && field.inner_path() == Some(&text)
