@@ -47,6 +47,12 @@ pub fn run(data: &[u8]) {
         .ok()
         .filter(|_| has(5) && has(7));
     fields.extend(word.map(FieldRole::from));
+    if has(6) && has(7) {
+        // An option for one function makes the scan sequential.
+        let word = "put:rejected=c=0".parse::<OutcomeWord>().ok();
+        fields.extend(word.map(FieldRole::from));
+        fields.push(FieldRole::of_absent("".into()));
+    }
     match parser % 32 {
         1 => drop(harmless(PlanFile::read(&text()))),
         2 => {
