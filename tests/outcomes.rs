@@ -648,3 +648,16 @@ fn a_declared_failure_is_not_asked_about_again() {
     verify("again", table, "").expect(3, &["missing=error=Busy"]);
     verify("again", table, "--outcome failed=error=Busy").expect(0, &[]);
 }
+
+#[test]
+fn a_declared_status_must_be_understood() {
+    let history = edn("1 lock > :ok :ret 0; 2 lock > :ok :ret -1");
+    let flags = "--model mutex --field status=ret --outcome ok=ret=0";
+    verify("status", &history, flags).expect(2, &["the status -1 is not known"]);
+    verify(
+        "status",
+        &history,
+        &format!("{flags} --outcome rejected=ret=-1"),
+    )
+    .expect(0, &[]);
+}

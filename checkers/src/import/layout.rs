@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
-    ImportError,
+    Fault,
     columns::{Column, Fields},
     event::Function,
     members::{DeclaredPaths, is_data},
@@ -23,7 +23,7 @@ use super::{
     replaced::Replacing,
     roles::{FieldRole, Meaning, Role, find},
 };
-use crate::outside::Outside;
+use crate::{outside::Outside, shown};
 
 /// All fields as a JSON object, unless there are none.
 fn object_of(fields: &Fields) -> Option<String> {
@@ -133,6 +133,8 @@ pub(super) struct Layout {
     invoked: Mutex<BTreeMap<String, String>>,
     /// Whether the result of a record had a path that is also declared as a condition.
     mixes_sides: AtomicBool,
+    /// The least value of a declared status that was not understood, as JSON.
+    unknown_status: Mutex<Option<String>>,
     pub(super) replacing: Replacing,
 }
 
@@ -199,6 +201,7 @@ impl Layout {
             let target = request.as_mut().unwrap_or(&mut fields);
             target.add("key", Raw(&event.whole_key()));
         }
+        self.note_unknown_status(&fields, &event);
         for &(field, value) in &event.found {
             let is_of_request = !is_in_result(&field.path)
                 && matches!(field.role, Role::Function | Role::Key | Role::Value);
@@ -219,6 +222,21 @@ impl Layout {
             fields.add("value", Raw::NULL);
         }
         Some(fields)
+    }
+
+    /// Notes a declared status of a completion that means nothing. Those of records are refused when they are read.
+    fn note_unknown_status(&self, fields: &Fields, event: &Event<'_>) {
+        if event.kind() == Some(Kind::Ok)
+            && !fields.columns().has(Column::Status)
+            && let Some(status) = event.declared_as(Role::Status)
+            && status.0 != "\"\""
+            && Kind::of(status).is_none()
+            && outcome::specific(status).is_none()
+            && let Ok(mut least) = self.unknown_status.lock()
+            && least.as_deref().is_none_or(|least| status.0 < least)
+        {
+            *least = Some(status.0.to_owned());
+        }
     }
 
     /// Adds what a result says besides its declared part: that it reports an error, or that a read has found nothing.
@@ -483,27 +501,43 @@ impl Layout {
         DeclaredPaths::of(fields.filter(|field| self.is_for(field, event.function)))
     }
 
-    /// Refuses a path that is ambiguous, or that no event had. One that is ignored may be that of an error, which not every run has.
-    pub(super) fn check_paths(&self) -> Result<(), ImportError> {
-        if self.mixes_sides.load(Ordering::Relaxed) {
-            return Err(ImportError::Fault(super::Fault {
+    /// Refuses declarations that do not fit the file.
+    pub(super) fn check_declared(&self) -> Result<(), Fault> {
+        let refuse = |problem: String, remedy| {
+            Err(Fault {
                 line: 1,
-                problem: "the path of a condition also leads into the results of records"
-                    .to_owned(),
-                remedy: "begin the path of the returned version with the name of the result, as in response.rev",
-            }));
+                problem,
+                remedy,
+            })
+        };
+        if self.mixes_sides.load(Ordering::Relaxed) {
+            return refuse(
+                "the path of a condition also leads into the results of records".to_owned(),
+                "begin the path of the returned version with the name of the result, as in response.rev",
+            );
         }
-        let Some((field, _)) = self.declared.iter().find(|(field, is_found)| {
+        if let Some(status) = self
+            .unknown_status
+            .lock()
+            .ok()
+            .and_then(|least| least.clone())
+        {
+            return refuse(
+                format!("the status {} is not known", shown::value(&status)),
+                "say what it means, as in --outcome ok=PATH=TEXT or --outcome rejected=PATH=TEXT",
+            );
+        }
+        // An ignored field may be that of an error, which not every run has.
+        let missing = self.declared.iter().find(|(field, is_found)| {
             field.meaning.is_none()
                 && field.role != Role::Ignore
                 && !is_found.load(Ordering::Relaxed)
-        }) else {
-            return Ok(());
-        };
-        Err(ImportError::Fault(super::Fault {
-            line: 1,
-            problem: format!("no event has the field of --field {}", Outside(field)),
-            remedy: "join names and positions by dots, as in kvs.0.value or records.*.body; --explain lists the fields",
-        }))
+        });
+        missing.map_or(Ok(()), |(field, _)| {
+            refuse(
+                format!("no event has the field of --field {}", Outside(field)),
+                "join names and positions by dots, as in kvs.0.value or records.*.body; --explain lists the fields",
+            )
+        })
     }
 }

@@ -113,7 +113,8 @@ impl Paired {
             let mut text = Vec::new();
             bounded::read_whole(&mut reader, &mut text).map_err(io)?;
             table.scan(&text, layout, |batch| paired.take(batch))?;
-            return layout.check_paths().map(|()| paired);
+            layout.check_declared()?;
+            return Ok(paired);
         }
         let start = json::between(beginning);
         if let Some(object) =
@@ -130,7 +131,8 @@ impl Paired {
             (syntax, format == Format::Records, layout),
             |batch| paired.take(batch),
         )?;
-        layout.check_paths().map(|()| paired)
+        layout.check_declared()?;
+        Ok(paired)
     }
 
     fn take(&mut self, batch: Batch) -> Result<(), ImportError> {
