@@ -195,3 +195,27 @@ fn versions_beside_the_value_in_an_output_are_tried() {
     verify("output", &operations.replace('X', "3"), "").expect(0, &[]);
     verify("output", &operations.replace('X', "1"), "").expect(3, &["--model revisioned"]);
 }
+
+#[test]
+fn a_delete_may_say_whether_its_key_existed() {
+    let missing =
+        "op,key,value,status,start,end\nput,1,a,200,1,2\ndelete,X,,404,3,4\nget,1,a,200,5,6\n";
+    for (key, code) in [("2", 0), ("1", 1)] {
+        verify("delete", &missing.replace('X', key), "").expect(code, &[]);
+    }
+    let empty = edn(
+        r#"1 read > :ok :value ""; 1 delete > :ok :status 404; 1 write :value "a" > :ok; 1 read > :ok :value "a""#,
+    );
+    verify("delete", &empty, "").expect(0, &[]);
+    let flags = edn(
+        "1 put :value 1 > :ok; 1 delete > :ok :result true; 1 delete > :ok :result X; 1 delete > :ok :result Y; 1 get > :ok :value nil",
+    );
+    let history = |second, third| flags.replace('X', second).replace('Y', third);
+    verify("delete", &history("false", "false"), "--model revisioned").expect(0, &[]);
+    verify("delete", &history("true", "true"), "--model revisioned").expect(0, &[]);
+    let names = "--model revisioned --function del=delete --convention usual";
+    verify("delete", &history("true", "true"), names).expect(1, &[]);
+    let twice = history("true", "false");
+    verify("delete", &twice, "--model revisioned").expect(3, &["--convention returns-no-value"]);
+    verify("delete", &twice, "--model revisioned --convention usual").expect(1, &[]);
+}

@@ -43,6 +43,8 @@ struct Registers {
     refused_swaps: u64,
     /// Refused compare-and-sets that returned the value they found. They count as reads of it.
     found: u64,
+    /// The positions of the deletes that have found no key.
+    missed_deletes: Vec<usize>,
     /// Whether some write was invoked, and whether one wrote several values or an object.
     has_written: bool,
     wrote_composite: bool,
@@ -93,13 +95,20 @@ pub(super) fn interpret(
     let nulls = built.nulls(null, settings.known.null_is_unknown);
     // A history with Maelstrom's errors is of a store whose keys should start absent.
     let is_rejected = |each: &pairing::Operation| {
-        each.status == Status::Fail && matches!(each.marks.ending, Ending::Rejected(_))
+        each.status == Status::Fail
+            && each.function != Function::Delete
+            && matches!(each.marks.ending, Ending::Rejected(_))
     };
     let initial = match given {
         Some(initial) => built.names.value(&initial),
         None if settings.is_edn && operations.list.iter().any(is_rejected) => null,
         None => initial::infer(&built.operations, &built.names).unwrap_or(null),
     };
+    // Another initial value may be how reads show an absent key.
+    for at in built.missed_deletes.iter().filter(|_| initial == null) {
+        let delete = &mut built.operations[*at];
+        (delete.action, delete.status) = (Action::Read(Some(null)), Status::Ok);
+    }
     let value = shown::value(built.names.named(initial));
     let counted = |count: u64, note: Note| (count > 0).then_some(note);
     let Registers {
@@ -298,6 +307,12 @@ impl Registers {
                 let remedy = "record what each answered read found, null for nothing, or give --outcome missing=FIELD=TEXT";
                 let missing = || recorded.bad_response("expected the value that was read", remedy);
                 *returned = Some(self.value(answered.ok_or_else(missing)?));
+            }
+            (Action::Write(_), Status::Fail)
+                if recorded.function == Function::Delete
+                    && recorded.marks.ending == Ending::Rejected(Rejection::Missing) =>
+            {
+                self.missed_deletes.push(self.operations.len());
             }
             (
                 Action::CompareAndSet {

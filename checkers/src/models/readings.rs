@@ -39,7 +39,7 @@ pub enum Convention {
     ReturnsOldValue,
     /// A put if absent returns the value that its key has afterwards, as Go's `LoadOrStore` does.
     ReturnsStoredValue,
-    /// The result of an addition is not the counter's value; that of a change does not say whether a set has changed.
+    /// The result of an addition is not the counter's value; that of a change does not say whether a set or a key has changed.
     ReturnsNoValue,
     /// An attempt on a lock that returns 0 has failed.
     ZeroIsFalse,

@@ -56,6 +56,8 @@ pub(super) struct Versioned {
     reads_unseen_as_absent: bool,
     /// Whether a written or expected value is a hash of zeros.
     has_zeros: bool,
+    /// Whether some delete without a condition has returned false, or is a `del`.
+    deletes_say_absent: bool,
     /// The field in which a put has expected -1, if that may require an absent key.
     minus_one: Option<String>,
     /// Whether some put if absent has returned its own value, and whether some has returned null.
@@ -103,6 +105,7 @@ impl State {
 
 /// What an operation found, and what it wrote.
 #[derive(Default, PartialEq, Eq, Hash)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Request {
     key: u32,
     value: Option<Value>,
@@ -110,6 +113,8 @@ pub(super) struct Request {
     other_than: Option<Version>,
     /// Whether it found some value.
     is_present: bool,
+    /// Whether it is a delete that has returned true, which says the same unless all do.
+    says_present: bool,
     /// A number that the version does not exceed.
     at_most: Option<u64>,
     put: Option<(Value, Option<Version>)>,

@@ -296,6 +296,24 @@ impl Versioned {
         event.reject_if(!has_flag && event.follows(Convention::OmitsFalse));
     }
 
+    /// A delete. Without a condition, its flag may say whether the key existed.
+    fn delete(&mut self, event: &Event<'_>, returned: Option<Version>) -> Request {
+        let is_plain = event
+            .peek(REQUEST, Role::Condition)
+            .is_none_or(|(_, condition)| condition.is_null());
+        let has_answered = event.ending.get() == Ending::Succeeded || event.is_missing();
+        let mut request = self.put(event, NULL, returned);
+        let flag = event
+            .flag()
+            .filter(|_| is_plain && has_answered && request.version.is_none());
+        match flag.filter(|_| !event.follows(Convention::ReturnsNoValue)) {
+            Some(true) => request.says_present = request.put.is_some(),
+            Some(false) => (request.value, self.deletes_say_absent) = (Some(NULL), true),
+            None => {}
+        }
+        request
+    }
+
     fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
         let (expected, returned) = self.versions_of_put(event, returned);
         let (if_absent, if_present) = existence(event);
@@ -398,10 +416,11 @@ impl Decode for Versioned {
                 let written = self.unless_zeros(event, event.value(REQUEST)?);
                 self.put(event, written, returned)
             }
-            "delete" => self.put(event, NULL, returned),
-            // Redis and etcd return how many keys they have deleted.
+            "delete" => self.delete(event, returned),
+            // Redis and etcd return how many keys they have deleted, and some clients whether they have.
             "del" | "deleterange" => {
-                let mut request = self.put(event, NULL, returned);
+                self.deletes_say_absent |= event.flag().is_some();
+                let mut request = self.delete(event, returned);
                 match event
                     .result()
                     .map(Version::of)
@@ -435,6 +454,7 @@ impl Decode for Versioned {
                 .as_ref()
                 .is_some_and(|(request, _)| self.unwritten(request).is_some());
         if let Some((request, _)) = call {
+            request.is_present |= request.says_present && self.deletes_say_absent;
             for condition in [&mut request.version, &mut request.other_than]
                 .into_iter()
                 .flatten()
@@ -487,6 +507,7 @@ impl Decode for Versioned {
             Convention::VersionsRestart => self.has_first && !self.counts,
             Convention::StoreRevision => self.has_keys,
             Convention::UnseenTagIsAbsent => self.returns_tags || self.has_zeros,
+            Convention::ReturnsNoValue => self.deletes_say_absent,
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
             Convention::Preloaded => self.has_unwritten && !self.counts,
