@@ -62,7 +62,7 @@ pub(in crate::cli) struct Arguments {
 
     /// The outcome of completions with some text in a field, as in rejected=reply=EXISTS; may be repeated. The outcomes: ok,
     /// rejected (its condition was false), mismatch (a cas found another value), missing (no such key), failed (no effect), unknown.
-    /// Of two for one text, the later counts
+    /// The first that matches counts, so give those for ok last; a later one for the same text replaces it
     #[arg(
         long = "outcome",
         value_name = "OUTCOME=PATH=TEXT",
