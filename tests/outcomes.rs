@@ -661,3 +661,18 @@ fn a_declared_status_must_be_understood() {
     )
     .expect(0, &[]);
 }
+
+#[test]
+fn a_success_that_hides_a_rejection_in_another_field_is_doubted() {
+    let table =
+        "op,value,rpc,rows,start,end\nput,1,FINE,1,1,2\nput,2,FINE,0,3,4\nget,1,FINE,1,5,6\n";
+    let (ok, rejected) = ("--outcome ok=rpc=FINE", "--outcome rejected=rows=0");
+    verify("two", table, &format!("{ok} {rejected}")).expect(3, &["give them last"]);
+    verify("two", table, &format!("{rejected} {ok}")).expect(0, &[]);
+    verify(
+        "two",
+        table,
+        &format!("--outcome put:ok=rpc=FINE {rejected} --field ignore=rows"),
+    )
+    .expect(1, &[]);
+}

@@ -3,9 +3,9 @@
 use sibcheck_checkers::{
     AnyJudged, Outcome,
     import::{
-        FieldShape, Format, Note, Remark, Role, expects_no_value, is_result_field,
-        reads_list_values, reads_wrap_values, result_beside_values, unused_paths, values_elsewhere,
-        writes_wrap_values,
+        FieldRole, FieldShape, Format, Note, OutcomeWord, Remark, Role, expects_no_value,
+        is_result_field, reads_list_values, reads_wrap_values, result_beside_values, unused_paths,
+        values_elsewhere, writes_wrap_values,
     },
     judged::Conditional,
     models::BuiltIn,
@@ -121,6 +121,34 @@ fn unread_values(
     Ok(None)
 }
 
+/// Why a violation may only show that a declared success has hidden what another field says.
+fn hidden_outcome(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+) -> Result<Option<String>, Failure> {
+    let is_success = |word: &OutcomeWord| {
+        *word == word.as_success() && FieldRole::from(word.clone()).only_function().is_none()
+    };
+    let given: Vec<_> = arguments.outcomes().cloned().collect();
+    let (mut outcomes, successes): (Vec<_>, Vec<_>) =
+        given.iter().cloned().partition(|word| !is_success(word));
+    outcomes.extend(successes);
+    if reading.outcome() != Outcome::Violated || outcomes == given {
+        return Ok(None);
+    }
+    let reordered = attempt(
+        &Arguments {
+            outcomes,
+            ..arguments.clone()
+        },
+        input,
+    )?;
+    Ok(reordered.filter(|reordered| reordered.outcome() == Outcome::Valid).map(|_| {
+        "violated if the first outcome that matches counts, but not if those for ok come last; give them last, or for one FUNCTION: if they are to count first".to_owned()
+    }))
+}
+
 /// Why the user's description of a file is incomplete. Where the usual names do not hold, any other field may matter too.
 fn undeclared_fields(arguments: &Arguments, reading: &Reading) -> Option<String> {
     if !arguments.describes_file() || reading.outcome() == Outcome::Unknown {
@@ -164,6 +192,9 @@ fn doubt(
         return Ok(Some("a write was accepted although it replaced another value than it expected; either the store has ignored its condition, or the role replaced-value is not for that function".to_owned()));
     }
     if let Some(why) = unread_values(arguments, input, reading)? {
+        return Ok(Some(why));
+    }
+    if let Some(why) = hidden_outcome(arguments, input, reading)? {
         return Ok(Some(why));
     }
     let (reversed, unchecked) = match reversal(arguments, input, reading)? {
