@@ -262,7 +262,13 @@ impl Layout {
         if !(lacks_part || is_porcupine && has_value) {
             return;
         }
-        match outcome::ending(Kind::Ok, &Fields::of(result), Source::Record) {
+        // Elsewhere, a false flag may say that nothing was found.
+        let source = if is_porcupine {
+            Source::Record
+        } else {
+            Source::Event
+        };
+        match outcome::ending(Kind::Ok, &Fields::of(result), source) {
             Ending::Unknown | Ending::Failed => event.add_status(fields, Raw("\"info\"")),
             _ if !is_porcupine => _ = fields.add("output", Raw::NULL),
             _ => {}
