@@ -55,6 +55,15 @@ fn fields_that_have_roles_need_no_confirmation() {
 }
 
 #[test]
+fn an_outcome_accounts_for_its_text_in_a_member() {
+    let history = edn(
+        r#"1 get > :ok :response {:code "gone"}; 1 put :value 1 > :ok; 1 get > :ok :response {:title 1}"#,
+    );
+    let flags = "--field output=response.title --outcome missing=response.code=gone";
+    verify("member", &history, flags).expect(0, &[]);
+}
+
+#[test]
 fn an_ignored_field_describes_nothing_and_need_not_occur() {
     let history = edn("1 put :value 1 :ttl 5 > :ok; 1 get > :ok :value 1");
     verify("absent", &history, "--field ignore=error-code").expect(0, &["not used: ttl"]);

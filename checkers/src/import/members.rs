@@ -6,6 +6,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     columns::{Column, Fields},
+    outcome_words::OutcomeWord,
     roles::FieldRole,
 };
 
@@ -17,14 +18,22 @@ pub(super) const fn is_data(column: Option<(Column, usize)>) -> bool {
     matches!(column, Some((Column::Value | Column::Output, _)))
 }
 
-/// The paths that have declared roles.
-pub(super) struct DeclaredPaths<'d>(Vec<&'d str>);
+/// The paths that have declared roles, and the outcomes that account for some values of others.
+pub(super) struct DeclaredPaths<'d> {
+    paths: Vec<&'d str>,
+    outcomes: Vec<&'d OutcomeWord>,
+}
 
 impl<'d> DeclaredPaths<'d> {
     pub(super) fn of(declared: impl Iterator<Item = &'d FieldRole>) -> Self {
-        let roles = declared.filter(|field| field.meaning.is_none());
-        let paths = roles.flat_map(|field| [Some(&*field.path), field.inner_path()]);
-        Self(paths.flatten().collect())
+        let (roles, others): (Vec<_>, Vec<_>) = declared.partition(|field| field.meaning.is_none());
+        let paths = roles
+            .into_iter()
+            .flat_map(|field| [Some(&*field.path), field.inner_path()]);
+        Self {
+            paths: paths.flatten().collect(),
+            outcomes: others.into_iter().filter_map(FieldRole::outcome).collect(),
+        }
     }
 
     /// What follows `path` in those that begin with it. A declared path may leave out the value or the output.
@@ -33,10 +42,11 @@ impl<'d> DeclaredPaths<'d> {
             .split_once('.')
             .filter(|(first, _)| is_data(Column::named(first)));
         let starts = [Some(path), inner.map(|(_, rest)| rest)];
-        starts
-            .into_iter()
-            .flatten()
-            .flat_map(|start| self.0.iter().filter_map(move |own| own.strip_prefix(start)))
+        starts.into_iter().flatten().flat_map(|start| {
+            self.paths
+                .iter()
+                .filter_map(move |own| own.strip_prefix(start))
+        })
     }
 
     /// Whether one is within the field at `path`.
@@ -60,7 +70,9 @@ impl<'d> DeclaredPaths<'d> {
             let path = format!("{outer}.{}", name.trim_start_matches(':'));
             if self.lead_into(&path) {
                 self.add_other_members(fields, &path, value);
-            } else if !self.rests(&path).any(str::is_empty) {
+            } else if !self.rests(&path).any(str::is_empty)
+                && !self.outcomes.iter().any(|word| word.explains(&path, value))
+            {
                 fields.add_as(&path, None, value);
             }
         }
