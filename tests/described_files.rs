@@ -295,6 +295,11 @@ fn a_value_may_stand_for_none() {
             r#"--absent '"0000000000000000000000000000000000000000"'"#,
         ),
         (
+            r#"1 write :value "b" > :ok; 1 delete > :ok; 1 read > :ok :value ""; 1 write :value "a" > :ok; 1 read > :ok :value X"#,
+            "",
+            r#"--absent '""'"#,
+        ),
+        (
             r#"1 write :value "" > :ok; 1 read > :ok :value nil; 1 publish :value "a" > :ok; 1 read > :ok :value X"#,
             "--function write=publish",
             r#"--absent '""'"#,

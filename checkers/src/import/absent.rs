@@ -12,7 +12,7 @@ pub(crate) fn is_zeros(text: &str) -> bool {
     text.len() >= MIN_ZEROS && text.bytes().all(|byte| byte == b'0')
 }
 
-/// The first written or expected text that may stand for no value: a hash of zeros, or with `may_be_empty` an empty one.
+/// A text that may stand for no value. One that is written or expected must be a hash of zeros, unless `may_be_empty`.
 pub fn possible_absent(history: &History, may_be_empty: bool) -> Option<&Json> {
     let given = history
         .operations
@@ -24,7 +24,21 @@ pub fn possible_absent(history: &History, may_be_empty: bool) -> Option<&Json> {
         });
     let mut given = given.flatten().map(|id| history.value(id));
     let may_be_absent = |text: &str| is_zeros(text) || may_be_empty && text.is_empty();
-    given.find(|value| value.as_str().is_some_and(may_be_absent))
+    let written = given.find(|value| value.as_str().is_some_and(may_be_absent));
+    written.or_else(|| empty_beside_deletes(history))
+}
+
+/// An empty text that is read in a history with deletes.
+fn empty_beside_deletes(history: &History) -> Option<&Json> {
+    let actions = || history.operations.iter().map(|operation| operation.action);
+    let mut deletes = actions()
+        .filter(|action| matches!(action, Action::Write(id) if history.value(*id).is_null()));
+    deletes.next()?;
+    let mut read = actions().filter_map(|action| match action {
+        Action::Read(Some(id)) => Some(history.value(id)),
+        _ => None,
+    });
+    read.find(|value| value.as_str() == Some(""))
 }
 
 /// Replaces a value of an imported history by null.
