@@ -207,6 +207,10 @@ fn a_delete_may_say_whether_its_key_existed() {
         r#"1 read > :ok :value ""; 1 delete > :ok :status 404; 1 write :value "a" > :ok; 1 read > :ok :value "a""#,
     );
     verify("delete", &empty, "").expect(0, &[]);
+    let stale = edn(
+        "1 put :value 1 :version 0 > :ok; 1 delete :version 7 > :ok :result false; 1 get > :ok :value 1",
+    );
+    verify("delete", &stale, "--model versioned").expect(0, &[]);
     let flags = edn(
         "1 put :value 1 > :ok; 1 delete > :ok :result true; 1 delete > :ok :result X; 1 delete > :ok :result Y; 1 get > :ok :value nil",
     );

@@ -303,9 +303,10 @@ impl Versioned {
             .is_none_or(|(_, condition)| condition.is_null());
         let has_answered = event.ending.get() == Ending::Succeeded || event.is_missing();
         let mut request = self.put(event, NULL, returned);
+        let has_version = request.version.is_some() || request.other_than.is_some();
         let flag = event
             .flag()
-            .filter(|_| is_plain && has_answered && request.version.is_none());
+            .filter(|_| is_plain && has_answered && !has_version);
         match flag.filter(|_| !event.follows(Convention::ReturnsNoValue)) {
             Some(true) => request.says_present = request.put.is_some(),
             Some(false) => (request.value, self.deletes_say_absent) = (Some(NULL), true),
