@@ -336,3 +336,18 @@ fn one_outcome_does_not_account_for_the_other_values_of_its_field() {
     )
     .expect(0, &[]);
 }
+
+#[test]
+fn a_conditional_put_that_returns_nothing_may_have_found_no_key() {
+    let history = edn(
+        "1 put :value 1 > :ok :before nil; 1 delete > :ok :before 1; 1 put :value 3 :expected 1 > :ok :before nil; 1 read > :ok :value nil",
+    );
+    let (all, of_swaps) = (
+        "--field replaced-value=before",
+        "--field cas:replaced-value=before",
+    );
+    verify("no-key", &history, all).expect(3, &[of_swaps]);
+    let each = "--field put:replaced-value=before --field delete:replaced-value=before";
+    verify("no-key", &history, &format!("{each} {of_swaps}")).expect(0, &[]);
+    verify("no-key", &history, each).expect(1, &[]);
+}

@@ -190,7 +190,8 @@ impl Paired {
             .iter()
             .any(|field| field.role == Role::ReplacedValue)
         {
-            remarks.extend(layout.replacing.remarks(&declared));
+            let has_conditions = extras.columns.has(Column::Expected);
+            remarks.extend(layout.replacing.remarks(&declared, has_conditions));
             let swaps = Swaps {
                 return_values: layout.swaps_return_values(),
                 absent: layout.absent(),

@@ -47,7 +47,8 @@ impl Replacing {
     }
 
     /// If the role is declared for no particular function, puts and deletes have it. These are the other choices.
-    pub(super) fn remarks(&self, declared: &[FieldRole]) -> Vec<Remark> {
+    /// With the role for `cas`, a conditional put that returns nothing has found an absent key.
+    pub(super) fn remarks(&self, declared: &[FieldRole], has_conditions: bool) -> Vec<Remark> {
         let fields = declared.iter();
         let fields = fields.filter(|field| field.role == Role::ReplacedValue);
         let is_open = fields.clone().all(|field| field.function.is_none());
@@ -60,6 +61,9 @@ impl Replacing {
         };
         let mut assumed = names(|usage| !usage.is_swap);
         let mut others = vec![names(|usage| usage.has_values), names(|_| true)];
+        if has_conditions && !functions.values().any(|usage| usage.is_swap) {
+            others.push([names(|_| true), vec!["cas"]].concat());
+        }
         others.retain(|other| !other.is_empty() && *other != assumed);
         others.dedup();
         assumed.extend(assumed.is_empty().then_some("put"));
@@ -82,7 +86,9 @@ impl Replacing {
             let roles = OtherRoles {
                 assumed: only_for(&assumed),
                 other: only_for(other),
-                is_stricter: other.iter().all(|name| functions[*name].has_values),
+                is_stricter: other
+                    .iter()
+                    .all(|name| functions.get(*name).is_some_and(|usage| usage.has_values)),
             };
             Remark::assumption("replacing_functions", text, roles)
         };
@@ -169,7 +175,8 @@ impl Swaps<'_> {
             let is_old = |value| held(old) == held(value);
             // After a success, some stores return nothing or the new value.
             let shows_success = if old.is_null() {
-                reports_refusals || is_conditional_put(swap) && !puts_fill_field
+                reports_refusals
+                    || is_conditional_put(swap) && !puts_fill_field && !self.return_values
             } else {
                 reports_refusals && is_old(new)
             };
