@@ -223,3 +223,17 @@ fn a_delete_may_say_whether_its_key_existed() {
     verify("delete", &twice, "--model revisioned").expect(3, &["--convention returns-no-value"]);
     verify("delete", &twice, "--model revisioned --convention usual").expect(1, &[]);
 }
+
+#[test]
+fn conditions_that_are_all_texts_beside_numbered_versions_are_no_violation() {
+    let history = edn(
+        r#"1 put :value 1 > :ok :version 5; 1 put :value 2 :if-version "v-5" > :ok :version 6; 1 put :value 3 :if-version X > :ok :version 7; 1 get > :ok :value 3"#,
+    );
+    verify(
+        "texts",
+        &history.replace('X', r#""v-6""#),
+        "--model revisioned",
+    )
+    .expect(3, &["ignore=if-version"]);
+    verify("texts", &history.replace('X', "6"), "--model revisioned").expect(1, &[]);
+}

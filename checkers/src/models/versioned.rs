@@ -58,6 +58,10 @@ pub(super) struct Versioned {
     has_zeros: bool,
     /// Whether some delete without a condition has returned false, or is a `del`.
     deletes_say_absent: bool,
+    /// Whether a condition has a number, and how many have only a text, in which undeclared field.
+    expects_numbers: bool,
+    expected_texts: usize,
+    field_of_texts: Option<String>,
     /// The field in which a put has expected -1, if that may require an absent key.
     minus_one: Option<String>,
     /// Whether some put if absent has returned its own value, and whether some has returned null.

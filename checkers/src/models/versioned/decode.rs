@@ -132,6 +132,14 @@ impl Versioned {
             self.unseen_tags.insert(tag.clone());
             self.reads_unseen_as_absent = event.follows(Convention::UnseenTagIsAbsent);
         }
+        if let Some(((path, _), version)) = event.peek(REQUEST, Role::Condition).zip(expected) {
+            if version.number().or(number_within(version)).is_some() {
+                self.expects_numbers = true;
+            } else if !event.schema.declares(Role::Condition) {
+                self.field_of_texts.get_or_insert_with(|| path.text.clone());
+                self.expected_texts += 1;
+            }
+        }
         // A put without a condition is not rejected. A declared field has no usual meaning.
         if let Some((path, Raw("-1"))) = event.peek(REQUEST, Role::Condition)
             && (event.is_rejected() && !event.is_missing() && path.name != "expected"
@@ -490,6 +498,18 @@ impl Decode for Versioned {
                 assumed: flag(Role::Force),
                 other: flag(Role::IfAbsent),
                 is_stricter: true,
+            });
+        }
+        // No client sends only texts that cannot match, so these stand for the numbers in some way.
+        if let Some(path) = &self.field_of_texts
+            && self.expected_texts > 1
+            && self.returns_versions
+            && !(self.expects_numbers || self.returns_tags || self.compares_values())
+        {
+            return Some(OtherRoles {
+                assumed: vec![FieldRole::new(Role::Condition, path)],
+                other: vec![FieldRole::new(Role::Ignore, path)],
+                is_stricter: false,
             });
         }
         // Clients may know how the store numbers its versions.
