@@ -117,16 +117,13 @@ pub fn doubtful_rejections(history: &History, doubted: Doubted<'_>) -> Vec<Outco
     });
     let mut words = Vec::new();
     for (name, text) in responses.flat_map(|response| Raw(response).fields()) {
-        let word = OutcomeWord::rejection(&name, &stem(text));
-        if text.is_string()
+        let is_doubtful = text.is_string()
             && words.len() < MAX_TRIED
             && doubted.has_ignored(&name)
             && leaves_outcome_open(text.0)
-            && !doubted.declared.iter().any(|own| own.explains(&name, text))
-            && !words.contains(&word)
-        {
-            words.push(word);
-        }
+            && !doubted.declared.iter().any(|own| own.explains(&name, text));
+        let word = is_doubtful.then(|| OutcomeWord::rejection(&name, &stem(text)));
+        words.extend(word.filter(|word| !words.contains(word)));
     }
     // A text that successes have too may name a connection.
     let responses = exchanges()
