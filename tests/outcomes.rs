@@ -676,3 +676,40 @@ fn a_success_that_hides_a_rejection_in_another_field_is_doubted() {
     )
     .expect(1, &[]);
 }
+
+#[test]
+fn a_404_about_a_container_need_not_show_an_absent_key() {
+    for (function, field) in [
+        ("delete", "msg"),
+        ("delete", "err"),
+        ("get", "msg"),
+        ("get", "err"),
+    ] {
+        let history = |text: &str| {
+            format!(
+                r#"{{"op":"put","value":1,"start":1,"end":2,"status":200}}
+                {{"op":"{function}","start":3,"end":4,"status":404,"{field}":"{text}"}}
+                {{"op":"get","value":1,"start":5,"end":6,"status":200}}"#
+            )
+        };
+        for model in ["", "--model revisioned"] {
+            let lacks_bucket = history("NoSuchBucket");
+            let outcome = |name| format!("{name}={field}=NoSuchBucket");
+            let [missing, unknown] = ["missing", "unknown"].map(outcome);
+            verify("bucket", &lacks_bucket, model).expect(3, &[&missing, &unknown]);
+            verify(
+                "bucket",
+                &lacks_bucket,
+                &format!("{model} --outcome {missing}"),
+            )
+            .expect(1, &[]);
+            verify(
+                "bucket",
+                &lacks_bucket,
+                &format!("{model} --outcome {unknown}"),
+            )
+            .expect(0, &[]);
+            verify("bucket", &history("no such key in this bucket"), model).expect(1, &[]);
+        }
+    }
+}

@@ -1,9 +1,12 @@
 //! Finds errors that may be a store's way to say that a key does not exist, or that a condition was false. Such a response
-//! could show a violation, while an operation that has timed out shows nothing.
+//! could show a violation, while an operation that has timed out shows nothing. A 404 may in turn be about more than a key.
 
 use std::{collections::BTreeMap, slice};
 
-use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
     OtherRoles, OutcomeWord, Remark,
@@ -11,6 +14,7 @@ use super::{
     event::Function,
     outcome::{is_error, is_of_transport, plain},
     pairing::{Operation, Operations},
+    sign_words::{lacks_container, stem},
 };
 
 /// The most errors that are kept. Keys are absent at the beginning of a history.
@@ -27,6 +31,8 @@ pub(super) struct OpenErrors {
     worded: Option<OutcomeWord>,
     /// The first that have words for a refusal, and have left the outcome open.
     refusals: Vec<OutcomeWord>,
+    /// The first that was read as absence, although it speaks of a container.
+    of_container: Option<OutcomeWord>,
     /// The first others, by their lines.
     others: BTreeMap<u64, OutcomeWord>,
 }
@@ -60,7 +66,8 @@ fn words_of_absence(error: &str) -> Option<&str> {
 impl OpenErrors {
     /// Notes the error of a completion, unless its meaning was declared or understood.
     pub(super) fn note(&mut self, line: u64, fields: &Fields, ending: Ending) {
-        if !matches!(ending, Ending::Unknown | Ending::Failed) {
+        let is_missing = ending == Ending::Rejected(Rejection::Missing);
+        if !is_missing && !matches!(ending, Ending::Unknown | Ending::Failed) {
             return;
         }
         let is_declared = [Column::Type, Column::Status]
@@ -71,6 +78,12 @@ impl OpenErrors {
         let Some((name, error)) = fields.spelling(Column::Error).zip(error) else {
             return;
         };
+        if is_missing {
+            if self.of_container.is_none() && lacks_container(error.0) {
+                self.of_container = Some(OutcomeWord::absence(name, &stem(error)));
+            }
+            return;
+        }
         let is_open = ending == Ending::Unknown && !is_of_transport(error.0);
         let refusal = word_of_refusal(error.0).filter(|_| is_open);
         self.add_refusal(refusal.map(|word| OutcomeWord::rejection(name, word)));
@@ -92,6 +105,10 @@ impl OpenErrors {
     /// Adds those of a later part of the file.
     pub(super) fn add(&mut self, later: &Self) {
         self.worded = self.worded.take().or_else(|| later.worded.clone());
+        self.of_container = self
+            .of_container
+            .take()
+            .or_else(|| later.of_container.clone());
         for word in &later.refusals {
             self.add_refusal(Some(word.clone()));
         }
@@ -135,8 +152,23 @@ impl OpenErrors {
         let absence = absence.or_else(|| self.before_any_write(operations));
         let refusals = remark("possible_refusal", &self.refusals);
         let absence = remark("possible_absence", absence.map_or(&[], slice::from_ref));
-        refusals.into_iter().chain(absence).collect()
+        let container = self.of_container.as_ref().map(container_remark);
+        refusals
+            .into_iter()
+            .chain(absence)
+            .chain(container)
+            .collect()
     }
+}
+
+fn container_remark(word: &OutcomeWord) -> Remark {
+    let roles = OtherRoles {
+        assumed: vec![word.clone().into()],
+        other: vec![word.as_unknown().into()],
+        is_stricter: false,
+    };
+    let text = format!("an error about a container shows an absent key: {word}");
+    Remark::assumption("missing_container", text, roles)
 }
 
 fn remark(kind: &'static str, words: &[OutcomeWord]) -> Option<Remark> {
