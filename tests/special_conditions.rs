@@ -222,6 +222,9 @@ fn a_delete_may_say_whether_its_key_existed() {
     let twice = history("true", "false");
     verify("delete", &twice, "--model revisioned").expect(3, &["--convention returns-no-value"]);
     verify("delete", &twice, "--model revisioned --convention usual").expect(1, &[]);
+    verify("delete", &twice, "").expect(3, &["--model revisioned --convention usual"]);
+    verify("delete", &twice, "--object register").expect(0, &[]);
+    verify("delete", &history("false", "false"), "").expect(0, &[]);
 }
 
 #[test]

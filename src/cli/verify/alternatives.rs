@@ -150,6 +150,14 @@ impl Alternative {
             .any(|flag| matches!(flag, Flag::Preloaded))
     }
 
+    /// Whether it does nothing but leave the results of changes unchecked.
+    pub(super) fn ignores_results(&self) -> bool {
+        matches!(
+            self.other[..],
+            [Flag::Convention(Convention::ReturnsNoValue)]
+        )
+    }
+
     /// The same with its key as a further part of another.
     pub(super) fn as_key_part(&self) -> Self {
         let mut part = self.clone();

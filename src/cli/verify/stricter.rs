@@ -103,6 +103,12 @@ pub(super) fn stricter_model(
         ) {
             (None, None) => break,
             (Some(violation), None) => return Ok(Stricter::Violated(alternative, violation)),
+            (Some(violation), Some((further, _)))
+                if model == BuiltIn::Revisioned && further.ignores_results() =>
+            {
+                alternative.other.extend(further.assumed);
+                return Ok(Stricter::Violated(alternative, violation));
+            }
             (None, Some((further, violation))) => {
                 alternative.other.extend(further.other);
                 return Ok(Stricter::Violated(alternative, violation));
