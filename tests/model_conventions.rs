@@ -502,7 +502,13 @@ fn a_condition_may_wrap_its_number() {
     );
     verify("wrapped", &falling, "--model revisioned").expect(1, &[]);
     let other = history.replace("revision=X", "bogus-4");
-    verify("wrapped", &other, "--model revisioned").expect(1, &[]);
+    verify("wrapped", &other, "--model revisioned").expect(3, &["condition=if-match"]);
+    verify(
+        "wrapped",
+        &other,
+        "--model revisioned --field condition=if-match",
+    )
+    .expect(1, &[]);
     for (number, code) in [("4", 0), ("3", 1)] {
         verify(
             "wrapped",

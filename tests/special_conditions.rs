@@ -240,3 +240,24 @@ fn conditions_that_are_all_texts_beside_numbered_versions_are_no_violation() {
     .expect(3, &["ignore=if-version"]);
     verify("texts", &history.replace('X', "6"), "--model revisioned").expect(1, &[]);
 }
+
+#[test]
+fn conditions_that_can_never_match_give_no_verdict() {
+    for (response, read, confirmed) in [(":version 6", 2, 1), (":status 412", 1, 0)] {
+        let history = edn(&format!(
+            "1 put :value 1 > :ok :version 5; 1 put :value 2 :if-version X > :ok {response}; 1 get > :ok :value {read}"
+        ));
+        let (numbered, word) = (
+            history.replace('X', "\"v-5\""),
+            history.replace('X', "\"bogus\""),
+        );
+        verify("never", &numbered, "--model revisioned").expect(3, &["condition=if-version"]);
+        verify(
+            "never",
+            &numbered,
+            "--model revisioned --field condition=if-version",
+        )
+        .expect(confirmed, &[]);
+        verify("never", &word, "--model revisioned").expect(confirmed, &[]);
+    }
+}

@@ -87,3 +87,16 @@ pub(super) fn number_within(condition: &Version) -> Option<u64> {
     };
     text.rsplit_once(['=', ':'])?.1.trim().parse().ok()
 }
+
+/// The number with which a condition such as `v4` or `rev-4` ends. It may be its version, or mean nothing.
+pub(super) fn number_after_word(condition: &Version) -> Option<u64> {
+    let Version::Tag(text) = condition else {
+        return None;
+    };
+    let word = text.trim_end_matches(|c: char| c.is_ascii_digit());
+    let digits = text.strip_prefix(word)?;
+    digits
+        .parse()
+        .ok()
+        .filter(|_| word.contains(char::is_alphabetic))
+}

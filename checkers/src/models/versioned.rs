@@ -62,6 +62,8 @@ pub(super) struct Versioned {
     expects_numbers: bool,
     expected_texts: usize,
     field_of_texts: Option<String>,
+    /// Whether such a text ends with a returned version. Any other single one is rather meant not to match.
+    has_numbered_text: bool,
     /// The field in which a put has expected -1, if that may require an absent key.
     minus_one: Option<String>,
     /// Whether some put if absent has returned its own value, and whether some has returned null.

@@ -54,6 +54,22 @@ fn condition(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<
     })
 }
 
+/// Why a valid history says nothing about its conditions: a violation would have been doubted for them.
+fn unmatched_conditions(reading: &Reading) -> Option<String> {
+    let model = reading
+        .model
+        .as_ref()
+        .filter(|_| reading.outcome() == Outcome::Valid)?;
+    let mut fields = model.other_roles.iter().flat_map(|roles| &roles.other);
+    let flag = Flag::field(
+        Role::Condition,
+        fields.find_map(|field| field.path_with(Role::Ignore))?,
+    );
+    Some(format!(
+        "all conditions are texts and all versions are numbers, so none could match; record them alike, or confirm that with {flag}"
+    ))
+}
+
 /// Why a violation may only show that the values of reads were not found.
 fn unread_values(
     arguments: &Arguments,
@@ -220,6 +236,9 @@ fn doubt(
         return Ok(Some(format!(
             "violated with {violated} ({violation}), but not with {valid}; give one of the two{conflict}"
         )));
+    }
+    if let Some(why) = unmatched_conditions(reading) {
+        return Ok(Some(why));
     }
     let is_register = arguments.object.is_none()
         && reading

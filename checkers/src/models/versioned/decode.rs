@@ -15,7 +15,8 @@ use crate::{
     models::{
         Convention, Decode,
         conditions::{
-            declared_texts, existence, is_declared_text, is_forced, is_if_absent, number_within,
+            declared_texts, existence, is_declared_text, is_forced, is_if_absent,
+            number_after_word, number_within,
         },
         event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
         schema::{Path, Schema},
@@ -138,6 +139,8 @@ impl Versioned {
             } else if !event.schema.declares(Role::Condition) {
                 self.field_of_texts.get_or_insert_with(|| path.text.clone());
                 self.expected_texts += 1;
+                self.has_numbered_text |= number_after_word(version)
+                    .is_some_and(|number| self.returned.contains(&Version::Number(number)));
             }
         }
         // A put without a condition is not rejected. A declared field has no usual meaning.
@@ -502,7 +505,7 @@ impl Decode for Versioned {
         }
         // No client sends only texts that cannot match, so these stand for the numbers in some way.
         if let Some(path) = &self.field_of_texts
-            && self.expected_texts > 1
+            && (self.expected_texts > 1 || self.has_numbered_text)
             && self.returns_versions
             && !(self.expects_numbers || self.returns_tags || self.compares_values())
         {
