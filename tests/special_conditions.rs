@@ -261,3 +261,42 @@ fn conditions_that_can_never_match_give_no_verdict() {
         verify("never", &word, "--model revisioned").expect(confirmed, &[]);
     }
 }
+
+#[test]
+fn an_expected_value_is_checked_beside_versions() {
+    let history = |expected: &str, response: &str| {
+        edn(&format!(
+            "1 put :value 70 > :ok :version 1; 1 cas :expected {expected} :value 71 > :ok {response}"
+        ))
+    };
+    let right = history("70", ":version 2");
+    verify("values", &right, "--model revisioned").expect(3, &["--field expected=expected"]);
+    verify(
+        "values",
+        &right,
+        "--model revisioned --field condition=expected",
+    )
+    .expect(1, &[]);
+    for (expected, response, code) in [
+        ("70", ":version 2", 0),
+        ("69", ":status 412", 0),
+        ("1", ":version 2", 1),
+        ("70", ":version 1", 1),
+        ("70", ":status 412", 1),
+    ] {
+        let flags = "--model revisioned --field expected=expected";
+        verify("values", &history(expected, response), flags).expect(code, &[]);
+        // Texts that were written are no numbered versions.
+        let texts = history(expected, response).replace("70", "\"v1\"");
+        if expected == "70" {
+            verify("values", &texts, "--model revisioned").expect(code, &[]);
+        }
+    }
+    let both = history("69 :if-version 1", ":version 2");
+    verify(
+        "values",
+        &both,
+        "--model revisioned --field expected=expected",
+    )
+    .expect(2, &[]);
+}

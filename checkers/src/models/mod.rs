@@ -81,6 +81,11 @@ trait Decode: Model {
         None
     }
 
+    /// The field of conditions, if none of them can match a version.
+    fn unmatched_condition(&self) -> Option<&str> {
+        None
+    }
+
     /// Whether the whole file allows a convention that one of its operations does.
     fn allows(&self, _convention: Convention) -> bool {
         true
@@ -107,6 +112,9 @@ pub struct Checked {
     /// The field of requests that `versioned` has taken for their condition, unless errors show the store to be that of MIT.
     #[doc(hidden)]
     pub bare_condition: Option<FieldRole>,
+    /// The field of conditions, if none of them can match a version.
+    #[doc(hidden)]
+    pub unmatched_condition: Option<String>,
     /// Whether every request's value is a pair, whose first item may be a key.
     #[doc(hidden)]
     pub has_pairs: bool,
@@ -262,6 +270,7 @@ impl BuiltIn {
                 .collect(),
             conventions,
             other_roles,
+            unmatched_condition: model.unmatched_condition().map(str::to_owned),
             has_pairs,
             has_owners: schema.paths.iter().any(|path| {
                 matches!(path.role, Some(Role::Owner | Role::Client)) && path.is_used()

@@ -42,6 +42,9 @@ pub(super) struct Versioned {
     /// Whether some response has a version, and whether some bare `expected` is of a `cas`, or was written before.
     returns_versions: bool,
     expects_values: bool,
+    /// Whether the user has said that it is a value, and whether it has been a text that was written before.
+    declares_values: bool,
+    expects_written: bool,
     /// Whether some response has a version that is no number, and whether a write has returned a weak entity tag.
     returns_tags: bool,
     returns_weak_tags: bool,
@@ -71,7 +74,9 @@ pub(super) struct Versioned {
     has_null_results: bool,
     /// Whether a value was read that no operation writes.
     has_unwritten: bool,
-    /// What the file has: versions that are numbers, tags, a version 1, deletes, flags of success, and several keys.
+    /// Whether a condition is a tag, unless it is a value.
+    expects_tags: bool,
+    /// What the file has: versions that are numbers, returned tags, a version 1, deletes, flags of success, and several keys.
     has_numbers: bool,
     has_tags: bool,
     has_first: bool,
@@ -149,12 +154,23 @@ impl Versioned {
     }
 
     const fn is_ordered(&self) -> bool {
-        self.counts || self.has_numbers && !self.has_tags
+        let are_values = self.returns_versions && self.compares_values();
+        self.counts || self.has_numbers && !self.has_tags && (!self.expects_tags || are_values)
+    }
+
+    /// Whether all conditions are texts in an undeclared field, while all versions are numbers.
+    const fn never_matches(&self) -> bool {
+        self.field_of_texts.is_some()
+            && self.returns_versions
+            && !self.expects_numbers
+            && !self.returns_tags
     }
 
     /// Whether a bare `expected` is a value. Clients can hardly expect versions that they never get.
     const fn compares_values(&self) -> bool {
-        self.expects_values && !self.returns_versions
+        self.declares_values
+            || self.expects_values && !self.returns_versions
+            || self.expects_written && self.never_matches()
     }
 
     /// Notes that a state has a version, unless it cannot have it.

@@ -54,17 +54,13 @@ fn condition(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<
     })
 }
 
-/// Why a valid history says nothing about its conditions: a violation would have been doubted for them.
+/// Why a valid history says nothing about its conditions.
 fn unmatched_conditions(reading: &Reading) -> Option<String> {
     let model = reading
         .model
         .as_ref()
         .filter(|_| reading.outcome() == Outcome::Valid)?;
-    let mut fields = model.other_roles.iter().flat_map(|roles| &roles.other);
-    let flag = Flag::field(
-        Role::Condition,
-        fields.find_map(|field| field.path_with(Role::Ignore))?,
-    );
+    let flag = Flag::field(Role::Condition, model.unmatched_condition.as_ref()?);
     Some(format!(
         "all conditions are texts and all versions are numbers, so none could match; record them alike, or confirm that with {flag}"
     ))

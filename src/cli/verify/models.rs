@@ -56,6 +56,8 @@ pub(super) struct ModelReading {
     pub(super) chosen: Option<String>,
     /// See [`Checked::unread`].
     pub(super) unread: Vec<String>,
+    /// See [`Checked::unmatched_condition`].
+    pub(super) unmatched_condition: Option<String>,
     /// The role of a bare `version`, if the store may choose its versions itself.
     pub(super) bare_condition: Option<import::FieldRole>,
     /// Whether values may be pairs of a key and a value.
@@ -212,6 +214,7 @@ fn judge(
                 other_roles: checked.other_roles,
                 chosen: None,
                 unread: checked.unread,
+                unmatched_condition: checked.unmatched_condition,
                 has_pairs: checked.has_pairs,
                 has_results: checked.has_results,
                 bare_condition: checked.bare_condition,

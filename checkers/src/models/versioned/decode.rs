@@ -38,6 +38,21 @@ fn is_only_returned(event: &Event<'_>) -> bool {
         && event.peek(REQUEST, Role::Start).is_some()
 }
 
+/// Refuses a declared expected value beside another condition, since a rejection could be for either.
+fn demand_one_condition(event: &Event<'_>) -> Result<(), String> {
+    if !event.schema.declares(Role::Expected) {
+        return Ok(());
+    }
+    let condition = event.peek(REQUEST, Role::Condition).map(|(_, value)| value);
+    let mut fields = event.fields(REQUEST);
+    if fields.any(|(path, value)| {
+        path.text == "expected" && !value.is_null() && Some(value) != condition
+    }) {
+        return Err("this model checks either an expected value or a condition on the version; give one of them the role ignore".to_owned());
+    }
+    Ok(())
+}
+
 fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
     event
         .peek(side, role)
@@ -82,7 +97,9 @@ impl Versioned {
             tag @ Version::Tag(_) => tag,
         };
         let wraps_number = side == REQUEST && number_within(&version).is_some();
-        self.has_tags |= is_tag || version.number().is_none() && !wraps_number;
+        let is_unordered = is_tag || version.number().is_none() && !wraps_number;
+        self.has_tags |= is_unordered && side == RESPONSE;
+        self.expects_tags |= is_unordered && side == REQUEST;
         self.has_numbers |= version != ABSENT;
         self.has_first |= version == Version::Number(1);
         Some(version)
@@ -186,12 +203,14 @@ impl Versioned {
         // A number beside a text is no value of the same kind.
         let is_like_new =
             |(_, new): (_, Raw<'_>)| raw.is_null() || new.is_string() == raw.is_string();
-        self.expects_values |= is_bare && event.schema.declares(Role::Expected);
+        self.declares_values |= is_bare && event.schema.declares(Role::Expected);
         self.expects_values |= is_bare
             && event.function() == "cas"
             && event.peek(REQUEST, Role::Value).is_some_and(is_like_new);
-        self.expects_values |=
+        let was_written =
             !raw.is_null() && self.written.of(&(event.key, expected.clone())).writes > 0;
+        self.expects_values |= was_written;
+        self.expects_written |= was_written && is_bare;
         Some((expected, event.is_rejected()))
     }
 
@@ -407,6 +426,7 @@ impl Decode for Versioned {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         self.has_keys |= event.key > 0;
         self.demand_one_mode(event)?;
+        demand_one_condition(event)?;
         let returned = self.version(event, RESPONSE, Role::Version);
         self.demand_condition(event)?;
         self.returns_versions |= returned.is_some();
@@ -503,27 +523,38 @@ impl Decode for Versioned {
                 is_stricter: true,
             });
         }
-        // No client sends only texts that cannot match, so these stand for the numbers in some way.
-        if let Some(path) = &self.field_of_texts
-            && (self.expected_texts > 1 || self.has_numbered_text)
-            && self.returns_versions
-            && !(self.expects_numbers || self.returns_tags || self.compares_values())
-        {
+        if let Some(path) = self.unmatched_condition() {
             return Some(OtherRoles {
                 assumed: vec![FieldRole::new(Role::Condition, path)],
                 other: vec![FieldRole::new(Role::Ignore, path)],
                 is_stricter: false,
             });
         }
-        // Clients may know how the store numbers its versions.
-        let is_open =
-            self.compares_values() && self.is_ordered() && !schema.declares(Role::Expected);
-        let path = self.expected_field.as_ref().filter(|_| is_open)?;
+        let path = self
+            .expected_field
+            .as_ref()
+            .filter(|_| self.expects_values && !self.declares_values)?;
+        let (assumed, other) = match self.compares_values() {
+            // Clients may know how the store numbers its versions.
+            true if self.is_ordered() && !self.expects_tags && !schema.declares(Role::Expected) => {
+                (Role::Expected, Role::Condition)
+            }
+            // A store may compare values, and still return versions.
+            false if !schema.declares(Role::Condition) => (Role::Condition, Role::Expected),
+            _ => return None,
+        };
         Some(OtherRoles {
-            assumed: vec![FieldRole::new(Role::Expected, path)],
-            other: vec![FieldRole::new(Role::Condition, path)],
+            assumed: vec![FieldRole::new(assumed, path)],
+            other: vec![FieldRole::new(other, path)],
             is_stricter: false,
         })
+    }
+
+    /// No client sends only texts that cannot match, so these stand for the numbers in some way.
+    fn unmatched_condition(&self) -> Option<&str> {
+        let is_doubtful = self.expected_texts > 1 || self.has_numbered_text;
+        let path = self.field_of_texts.as_deref();
+        path.filter(|_| is_doubtful && self.never_matches() && !self.compares_values())
     }
 
     fn allows(&self, convention: Convention) -> bool {
