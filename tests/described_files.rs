@@ -351,3 +351,13 @@ fn a_conditional_put_that_returns_nothing_may_have_found_no_key() {
     verify("no-key", &history, &format!("{each} {of_swaps}")).expect(0, &[]);
     verify("no-key", &history, each).expect(1, &[]);
 }
+
+#[test]
+fn an_append_of_nothing_leaves_an_absent_value() {
+    for (read, code) in [("\"\"", 0), ("nil", 0), ("\"b\"", 1)] {
+        let history = edn(&format!(
+            r#"1 append :value "" > :ok; 1 get > :ok :value {read}; 1 append :value "a" > :ok; 1 get > :ok :value "a""#
+        ));
+        verify("append", &history, r#"--absent """#).expect(code, &[]);
+    }
+}

@@ -41,8 +41,9 @@ fn empty_beside_deletes(history: &History) -> Option<&Json> {
     read.find(|value| value.as_str() == Some(""))
 }
 
-/// Replaces a value of an imported history by null.
+/// Makes a value of an imported history the same as null.
 pub(super) fn make_absent(history: &mut History, absent: &Json) {
+    let is_empty = absent.as_str() == Some("");
     let id_of = |wanted: &Json| {
         let mut values = (0..).zip(&history.tables.values);
         values.find_map(|(id, value): (ValueId, _)| (value == wanted).then_some(id))
@@ -50,9 +51,17 @@ pub(super) fn make_absent(history: &mut History, absent: &Json) {
     let Some((absent, null)) = id_of(absent).zip(id_of(&Json::Null)) else {
         return;
     };
+    // An append may produce an empty text, but never null.
+    let mut actions = history.operations.iter().map(|operation| operation.action);
+    let keeps_text = is_empty && actions.any(|action| matches!(action, Action::Append(_)));
+    let (old, new) = if keeps_text {
+        (null, absent)
+    } else {
+        (absent, null)
+    };
     let replace = |value: &mut ValueId| {
-        if *value == absent {
-            *value = null;
+        if *value == old {
+            *value = new;
         }
     };
     replace(&mut history.tables.initial);
