@@ -707,3 +707,17 @@ fn a_put_that_needs_its_key_may_be_rejected_for_its_version() {
     );
     verify("both", &history, "--model revisioned --field if-present=xx").expect(0, &[]);
 }
+
+#[test]
+fn arguments_that_are_named_like_times_are_read() {
+    for (owner, code) in [("a", 0), ("b", 1)] {
+        let history = edn(&format!(
+            r#"1 lock :call {{:owner "a"}} > :ok; 2 unlock :call {{:owner "{owner}"}} > :ok"#
+        ));
+        verify("call", &history, "--model owned-mutex").expect(code, &[]);
+    }
+    let records = r#"{"Input":{"op":"append","value":[1,2]},"Call":0,"Output":{},"Return":5}
+        {"Input":{"op":"read","start":1},"Call":10,"Output":{"value":[2]},"Return":15}"#;
+    verify("start", records, "--model stream").expect(3, &["--field from=start"]);
+    verify("start", records, "--model stream --field from=start").expect(0, &[]);
+}

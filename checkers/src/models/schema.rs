@@ -9,6 +9,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 use super::Options;
 use crate::{
+    history::Operation,
     import::{
         FieldRole,
         numbering::{INDEX, Numbering},
@@ -110,12 +111,25 @@ pub(super) struct Field<'t> {
 pub(super) struct Schema<'d> {
     declared: &'d [FieldRole],
     start_is_data: bool,
+    /// See [`start_argument`].
+    start_argument: Option<String>,
     /// Whether values hold fields, and not the user's data.
     opens_values: bool,
     /// Whether `index` is something other than the number of an event.
     has_own_index: bool,
     pub(super) paths: Vec<Path>,
     numbers: HashTable<usize>,
+}
+
+/// How the input of one of Porcupine's operations spells a member `start`, if another field has the time.
+fn start_argument(operation: &Operation<Exchange>) -> Option<String> {
+    let request = Raw(&operation.action.request);
+    let (_, input) = request.fields().find(|(name, _)| plain(name) == "input")?;
+    let (argument, _) = input.fields().find(|(name, _)| plain(name) == "start")?;
+    let mut names = request.fields().map(|(name, _)| name);
+    names
+        .any(|name| name != argument && Role::of_column(&name) == Some(Role::Start))
+        .then(|| argument.into())
 }
 
 impl<'d> Schema<'d> {
@@ -125,6 +139,7 @@ impl<'d> Schema<'d> {
         Self {
             declared: &options.fields,
             start_is_data: options.start_is_data,
+            start_argument: first.clone().find_map(start_argument),
             opens_values,
             has_own_index: first.any(|operation| {
                 let Exchange {
@@ -182,6 +197,7 @@ impl<'d> Schema<'d> {
         let (role, rank) = named.or_else(|| Some((Role::of_column(spelling)?, NAMES.len())))?;
         let role = match (role, parent.map(|parent| &*parent.name)) {
             (Role::Start, _) if self.start_is_data && name == "start" => return None,
+            (Role::Start, _) if self.start_argument.as_deref() == Some(spelling) => return None,
             (Role::Version, Some("compare" | "condition" | "precondition")) => Role::Condition,
             (_, Some(parent))
                 if parent.starts_with("prev") || parent == "compare" && role != Role::Key =>
@@ -304,6 +320,8 @@ impl<'d> Schema<'d> {
             };
             let opens = match self.paths[path].role {
                 None | Some(Role::Status | Role::Expected | Role::Condition) => true,
+                // Such an object has arguments, while one named `start` may have the parts of a time.
+                Some(Role::Start) => self.paths[path].name == "call",
                 Some(Role::Value) => self.opens_values && self.paths[path].name == "value",
                 // The import has opened the output of Porcupine's operations.
                 Some(Role::Output) => {
