@@ -361,3 +361,31 @@ fn an_append_of_nothing_leaves_an_absent_value() {
         verify("append", &history, r#"--absent """#).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_result_that_lacks_its_declared_part_is_not_the_value() {
+    let porcupine = r#"{"Input":{"op":"put","value":1},"Call":0,"Output":{},"Return":1}
+        {"Input":{"op":"get"},"Call":2,"Output":{"response":{"val":1}},"Return":3}
+        {"Input":{"op":"get"},"Call":4,"Output":{"response":{"error":"timeout"}},"Return":5}
+        {"Input":{"op":"X","value":2},"Call":6,"Output":{},"Return":7}
+        {"Input":{"op":"get"},"Call":8,"Output":{"response":{}},"Return":9}"#;
+    let records = r#"{"op":"put","start":0,"end":1,"value":1}
+        {"op":"get","start":2,"end":3,"response":{"val":1}}
+        {"op":"get","start":4,"end":5,"response":{},"value":X}"#;
+    for model in ["", "--model revisioned"] {
+        for (history, flags, right, wrong) in [
+            (porcupine, "", "delete", "put"),
+            (
+                &porcupine.replace("\"response\":{}", "\"response\":[]"),
+                "",
+                "delete",
+                "put",
+            ),
+            (records, "--field value=value", "1", "2"),
+        ] {
+            let flags = format!("--field output=response.val {flags} {model}");
+            verify_confirmed("part", &history.replace('X', right), &flags).expect(0, &[]);
+            verify_confirmed("part", &history.replace('X', wrong), &flags).expect(1, &[]);
+        }
+    }
+}

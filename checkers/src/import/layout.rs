@@ -253,25 +253,37 @@ impl Layout {
         let is_value =
             |field: &FieldRole| is_part(field) || field.path_with(Role::Output).is_some();
         let has_value = event.found.iter().any(|(field, _)| is_value(field));
-        let has_other = event
-            .declared_as(Role::Value)
-            .is_some_and(|value| !value.is_null());
-        let lacks_part = event.is_read && !has_value && !has_other && self.declared().any(is_part);
+        let lacks_part = event.is_read && !has_value && self.declared().any(is_part);
         // Only Porcupine's output is known to have outcomes beside a value, and not the user's data.
         let is_porcupine = input_of(event.given).is_some();
         if !(lacks_part || is_porcupine && has_value) {
             return;
         }
-        // Elsewhere, a false flag may say that nothing was found.
-        let source = if is_porcupine {
-            Source::Record
-        } else {
-            Source::Event
+        let status_of = |members: &Fields, source| match outcome::ending(Kind::Ok, members, source)
+        {
+            Ending::Unknown => Some(Raw("\"info\"")),
+            Ending::Failed => Some(Raw("\"fail\"")),
+            _ => None,
         };
-        match outcome::ending(Kind::Ok, &Fields::of(result), source) {
-            Ending::Unknown | Ending::Failed => event.add_status(fields, Raw("\"info\"")),
-            _ if !is_porcupine => _ = fields.add("output", Raw::NULL),
-            _ => {}
+        let members = Fields::of(result);
+        // Porcupine's output may in turn have a result. In a result, a false flag may say that nothing was found.
+        let status = if is_porcupine {
+            let inner = members.get(Column::Output).filter(|_| lacks_part);
+            status_of(&members, Source::Record)
+                .or_else(|| status_of(&Fields::of(inner?), Source::Event))
+        } else {
+            status_of(&members, Source::Event)
+        };
+        if let Some(status) = status {
+            event.add_status(fields, status);
+        } else if lacks_part {
+            let beside = members
+                .get(Column::Value)
+                .filter(|value| is_porcupine && !value.is_object() && !value.is_array());
+            let mut others = event.declared_as(Role::Value).into_iter().chain(beside);
+            // Typed languages fill a field that has no value.
+            let other = others.find(|value| !matches!(value.0, "null" | "0" | "\"\""));
+            fields.add("output", other.unwrap_or(Raw::NULL));
         }
     }
 
