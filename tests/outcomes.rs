@@ -713,3 +713,13 @@ fn a_404_about_a_container_need_not_show_an_absent_key() {
         }
     }
 }
+
+#[test]
+fn a_found_value_is_tried_for_each_name_of_a_compare_and_set() {
+    let history = edn(
+        "1 put :value 1 > :ok; 1 compare-and-swap :value [1 2] > :ok :w 1; 1 CAS :value [1 3] > :ok :w 2; 1 get > :ok :value 2",
+    );
+    let roles = "--field CAS:replaced-value=w --field compare-and-swap:replaced-value=w";
+    verify("names", &history, "").expect(3, &[roles]);
+    verify("names", &history, roles).expect(0, &[]);
+}

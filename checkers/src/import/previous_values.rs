@@ -8,6 +8,7 @@ use super::{
     FieldRole, Role,
     field_shapes::is_metadata,
     outcome::plain,
+    outcome_words::is_result_field,
     verbatim::{is_swap, write_function},
 };
 use crate::sequential::History;
@@ -73,10 +74,17 @@ pub fn previous_values(
     Some(name.into())
 }
 
-/// The role for an unused field in which a compare-and-set has returned its expected value. Another there may be a refusal.
-pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Option<FieldRole> {
+/// The roles for an unused field in which a compare-and-set has returned its expected value, one for each name of that
+/// function. Another value there may be a refusal.
+pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Option<Vec<FieldRole>> {
     let exchanges = history.operations.iter().map(|operation| &operation.action);
-    exchanges.filter(|each| is_swap(each)).find_map(|swap| {
+    let swaps = exchanges.filter(|each| {
+        is_swap(each)
+            || Raw(&each.request)
+                .field("expected")
+                .is_some_and(|value| !value.is_null())
+    });
+    let name = swaps.clone().find_map(|swap| {
         let (request, response) = (Raw(&swap.request), Raw(swap.response.as_deref()?));
         let pair = || {
             request
@@ -85,12 +93,25 @@ pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Opti
                 .map(|[expected, _]| expected)
         };
         let expected = request.field("expected").or_else(pair)?;
+        // The members of Porcupine's output are unused if that is.
+        let output = response
+            .fields()
+            .find(|(name, _)| is_result_field(name) && is_unused(name));
+        let is_open = |name: &str| {
+            is_unused(name)
+                || output
+                    .as_ref()
+                    .is_some_and(|(_, output)| output.field(name).is_some())
+        };
         let (name, _) = response
             .fields()
-            .find(|(name, value)| *value == expected && is_unused(name) && !is_metadata(name))?;
-        Some(FieldRole {
-            function: Some(request.field("f")?.as_name().into()),
-            ..FieldRole::new(Role::ReplacedValue, &name)
-        })
-    })
+            .find(|(name, value)| *value == expected && is_open(name) && !is_metadata(name))?;
+        Some(name)
+    })?;
+    let functions: BTreeSet<_> = swaps.filter_map(write_function).collect();
+    let role = |function| FieldRole {
+        function: Some(Raw(function).as_name().into()),
+        ..FieldRole::new(Role::ReplacedValue, &name)
+    };
+    Some(functions.into_iter().map(role).collect())
 }

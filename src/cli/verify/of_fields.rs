@@ -3,9 +3,9 @@
 use sibcheck_checkers::{
     Outcome,
     import::{
-        Doubted, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role, absence_by_value,
-        doubtful_rejections, found_values, is_result_field, names_field, other_outcomes,
-        other_read_outcomes, previous_values, unused_paths,
+        Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role,
+        absence_by_value, doubtful_rejections, found_values, is_result_field, names_field,
+        other_outcomes, other_read_outcomes, previous_values, unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -169,14 +169,18 @@ fn of_previous_values(
     let unused = unused_fields(&reading.remarks);
     let is_unused = |name: &str| unused.iter().any(|word| names_field(word, name));
     let replaced = match reading.outcome() {
-        Outcome::Valid => Flag::field(
-            Role::ReplacedValue,
-            &previous_values(history, arguments.describes_file(), is_unused)?,
-        ),
-        Outcome::Violated => Flag::Field(found_values(history, is_unused)?),
+        Outcome::Valid => {
+            let path = previous_values(history, arguments.describes_file(), is_unused)?;
+            vec![FieldRole::new(Role::ReplacedValue, &path)]
+        }
+        Outcome::Violated => found_values(history, is_unused)?,
         Outcome::Unknown => return None,
     };
-    Some(Alternative::new(Flag::Object("register"), replaced))
+    Some(Alternative {
+        assumed: vec![Flag::Object("register")],
+        other: replaced.into_iter().map(Flag::Field).collect(),
+        needs_evidence: false,
+    })
 }
 
 /// The paths that the user has named for values and results.
