@@ -18,12 +18,12 @@ use super::{
     event::Function,
     members::{DeclaredPaths, is_data},
     micro_ops::first_verb,
+    misfits::Misfits,
     outcome::{self, Kind, Source, plain},
     outcome_words::{is_in_result, is_result_field},
     replaced::Replacing,
     roles::{FieldRole, Meaning, Role, find},
 };
-use crate::{outside::Outside, shown};
 
 /// All fields as a JSON object, unless there are none.
 fn object_of(fields: &Fields) -> Option<String> {
@@ -131,10 +131,7 @@ pub(super) struct Layout {
     declared: Vec<(FieldRole, AtomicBool)>,
     /// The function that each client has last invoked, as JSON, if [`Self::needs_order`].
     invoked: Mutex<BTreeMap<String, String>>,
-    /// Whether the result of a record had a path that is also declared as a condition.
-    mixes_sides: AtomicBool,
-    /// The least value of a declared status that was not understood, as JSON.
-    unknown_status: Mutex<Option<String>>,
+    misfits: Misfits,
     pub(super) replacing: Replacing,
 }
 
@@ -229,13 +226,8 @@ impl Layout {
         if event.kind() == Some(Kind::Ok)
             && !fields.columns().has(Column::Status)
             && let Some(status) = event.declared_as(Role::Status)
-            && status.0 != "\"\""
-            && Kind::of(status).is_none()
-            && outcome::specific(status).is_none()
-            && let Ok(mut least) = self.unknown_status.lock()
-            && least.as_deref().is_none_or(|least| status.0 < least)
         {
-            *least = Some(status.0.to_owned());
+            self.misfits.note_status(status);
         }
     }
 
@@ -313,7 +305,9 @@ impl Layout {
                 // Each side of Porcupine's operations keeps its members, unless a declared output replaces them.
                 let keeps_members = input_of(given).is_some()
                     && self.declared().all(|other| other.role != Role::Output);
-                self.mixes_sides.fetch_or(!keeps_members, Ordering::Relaxed);
+                if !keeps_members {
+                    self.misfits.note_mixed_sides();
+                }
                 return None;
             }
             let value = outside.or(in_result).or_else(|| {
@@ -521,41 +515,8 @@ impl Layout {
 
     /// Refuses declarations that do not fit the file.
     pub(super) fn check_declared(&self) -> Result<(), Fault> {
-        let refuse = |problem: String, remedy| {
-            Err(Fault {
-                line: 1,
-                problem,
-                remedy,
-            })
-        };
-        if self.mixes_sides.load(Ordering::Relaxed) {
-            return refuse(
-                "the path of a condition also leads into the results of records".to_owned(),
-                "begin the path of the returned version with the name of the result, as in response.rev",
-            );
-        }
-        if let Some(status) = self
-            .unknown_status
-            .lock()
-            .ok()
-            .and_then(|least| least.clone())
-        {
-            return refuse(
-                format!("the status {} is not known", shown::value(&status)),
-                "say what it means, as in --outcome ok=PATH=TEXT or --outcome rejected=PATH=TEXT",
-            );
-        }
-        // An ignored field may be that of an error, which not every run has.
-        let missing = self.declared.iter().find(|(field, is_found)| {
-            field.meaning.is_none()
-                && field.role != Role::Ignore
-                && !is_found.load(Ordering::Relaxed)
-        });
-        missing.map_or(Ok(()), |(field, _)| {
-            refuse(
-                format!("no event has the field of --field {}", Outside(field)),
-                "join names and positions by dots, as in kvs.0.value or records.*.body; --explain lists the fields",
-            )
-        })
+        let declared = self.declared.iter();
+        let unseen = declared.filter(|(_, is_found)| !is_found.load(Ordering::Relaxed));
+        self.misfits.check(unseen.map(|(field, _)| field))
     }
 }

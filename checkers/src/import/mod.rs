@@ -46,6 +46,7 @@ mod layout;
 mod log_lines;
 mod members;
 mod micro_ops;
+mod misfits;
 mod moment;
 mod nested_values;
 mod notes;
