@@ -709,7 +709,15 @@ fn a_404_about_a_container_need_not_show_an_absent_key() {
                 &format!("{model} --outcome {unknown}"),
             )
             .expect(0, &[]);
-            verify("bucket", &history("no such key in this bucket"), model).expect(1, &[]);
+            let named = history("An error occurred: table 'users' not found");
+            verify("bucket", &named, model).expect(3, &[&format!("unknown={field}=table")]);
+            for text in [
+                "k not found in table kv",
+                "Not Found for url: /my-bucket/k",
+                "k in bucket b does not exist",
+            ] {
+                verify("bucket", &history(text), model).expect(1, &[]);
+            }
         }
     }
 }
@@ -722,4 +730,10 @@ fn a_found_value_is_tried_for_each_name_of_a_compare_and_set() {
     let roles = "--field CAS:replaced-value=w --field compare-and-swap:replaced-value=w";
     verify("names", &history, "").expect(3, &[roles]);
     verify("names", &history, roles).expect(0, &[]);
+}
+
+#[test]
+fn a_report_says_that_a_missed_delete_counts_as_a_read() {
+    let history = edn("1 put :value 1 > :ok; 1 delete > :ok :status 404");
+    verify("missed", &history, "").expect(1, &["count as reads of no value: 1"]);
 }

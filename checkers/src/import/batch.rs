@@ -178,6 +178,11 @@ impl Batch {
 
     /// Notes the error of the last event. Jepsen's clients decide themselves what one has shown.
     fn note_error(&mut self, fields: &Fields) {
+        if let Some(Ok(event)) = self.events.last() {
+            self.extras
+                .errors
+                .note_container(fields, event.marks.ending);
+        }
         if (self.of_records || !self.is_edn())
             && let Some(Ok(event)) = self.events.last()
         {

@@ -31,6 +31,7 @@ mod call_list;
 mod calls;
 mod columns;
 mod conditions;
+mod containers;
 mod described;
 mod edn;
 mod encoding;
@@ -87,6 +88,8 @@ use sibcheck_checkers_core::raw_json::Raw;
 
 #[doc(hidden)]
 pub use absent::possible_absent;
+#[doc(hidden)]
+pub use containers::missing_containers;
 pub use described::Described;
 pub use encoding::open;
 #[doc(hidden)]

@@ -45,6 +45,10 @@ impl Remark {
     #[doc(hidden)]
     pub const IGNORED_MISMATCH: &str = "ignored_mismatch";
 
+    /// The kind of the remark that an error about a bucket or the like counts as an absent key.
+    #[doc(hidden)]
+    pub const MISSING_CONTAINER: &str = "missing_container";
+
     /// How the list of ignored fields names the numbers that the additions of a counter return.
     #[doc(hidden)]
     pub const SUMS: &str = "the results of additions";

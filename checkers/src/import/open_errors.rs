@@ -1,5 +1,5 @@
 //! Finds errors that may be a store's way to say that a key does not exist, or that a condition was false. Such a response
-//! could show a violation, while an operation that has timed out shows nothing. A 404 may in turn be about more than a key.
+//! could show a violation, while an operation that has timed out shows nothing.
 
 use std::{collections::BTreeMap, slice};
 
@@ -11,10 +11,10 @@ use sibcheck_checkers_core::{
 use super::{
     OtherRoles, OutcomeWord, Remark,
     columns::{Column, Fields},
+    containers::container_word,
     event::Function,
     outcome::{is_error, is_of_transport, plain},
     pairing::{Operation, Operations},
-    sign_words::{lacks_container, stem},
 };
 
 /// The most errors that are kept. Keys are absent at the beginning of a history.
@@ -31,8 +31,8 @@ pub(super) struct OpenErrors {
     worded: Option<OutcomeWord>,
     /// The first that have words for a refusal, and have left the outcome open.
     refusals: Vec<OutcomeWord>,
-    /// The first that was read as absence, although it speaks of a container.
-    of_container: Option<OutcomeWord>,
+    /// Whether one that was read as absence names a container.
+    lacks_container: bool,
     /// The first others, by their lines.
     others: BTreeMap<u64, OutcomeWord>,
 }
@@ -66,8 +66,7 @@ fn words_of_absence(error: &str) -> Option<&str> {
 impl OpenErrors {
     /// Notes the error of a completion, unless its meaning was declared or understood.
     pub(super) fn note(&mut self, line: u64, fields: &Fields, ending: Ending) {
-        let is_missing = ending == Ending::Rejected(Rejection::Missing);
-        if !is_missing && !matches!(ending, Ending::Unknown | Ending::Failed) {
+        if !matches!(ending, Ending::Unknown | Ending::Failed) {
             return;
         }
         let is_declared = [Column::Type, Column::Status]
@@ -78,12 +77,6 @@ impl OpenErrors {
         let Some((name, error)) = fields.spelling(Column::Error).zip(error) else {
             return;
         };
-        if is_missing {
-            if self.of_container.is_none() && lacks_container(error.0) {
-                self.of_container = Some(OutcomeWord::absence(name, &stem(error)));
-            }
-            return;
-        }
         let is_open = ending == Ending::Unknown && !is_of_transport(error.0);
         let refusal = word_of_refusal(error.0).filter(|_| is_open);
         self.add_refusal(refusal.map(|word| OutcomeWord::rejection(name, word)));
@@ -96,6 +89,15 @@ impl OpenErrors {
         }
     }
 
+    /// Notes whether the error of a completion that has found nothing names a container.
+    pub(super) fn note_container(&mut self, fields: &Fields, ending: Ending) {
+        self.lacks_container = self.lacks_container
+            || ending == Ending::Rejected(Rejection::Missing)
+                && fields
+                    .get(Column::Error)
+                    .is_some_and(|error| container_word(error).is_some());
+    }
+
     fn add_refusal(&mut self, word: Option<OutcomeWord>) {
         let has_room = self.refusals.len() < MAX_REFUSALS;
         let new = word.filter(|word| has_room && !self.refusals.contains(word));
@@ -105,10 +107,7 @@ impl OpenErrors {
     /// Adds those of a later part of the file.
     pub(super) fn add(&mut self, later: &Self) {
         self.worded = self.worded.take().or_else(|| later.worded.clone());
-        self.of_container = self
-            .of_container
-            .take()
-            .or_else(|| later.of_container.clone());
+        self.lacks_container |= later.lacks_container;
         for word in &later.refusals {
             self.add_refusal(Some(word.clone()));
         }
@@ -152,23 +151,16 @@ impl OpenErrors {
         let absence = absence.or_else(|| self.before_any_write(operations));
         let refusals = remark("possible_refusal", &self.refusals);
         let absence = remark("possible_absence", absence.map_or(&[], slice::from_ref));
-        let container = self.of_container.as_ref().map(container_remark);
+        let container = self.lacks_container.then(|| {
+            let text = "a 404 about a bucket or the like shows an absent key".to_owned();
+            Remark::new(Remark::MISSING_CONTAINER, "assumed", text)
+        });
         refusals
             .into_iter()
             .chain(absence)
             .chain(container)
             .collect()
     }
-}
-
-fn container_remark(word: &OutcomeWord) -> Remark {
-    let roles = OtherRoles {
-        assumed: vec![word.clone().into()],
-        other: vec![word.as_unknown().into()],
-        is_stricter: false,
-    };
-    let text = format!("an error about a container shows an absent key: {word}");
-    Remark::assumption("missing_container", text, roles)
 }
 
 fn remark(kind: &'static str, words: &[OutcomeWord]) -> Option<Remark> {

@@ -7,7 +7,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     nested_values::written_values,
     outcome_words::{OutcomeWord, is_result_field},
-    sign_words::{Doubted, Sign, lacks_container, leaves_outcome_open, sign, stem},
+    sign_words::{Doubted, Sign, leaves_outcome_open, sign, stem},
     signs::OtherOutcomes,
     verbatim::is_read,
 };
@@ -107,7 +107,7 @@ pub fn absence_by_value(history: &History, paths: &[&str]) -> Vec<OtherOutcomes>
         .collect()
 }
 
-/// The texts in unused fields of rejections that speak of a timeout, a connection or a missing container, as signs of a rejection.
+/// The texts in unused fields of rejections that speak of a timeout or a connection, as signs of a rejection.
 pub fn doubtful_rejections(history: &History, doubted: Doubted<'_>) -> Vec<OutcomeWord> {
     let exchanges = || history.operations.iter().map(|operation| &operation.action);
     let rejected = exchanges().filter(|each| matches!(each.ending, Some(Ending::Rejected(_))));
@@ -120,15 +120,9 @@ pub fn doubtful_rejections(history: &History, doubted: Doubted<'_>) -> Vec<Outco
         let is_doubtful = text.is_string()
             && words.len() < MAX_TRIED
             && doubted.has_ignored(&name)
-            && (leaves_outcome_open(text.0) || lacks_container(text.0))
+            && leaves_outcome_open(text.0)
             && !doubted.declared.iter().any(|own| own.explains(&name, text));
-        let word = is_doubtful.then(|| {
-            if lacks_container(text.0) {
-                OutcomeWord::absence(&name, &stem(text))
-            } else {
-                OutcomeWord::rejection(&name, &stem(text))
-            }
-        });
+        let word = is_doubtful.then(|| OutcomeWord::rejection(&name, &stem(text)));
         words.extend(word.filter(|word| !words.contains(word)));
     }
     // A text that successes have too may name a connection.

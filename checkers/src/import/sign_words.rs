@@ -103,20 +103,6 @@ pub(super) fn leaves_outcome_open(text: &str) -> bool {
     is_of_transport(text) && !refusals.iter().any(|part| plain(text).contains(part))
 }
 
-/// What stores keep their keys in.
-const CONTAINERS: &str = "bucket collection container database index namespace route shard table";
-
-/// Whether an error says that something larger than a key does not exist. A store may create that with its first key, or not.
-pub(super) fn lacks_container(error: &str) -> bool {
-    let error = plain(error);
-    CONTAINERS.split(' ').any(|name| {
-        error.contains(&format!("nosuch{name}"))
-            || ["notfound", "doesnotexist"]
-                .iter()
-                .any(|rest| error.contains(&format!("{name}{rest}")))
-    })
-}
-
 /// Whether the numbers of a field may be statuses of HTTP.
 fn may_be_status(path: &str) -> bool {
     is_in_result(path) || plain(path).contains("status")

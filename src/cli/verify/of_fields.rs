@@ -4,8 +4,8 @@ use sibcheck_checkers::{
     Outcome,
     import::{
         Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role,
-        absence_by_value, doubtful_rejections, found_values, is_result_field, names_field,
-        other_outcomes, other_read_outcomes, previous_values, unused_paths,
+        absence_by_value, doubtful_rejections, found_values, is_result_field, missing_containers,
+        names_field, other_outcomes, other_read_outcomes, previous_values, unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -294,6 +294,27 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
         all.extend(open.map(|way| alternative(way, OutcomeWord::as_failure)));
     }
     all
+}
+
+/// The reading in which a 404 about a container shows nothing. It may explain a violation.
+pub(super) fn of_containers(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+) -> Option<Alternative> {
+    let may_have_one = reading.model.is_some()
+        || reading.has(Remark::MISSING_CONTAINER)
+        || !unused_fields(&reading.remarks).is_empty();
+    if reading.outcome() != Outcome::Violated || !may_have_one {
+        return None;
+    }
+    let words = missing_containers(reading.all_fields(arguments, input)?, &arguments.outcomes);
+    let other = words.iter().map(OutcomeWord::as_unknown).map(Flag::Outcome);
+    (!words.is_empty()).then(|| Alternative {
+        other: other.collect(),
+        assumed: words.iter().cloned().map(Flag::Outcome).collect(),
+        needs_evidence: false,
+    })
 }
 
 /// The alternatives that unused fields and the results of writes allow: other roles, and then other outcomes.
