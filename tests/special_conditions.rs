@@ -300,3 +300,18 @@ fn an_expected_value_is_checked_beside_versions() {
     )
     .expect(2, &[]);
 }
+
+#[test]
+fn a_cas_of_a_pair_is_not_taken_for_a_put_of_a_list() {
+    let roles = "--field cas:expected=value.0 --field cas:value=value.1";
+    for (rest, code) in [
+        ("[1 2] > :ok :version 2; 1 get > :ok :value 2", 0),
+        ("[7 2] > :ok :version 2", 1),
+    ] {
+        let history = edn(&format!(
+            "1 put :value 1 > :ok :version 1; 1 cas :value {rest}"
+        ));
+        verify("pair", &history, "--model revisioned").expect(3, &[roles]);
+        verify("pair", &history, &format!("--model revisioned {roles}")).expect(code, &[]);
+    }
+}

@@ -109,9 +109,7 @@ pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Opti
         Some(name)
     })?;
     let functions: BTreeSet<_> = swaps.filter_map(write_function).collect();
-    let role = |function| FieldRole {
-        function: Some(Raw(function).as_name().into()),
-        ..FieldRole::new(Role::ReplacedValue, &name)
-    };
+    let role =
+        |function| FieldRole::new(Role::ReplacedValue, &name).only_for(&Raw(function).as_name());
     Some(functions.into_iter().map(role).collect())
 }

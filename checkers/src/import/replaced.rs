@@ -69,11 +69,10 @@ impl Replacing {
         assumed.extend(assumed.is_empty().then_some("put"));
         let only_for = |names: &[&str]| {
             let of_one = |name: &&str| {
-                let function = Some((*name).to_owned());
-                fields.clone().map(move |field| FieldRole {
-                    function: function.clone(),
-                    ..field.clone()
-                })
+                let name = (*name).to_owned();
+                fields
+                    .clone()
+                    .map(move |field| field.clone().only_for(&name))
             };
             names.iter().flat_map(of_one).collect()
         };

@@ -146,6 +146,14 @@ impl FieldRole {
         }
     }
 
+    /// The same for one function.
+    pub(crate) fn only_for(self, function: &str) -> Self {
+        Self {
+            function: Some(function.to_owned()),
+            ..self
+        }
+    }
+
     /// Gives a role to one text of a field.
     pub(crate) fn of_text(role: Role, path: &str, text: &str) -> Self {
         Self {

@@ -170,6 +170,20 @@ impl Versioned {
         }
     }
 
+    /// Notes a `cas` whose value may be the pair of what it expects and what it writes, as that of a register is.
+    fn note_pair(&mut self, event: &Event<'_>) {
+        let field = |role| event.peek(REQUEST, role).map(|(_, value)| value);
+        if self.cas_of_pair.is_none()
+            && !self.counts
+            && field(Role::Value).and_then(Raw::tuple::<2>).is_some()
+            && event.function() == "cas"
+            && field(Role::Condition).is_none_or(Raw::is_null)
+            && !event.schema.declares(Role::Value)
+        {
+            self.cas_of_pair = field(Role::Function).map(|name| name.as_name().into());
+        }
+    }
+
     /// A value, or null for a hash of zeros if that stands for an absent key.
     fn unless_zeros(&mut self, event: &Event<'_>, raw: Raw<'_>) -> Value {
         let is_hash = raw.is_string() && is_zeros(raw.0.trim_matches('"'));
@@ -445,6 +459,7 @@ impl Decode for Versioned {
                 self.put(event, NULL, returned)
             }
             "put" | "write" | "set" | "setnx" | "cas" | "txn" | "1" => {
+                self.note_pair(event);
                 let written = self.unless_zeros(event, event.value(REQUEST)?);
                 self.put(event, written, returned)
             }
@@ -515,6 +530,17 @@ impl Decode for Versioned {
     }
 
     fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
+        if let Some(name) = &self.cas_of_pair {
+            let of_cas = |role, path| FieldRole::new(role, path).only_for(name);
+            return Some(OtherRoles {
+                assumed: vec![of_cas(Role::Value, "value")],
+                other: vec![
+                    of_cas(Role::Expected, "value.0"),
+                    of_cas(Role::Value, "value.1"),
+                ],
+                is_stricter: true,
+            });
+        }
         if let Some(path) = &self.minus_one {
             let flag = |role| vec![FieldRole::of_text(role, path, "-1")];
             return Some(OtherRoles {
