@@ -389,3 +389,30 @@ fn a_result_that_lacks_its_declared_part_is_not_the_value() {
         }
     }
 }
+
+#[test]
+fn one_path_may_lead_into_the_input_and_the_output() {
+    let history = r#"{"Input":{"Op":"put","Doc":{"n":1}},"Call":1,"Output":{"Code":200,"Doc":{"n":1}},"Return":2}
+        {"Input":{"Op":"put","Doc":{"n":2}},"Call":3,"Output":{"Status":409,"Err":"busy"},"Return":4}
+        {"Input":{"Op":"get"},"Call":5,"Output":{"Doc":{"n":X}},"Return":6}"#;
+    for model in ["", "--model revisioned"] {
+        for output in ["", "--field output=Doc.n"] {
+            for (read, code) in [("1", 0), ("2", 1)] {
+                let flags = format!("--field value=Doc.n {output} {model}");
+                verify_confirmed("sides", &history.replace('X', read), &flags).expect(code, &[]);
+            }
+        }
+    }
+}
+
+#[test]
+fn the_empty_argument_of_a_read_is_not_its_result() {
+    let history = r#"{"Input":{"Op":"put","Body":"a"},"Call":1,"Output":{"Body":""},"Return":2}
+        {"Input":{"Op":"get","Body":""},"Call":3,"Output":{"Body":"X"},"Return":4}"#;
+    for flags in ["", "--model revisioned", "--field output=Output.Body"] {
+        for (read, code) in [("a", 0), ("b", 1)] {
+            let flags = format!("--field value=Body {flags}");
+            verify_confirmed("argument", &history.replace('X', read), &flags).expect(code, &[]);
+        }
+    }
+}

@@ -83,6 +83,22 @@ impl<'e> Event<'e> {
         self.given.columns().has(Column::Start)
     }
 
+    /// What a read has at the path of a value within its result, whose name a path may leave out. Its arguments may have
+    /// that path too.
+    fn value_read(&self, field: &FieldRole) -> Option<Cow<'e, str>> {
+        let is_open =
+            self.is_read && field.role == Role::Value && self.declared_as(Role::Output).is_none();
+        find(
+            self.given.get(Column::Output).filter(|_| is_open)?,
+            &field.path,
+        )
+    }
+
+    /// Whether a declared field is a part of its result.
+    fn is_of_result(&self, field: &FieldRole) -> bool {
+        is_in_result(&field.path) || self.value_read(field).is_some()
+    }
+
     /// Its type; `None` for a record.
     fn kind(&self) -> Option<Kind> {
         let said = self.declared_as(Role::Type);
@@ -200,7 +216,9 @@ impl Layout {
         }
         self.note_unknown_status(&fields, &event);
         for &(field, value) in &event.found {
-            let is_of_request = !is_in_result(&field.path)
+            let read = event.value_read(field);
+            let value = read.as_deref().map_or(value, Raw);
+            let is_of_request = !event.is_of_result(field)
                 && matches!(field.role, Role::Function | Role::Key | Role::Value);
             let target = request.as_mut().filter(|_| is_of_request);
             self.add_declared(target.unwrap_or(&mut fields), &event, field, value);
@@ -242,8 +260,11 @@ impl Layout {
                 && is_in_result(&field.path)
                 && self.is_for(field, event.function)
         };
-        let is_value =
-            |field: &FieldRole| is_part(field) || field.path_with(Role::Output).is_some();
+        let is_value = |field: &FieldRole| {
+            is_part(field)
+                || field.path_with(Role::Output).is_some()
+                || field.role == Role::Value && event.is_of_result(field)
+        };
         let has_value = event.found.iter().any(|(field, _)| is_value(field));
         let lacks_part = event.is_read && !has_value && self.declared().any(is_part);
         // Only Porcupine's output is known to have outcomes beside a value, and not the user's data.
@@ -360,7 +381,7 @@ impl Layout {
             self.replacing.note(name, self.function(name), value);
         }
         // The result of a record comes before its value, so a part of the result has to replace that.
-        let is_output = event.is_record() && field.role == Role::Value && is_in_result(&field.path);
+        let is_output = event.is_record() && field.role == Role::Value && event.is_of_result(field);
         let role = if is_output { Role::Output } else { field.role };
         match role.column() {
             Some((column, _)) if !fields.columns().has(column) => {
