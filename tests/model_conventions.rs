@@ -721,3 +721,25 @@ fn arguments_that_are_named_like_times_are_read() {
     verify("start", records, "--model stream").expect(3, &["--field from=start"]);
     verify("start", records, "--model stream --field from=start").expect(0, &[]);
 }
+
+#[test]
+fn a_release_just_in_case_may_do_nothing() {
+    let history = edn("1 lock > :ok; 2 lock > :X; 2 unlock > :ok; 3 lock > :Y; 1 unlock > :ok");
+    let history = |second, third| history.replace('X', second).replace('Y', third);
+    let (model, convention) = ("--model owned-mutex", "--convention ignores-other-releases");
+    verify("idle", &history("info", "fail"), model).expect(3, &[convention]);
+    verify("idle", &history("fail", "fail"), model).expect(1, &[]);
+    verify("idle", &history("info", "ok"), model).expect(1, &[]);
+    verify(
+        "idle",
+        &history("fail", "fail"),
+        &format!("{model} {convention}"),
+    )
+    .expect(0, &[]);
+    verify(
+        "idle",
+        &history("fail", "ok"),
+        &format!("{model} {convention}"),
+    )
+    .expect(1, &[]);
+}

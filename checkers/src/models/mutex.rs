@@ -4,6 +4,8 @@
 //! before it, whether its response shows that, its release, or nothing. A token that is no number only names its holder. An
 //! attempt may fail although the lock is free, unless the user rules that out.
 
+use std::collections::BTreeSet;
+
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
@@ -22,6 +24,8 @@ pub(super) struct Mutex {
     has_answers: bool,
     /// Whether some operation has its client as its owner, for lack of another.
     has_client_owners: bool,
+    /// The clients whose last operation is an attempt with an unknown outcome. They may release a lock just in case.
+    in_doubt: BTreeSet<Value>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -40,6 +44,8 @@ pub(super) struct Request {
     acquires: bool,
     /// Whether it is an attempt that has found the lock held.
     is_refused: bool,
+    /// Whether it is a release that does nothing unless its owner holds the lock.
+    may_be_idle: bool,
     /// By how much the holder's acquisition raises the depth, if it is allowed.
     reentry: Option<u32>,
     owner: Option<Value>,
@@ -65,7 +71,26 @@ impl Mutex {
             kind,
             has_answers: false,
             has_client_owners: false,
+            in_doubt: BTreeSet::new(),
         }
+    }
+
+    /// See [`Request::may_be_idle`]. Only a release without a flag after an attempt in doubt suggests the convention.
+    fn may_be_idle(&mut self, event: &Event<'_>, acquires: bool) -> bool {
+        let client = || {
+            event
+                .peek(REQUEST, Role::Client)
+                .map(|(_, client)| value(client))
+        };
+        let was_in_doubt = !self.in_doubt.is_empty()
+            && client().is_some_and(|client| self.in_doubt.remove(&client));
+        if acquires && event.response().is_none() {
+            self.in_doubt.extend(client());
+        }
+        let convention = Convention::IgnoresOtherReleases;
+        !acquires
+            && (was_in_doubt && event.flag().is_none() && event.follows(convention)
+                || event.options.conventions.contains(&convention))
     }
 }
 
@@ -79,6 +104,12 @@ impl Model for Mutex {
     }
 
     fn step(&mut self, state: &State, request: &Request, _: Option<&()>) -> Step<State> {
+        let is_other = state.depth == 0
+            || differ(request.owner.as_ref(), state.owner.as_ref())
+            || differ(request.token.as_ref(), state.token.as_ref());
+        if request.may_be_idle && is_other {
+            return Step::Next(state.clone());
+        }
         let mut next = match (request.acquires, state.depth) {
             (_, 0) if request.is_refused => return Step::refuse("the lock is free"),
             _ if request.is_refused => return Step::Next(state.clone()),
@@ -140,11 +171,8 @@ impl Model for Mutex {
     }
 
     fn is_too_late(&self, state: &State, request: &Request, _: Option<&()>) -> bool {
-        request
-            .token
-            .as_ref()
-            .and_then(Version::number)
-            .is_some_and(|token| Some(token) < state.floor)
+        let token = request.token.as_ref().and_then(Version::number);
+        !request.may_be_idle && token.is_some_and(|token| Some(token) < state.floor)
     }
 }
 
@@ -204,6 +232,7 @@ impl Decode for Mutex {
         let request = Request {
             acquires,
             is_refused,
+            may_be_idle: self.may_be_idle(event, acquires),
             reentry,
             owner: owner.map(value),
             token: token.filter(|_| !is_refused).map(Version::of),

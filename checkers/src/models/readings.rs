@@ -49,6 +49,8 @@ pub enum Convention {
     NullIsFalse,
     /// An attempt on a lock fails only while that is held.
     FailsOnlyIfHeld,
+    /// A release by anyone but the holder of a lock succeeds, and does nothing.
+    IgnoresOtherReleases,
     /// The holder of a lock may acquire it again.
     Reentrant,
     /// The same, but one release frees it.
