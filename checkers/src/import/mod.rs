@@ -384,7 +384,7 @@ pub enum ImportError {
     },
     /// The format is unknown.
     #[error(
-        "line 1: no known format begins like this: {found}; expected a sibcheck history, Jepsen's EDN, log or history.txt, JSON with \"type\":\"invoke\", a table or JSON with the start and the end of each operation, or the text of Plume, AWDIT or dbcop"
+        "line 1: no known format begins like this: {found}; expected a sibcheck history, Jepsen's EDN, log or history.txt, JSON with \"type\":\"invoke\", a table or JSON with the start and the end of each operation, or the text of Plume, AWDIT or dbcop; --field names fields that are called otherwise"
     )]
     Unrecognised {
         /// The beginning of the file.
