@@ -6,6 +6,7 @@
 //!
 //! If a response hides the version, the state keeps what is known of it: a lower bound, and what conditions have ruled out.
 
+mod conditions;
 mod decode;
 
 use std::collections::BTreeSet;
