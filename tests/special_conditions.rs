@@ -315,3 +315,17 @@ fn a_cas_of_a_pair_is_not_taken_for_a_put_of_a_list() {
         verify("pair", &history, &format!("--model revisioned {roles}")).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_cas_of_null_expects_an_absent_key_beside_versions() {
+    let history =
+        edn("1 cas :expected nil :value 1 > :ok :version 1; 1 cas :expected nil :value 2 > :ok X");
+    for (response, code) in [(":status 412", 0), (":version 2", 1)] {
+        verify(
+            "null",
+            &history.replace('X', response),
+            "--model revisioned",
+        )
+        .expect(code, &[]);
+    }
+}

@@ -81,7 +81,7 @@ trait Decode: Model {
         None
     }
 
-    /// The field of conditions, if none of them can match a version.
+    /// The field of conditions, if they seem to name versions, but none can match one.
     fn unmatched_condition(&self) -> Option<&str> {
         None
     }
@@ -112,7 +112,7 @@ pub struct Checked {
     /// The field of requests that `versioned` has taken for their condition, unless errors show the store to be that of MIT.
     #[doc(hidden)]
     pub bare_condition: Option<FieldRole>,
-    /// The field of conditions, if none of them can match a version.
+    /// The field of conditions, if they seem to name versions, but none can match one.
     #[doc(hidden)]
     pub unmatched_condition: Option<String>,
     /// Whether every request's value is a pair, whose first item may be a key.

@@ -43,7 +43,7 @@ pub(super) struct Versioned {
     /// Whether some response has a version, and whether some bare `expected` is of a `cas`, or was written before.
     returns_versions: bool,
     expects_values: bool,
-    /// Whether the user has said that it is a value, and whether it has been a text that was written before.
+    /// Whether the user has said that it is a value, and whether it has had one that was written before.
     declares_values: bool,
     expects_written: bool,
     /// Whether some response has a version that is no number, and whether a write has returned a weak entity tag.

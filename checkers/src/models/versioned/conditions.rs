@@ -8,7 +8,7 @@ use super::{ABSENT, Versioned};
 use crate::{
     import::{FieldRole, OtherRoles, absent::is_zeros, outcome::is_false, roles::Role},
     models::{
-        Convention, Decode,
+        Convention,
         conditions::{
             declared_texts, is_declared_text, is_forced, is_if_absent, number_after_word,
             number_within,
@@ -177,6 +177,12 @@ impl Versioned {
         }
     }
 
+    /// The field of conditions, if they are no values, and none can match a version.
+    pub(super) fn field_without_match(&self) -> Option<&str> {
+        let path = self.field_of_texts.as_deref();
+        path.filter(|_| self.never_matches() && !self.compares_values())
+    }
+
     /// The other roles that the field of conditions may have.
     pub(super) fn other_conditions(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
         if let Some(name) = &self.cas_of_pair {
@@ -198,7 +204,11 @@ impl Versioned {
                 is_stricter: true,
             });
         }
-        if let Some(path) = self.unmatched_condition() {
+        // No client sends only texts that cannot match, so these stand for the numbers in some way.
+        if let Some(path) = self
+            .field_without_match()
+            .filter(|_| self.expected_texts > 1 || self.has_numbered_text)
+        {
             return Some(OtherRoles {
                 assumed: vec![FieldRole::new(Role::Condition, path)],
                 other: vec![FieldRole::new(Role::Ignore, path)],
@@ -215,7 +225,7 @@ impl Versioned {
                 (Role::Expected, Role::Condition)
             }
             // A store may compare values, and still return versions.
-            false if !schema.declares(Role::Condition) => (Role::Condition, Role::Expected),
+            false if self.expects_written => (Role::Condition, Role::Expected),
             _ => return None,
         };
         Some(OtherRoles {

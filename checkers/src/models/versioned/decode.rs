@@ -327,7 +327,7 @@ impl Decode for Versioned {
     fn refine(&mut self, call: &mut Option<Call<Self>>) {
         if let Some((request, _)) = call
             && let Some(expected) = request.expected.take()
-            && self.compares_values()
+            && (self.compares_values() || expected.0 == NULL)
         {
             (request.version, request.other_than) = (None, None);
             match *expected {
@@ -372,11 +372,9 @@ impl Decode for Versioned {
         self.other_conditions(schema)
     }
 
-    /// No client sends only texts that cannot match, so these stand for the numbers in some way.
     fn unmatched_condition(&self) -> Option<&str> {
-        let is_doubtful = self.expected_texts > 1 || self.has_numbered_text;
-        let path = self.field_of_texts.as_deref();
-        path.filter(|_| is_doubtful && self.never_matches() && !self.compares_values())
+        self.field_without_match()
+            .filter(|_| self.has_numbered_text)
     }
 
     fn allows(&self, convention: Convention) -> bool {
