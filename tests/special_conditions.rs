@@ -329,3 +329,13 @@ fn a_cas_of_null_expects_an_absent_key_beside_versions() {
         .expect(code, &[]);
     }
 }
+
+#[test]
+fn a_cas_may_expect_the_version_that_a_register_ignores() {
+    let history =
+        edn("1 put :value 70 > :ok :version 1; 1 cas :expected X :value 71 > :ok :version 2");
+    verify("version", &history.replace('X', "1"), "").expect(3, &["--model revisioned"]);
+    verify("version", &history.replace('X', "1"), "--model revisioned").expect(0, &[]);
+    verify("version", &history.replace('X', "5"), "").expect(1, &[]);
+    verify("version", &history.replace("expected X", "old 1"), "").expect(1, &[]);
+}

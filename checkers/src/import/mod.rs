@@ -104,7 +104,7 @@ pub use notes::{Note, Remark};
 pub use outcome_words::{OutcomeWord, is_result_field};
 pub use plain::write_registers;
 #[doc(hidden)]
-pub use previous_values::{found_values, previous_values};
+pub use previous_values::{found_values, previous_values, swaps_return_versions};
 #[doc(hidden)]
 pub use read_signs::{absence_by_value, doubtful_rejections, other_read_outcomes};
 #[doc(hidden)]

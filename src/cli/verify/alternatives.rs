@@ -171,8 +171,18 @@ impl Alternative {
 
     /// Both alternatives at once.
     pub(super) fn and(&self, next: &Self) -> Self {
+        // What a model assumes needs no confirmation if the object is chosen instead.
+        let leaves_object = matches!(
+            (&self.assumed[..], &self.other[..]),
+            ([Flag::Object(_)], [Flag::Model(_), ..])
+        );
+        let further = if leaves_object {
+            &[][..]
+        } else {
+            &next.assumed
+        };
         Self {
-            assumed: [&self.assumed[..], &next.assumed].concat(),
+            assumed: [&self.assumed[..], further].concat(),
             other: [&self.other[..], &next.other].concat(),
             needs_evidence: self.needs_evidence || next.needs_evidence,
         }

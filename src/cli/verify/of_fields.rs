@@ -5,7 +5,8 @@ use sibcheck_checkers::{
     import::{
         Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role,
         absence_by_value, doubtful_rejections, found_values, is_result_field, missing_containers,
-        names_field, other_outcomes, other_read_outcomes, previous_values, unused_paths,
+        names_field, other_outcomes, other_read_outcomes, previous_values, swaps_return_versions,
+        unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -183,6 +184,16 @@ fn of_previous_values(
     })
 }
 
+/// The reading of a violated register in which a compare-and-set expects a version.
+fn of_versions(arguments: &Arguments, reading: &Reading, history: &History) -> Option<Alternative> {
+    let is_open = reading.outcome() == Outcome::Violated
+        && reading.judged()?.object() == "register"
+        && arguments.allows_detection()
+        && !arguments.declares(Role::Expected);
+    (is_open && swaps_return_versions(history))
+        .then(|| Alternative::new(Flag::Object("register"), Flag::Model(BuiltIn::Revisioned)))
+}
+
 /// The paths that the user has named for values and results.
 fn value_paths(arguments: &Arguments) -> Vec<&str> {
     let fields = arguments.fields.iter();
@@ -336,6 +347,7 @@ pub(super) fn of_fields(
     };
     let mut all = of_names(arguments, reading, history);
     all.extend(of_previous_values(arguments, reading, history));
+    all.extend(of_versions(arguments, reading, history));
     if reading.outcome() != Outcome::Unknown {
         all.extend(of_outcomes(arguments, reading, history));
     }
