@@ -339,3 +339,30 @@ fn a_cas_may_expect_the_version_that_a_register_ignores() {
     verify("version", &history.replace('X', "5"), "").expect(1, &[]);
     verify("version", &history.replace("expected X", "old 1"), "").expect(1, &[]);
 }
+
+#[test]
+fn a_delete_may_count_what_it_has_found() {
+    let history = edn(
+        "1 put :value 1 > :ok; 1 delete > :ok :result X; 1 put :value 2 > :ok; 1 delete > :ok :result Y; 1 delete > :ok :result 0; 1 get > :ok :value nil",
+    );
+    for (first, second, code) in [("1", "1", 0), ("0", "0", 0), ("1", "0", 1)] {
+        let history = history.replace('X', first).replace('Y', second);
+        verify("count", &history, "--model revisioned --convention usual").expect(code, &[]);
+        verify("count", &history, "").expect(if code == 0 { 0 } else { 3 }, &[]);
+    }
+}
+
+#[test]
+fn old_values_and_exit_codes_of_deletes_are_no_counts() {
+    for history in [
+        "1 put :value 0 > :ok; 1 delete > :ok :result 0; 1 put :value 1 > :ok; 1 delete > :ok :result 1; 1 put :value 2 > :ok; 1 delete > :ok :result 2",
+        "1 put :value 5 > :ok; 1 delete > :ok :result 0; 1 delete > :ok :result 1",
+    ] {
+        verify(
+            "codes",
+            &edn(&format!("{history}; 1 get > :ok :value nil")),
+            "",
+        )
+        .expect(0, &[]);
+    }
+}

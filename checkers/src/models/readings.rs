@@ -43,7 +43,7 @@ pub enum Convention {
     ReturnsNoValue,
     /// An attempt on a lock that returns 0 has failed.
     ZeroIsFalse,
-    /// A set says yes with 0, as an exit code does.
+    /// A set or a delete says yes with 0, as an exit code does.
     ZeroIsTrue,
     /// An attempt on a lock that returns null has failed.
     NullIsFalse,

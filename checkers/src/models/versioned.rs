@@ -62,6 +62,8 @@ pub(super) struct Versioned {
     has_zeros: bool,
     /// Whether some delete without a condition has returned false, or is a `del`.
     deletes_say_absent: bool,
+    /// Whether such deletes have returned 0, 1, and anything else.
+    delete_results: [bool; 3],
     /// Whether a condition has a number, and how many have only a text, in which undeclared field.
     expects_numbers: bool,
     expected_texts: usize,
@@ -129,6 +131,8 @@ pub(super) struct Request {
     is_present: bool,
     /// Whether it is a delete that has returned true, which says the same unless all do.
     says_present: bool,
+    /// Whether it is a delete that has returned 1 or 0, which may be how many keys it has found.
+    has_deleted: Option<bool>,
     /// A number that the version does not exceed.
     at_most: Option<u64>,
     put: Option<(Value, Option<Version>)>,
@@ -174,6 +178,11 @@ impl Versioned {
         self.declares_values
             || self.expects_values && !self.returns_versions
             || self.expects_written && self.never_matches()
+    }
+
+    /// Whether deletes return how many keys they have found, and not a constant or a value.
+    const fn deletes_count(&self) -> bool {
+        matches!(self.delete_results, [true, true, false])
     }
 
     /// Notes that a state has a version, unless it cannot have it.

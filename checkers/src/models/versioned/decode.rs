@@ -187,12 +187,23 @@ impl Versioned {
         let has_answered = event.ending.get() == Ending::Succeeded || event.is_missing();
         let mut request = self.put(event, NULL, returned);
         let has_version = request.version.is_some() || request.other_than.is_some();
-        let flag = event
-            .flag()
+        let result = event
+            .result()
             .filter(|_| is_plain && has_answered && !has_version);
-        match flag.filter(|_| !event.follows(Convention::ReturnsNoValue)) {
-            Some(true) => request.says_present = request.put.is_some(),
-            Some(false) => (request.value, self.deletes_say_absent) = (Some(NULL), true),
+        let is_count = matches!(result, Some(Raw("0" | "1")))
+            && request.put.is_some()
+            && request.value.is_none();
+        let is_inverted = is_count && event.follows(Convention::ZeroIsTrue);
+        let is_answer = is_count || result.is_some() && event.flag().is_some();
+        self.delete_results[2] |= result.is_some() && request.put.is_some() && !is_count;
+        match result.filter(|_| is_answer && !event.follows(Convention::ReturnsNoValue)) {
+            Some(Raw("true")) => request.says_present = request.put.is_some(),
+            Some(Raw("false")) => (request.value, self.deletes_say_absent) = (Some(NULL), true),
+            Some(count) => {
+                let is_one = count == Raw("1");
+                self.delete_results[usize::from(is_one)] = true;
+                request.has_deleted = Some(is_one != is_inverted);
+            }
             None => {}
         }
         request
@@ -341,6 +352,11 @@ impl Decode for Versioned {
                 .is_some_and(|(request, _)| self.unwritten(request).is_some());
         if let Some((request, _)) = call {
             request.is_present |= request.says_present && self.deletes_say_absent;
+            match request.has_deleted.take().filter(|_| self.deletes_count()) {
+                Some(true) => request.is_present = true,
+                Some(false) => request.value = Some(NULL),
+                None => {}
+            }
             for condition in [&mut request.version, &mut request.other_than]
                 .into_iter()
                 .flatten()
@@ -382,7 +398,8 @@ impl Decode for Versioned {
             Convention::VersionsRestart => self.has_first && !self.counts,
             Convention::StoreRevision => self.has_keys,
             Convention::UnseenTagIsAbsent => self.returns_tags || self.has_zeros,
-            Convention::ReturnsNoValue => self.deletes_say_absent,
+            Convention::ReturnsNoValue => self.deletes_say_absent || self.deletes_count(),
+            Convention::ZeroIsTrue => self.deletes_count(),
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
             Convention::Preloaded => self.has_unwritten && !self.counts,
