@@ -108,12 +108,13 @@ impl Versioned {
 
     /// Notes a `cas` whose value may be the pair of what it expects and what it writes, as that of a register is.
     pub(super) fn note_pair(&mut self, event: &Event<'_>) {
+        if self.counts || event.function() != "cas" {
+            return;
+        }
         let field = |role| event.peek(REQUEST, role).map(|(_, value)| value);
+        self.has_conditional_cas |= field(Role::Condition).or(field(Role::IfAbsent)).is_some();
         if self.cas_of_pair.is_none()
-            && !self.counts
             && field(Role::Value).and_then(Raw::tuple::<2>).is_some()
-            && event.function() == "cas"
-            && field(Role::Condition).is_none_or(Raw::is_null)
             && !event.schema.declares(Role::Value)
         {
             self.cas_of_pair = field(Role::Function).map(|name| name.as_name().into());
@@ -185,7 +186,11 @@ impl Versioned {
 
     /// The other roles that the field of conditions may have.
     pub(super) fn other_conditions(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
-        if let Some(name) = &self.cas_of_pair {
+        if let Some(name) = self
+            .cas_of_pair
+            .as_ref()
+            .filter(|_| !self.has_conditional_cas)
+        {
             let of_cas = |role, path| FieldRole::new(role, path).only_for(name);
             return Some(OtherRoles {
                 assumed: vec![of_cas(Role::Value, "value")],
