@@ -366,3 +366,18 @@ fn old_values_and_exit_codes_of_deletes_are_no_counts() {
         .expect(0, &[]);
     }
 }
+
+#[test]
+fn an_empty_condition_hides_no_other() {
+    let history = edn(
+        r#"1 put :value "a" :expected "" :if-match "" > :ok :version 1; 1 cas :expected "X" :if-match "" :value "b" > :ok :version 2"#,
+    );
+    for (expected, code) in [("a", 0), ("c", 1)] {
+        verify(
+            "empty",
+            &history.replace('X', expected),
+            "--model revisioned --field expected=expected",
+        )
+        .expect(code, &[]);
+    }
+}

@@ -107,7 +107,7 @@ impl<'a> Event<'a> {
             .map(|field| (&paths[field.path], field.value))
     }
 
-    /// The field with a role, without noting that. One that is null comes last.
+    /// The field with a role, without noting that. One that is null comes last, as does an empty condition.
     pub(super) fn peek(&self, side: usize, role: Role) -> Option<(&'a Path, Raw<'a>)> {
         // Other names of the value and the key may be those of the other side of a record.
         let is_alias = |path: &Path| {
@@ -115,7 +115,12 @@ impl<'a> Event<'a> {
         };
         self.fields(side)
             .filter(|(path, _)| path.has_role(role) && !is_alias(path))
-            .min_by_key(|(path, value)| (value.is_null(), path.rank))
+            .min_by_key(|(path, value)| {
+                (
+                    value.is_null() || role == Role::Condition && value.0 == "\"\"",
+                    path.rank,
+                )
+            })
     }
 
     /// The value with a role, even if it is null.

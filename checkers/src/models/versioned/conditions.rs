@@ -33,7 +33,7 @@ pub(super) fn demand_one_condition(event: &Event<'_>) -> Result<(), String> {
     let condition = event.peek(REQUEST, Role::Condition).map(|(_, value)| value);
     let mut fields = event.fields(REQUEST);
     if fields.any(|(path, value)| {
-        path.text == "expected" && !value.is_null() && Some(value) != condition
+        path.text == "expected" && !matches!(value.0, "null" | "\"\"") && Some(value) != condition
     }) {
         return Err("this model checks either an expected value or a condition on the version; give one of them the role ignore".to_owned());
     }
@@ -132,7 +132,7 @@ impl Versioned {
         }
     }
 
-    /// See [`Request::expected`]. Only a `cas` can expect null.
+    /// See [`Request::expected`]. Only a `cas` can expect null or an empty text.
     pub(super) fn bare_expected(&mut self, event: &Event<'_>) -> Option<(Value, bool)> {
         let (path, raw) = event.peek(REQUEST, Role::Condition)?;
         let is_bare = path.name == "expected" && !event.schema.declares(Role::Condition);
@@ -145,7 +145,7 @@ impl Versioned {
             || !is_bare && !is_text
             || event.is_missing()
             || is_forced(event)
-            || raw.is_null() && event.function() != "cas"
+            || matches!(raw.0, "null" | "\"\"") && event.function() != "cas"
         {
             return None;
         }
