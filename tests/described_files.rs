@@ -416,3 +416,20 @@ fn the_empty_argument_of_a_read_is_not_its_result() {
         }
     }
 }
+
+#[test]
+fn a_version_within_an_object_of_that_name_is_asked_for() {
+    let history = edn(
+        "1 put :value 1 > :ok :version {:number 1}; 1 put :value 2 :base X > :ok :version {:number 2}",
+    );
+    let flags = "--model revisioned --field condition=base";
+    verify("object", &history.replace('X', "1"), flags).expect(3, &["version.number"]);
+    for (base, code) in [("1", 0), ("7", 1)] {
+        verify(
+            "object",
+            &history.replace('X', base),
+            &format!("{flags} --field version=version.number"),
+        )
+        .expect(code, &[]);
+    }
+}
