@@ -433,3 +433,18 @@ fn a_version_within_an_object_of_that_name_is_asked_for() {
         .expect(code, &[]);
     }
 }
+
+#[test]
+fn the_arguments_of_a_read_are_listed_in_a_record() {
+    let history = r#"{"op":"append","args":{"data":"a"},"start":1,"end":2}
+        {"op":"append","args":{"data":"b"},"start":3,"end":4}
+        {"op":"read","args":{"position":1},"result":[{"data":"b"}],"start":5,"end":6}"#;
+    let flags = "--model stream --field value=args.data --field value=result.*.data";
+    verify("arguments", history, flags).expect(3, &["from=args.position"]);
+    verify(
+        "arguments",
+        history,
+        &format!("{flags} --field from=args.position"),
+    )
+    .expect(0, &[]);
+}

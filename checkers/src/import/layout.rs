@@ -39,6 +39,11 @@ fn input_of(given: &Fields) -> Option<Raw<'_>> {
     })
 }
 
+/// Whether a field with this name has the arguments of its operation, and never its result.
+fn is_arguments(name: &str) -> bool {
+    matches!(&*plain(name), "input" | "arg" | "args" | "argument")
+}
+
 /// Whether a value is declared within another field.
 fn is_nested_value(field: &FieldRole) -> bool {
     matches!(field.role, Role::Value | Role::Output) && field.path.contains('.')
@@ -478,9 +483,7 @@ impl Layout {
             });
             // Beside a declared output, the arguments or the empty value of a read only repeat its request.
             let is_empty = value.is_null() && matches!(column, Some((Column::Value, _)));
-            if has_own_output
-                && (is_empty || matches!(&*plain(&name), "input" | "arg" | "args" | "argument"))
-            {
+            if has_own_output && (is_empty || is_arguments(&name)) {
                 continue;
             }
             // An object that lacks the declared condition is none itself.
@@ -510,9 +513,9 @@ impl Layout {
                 }
                 // A read has no value of its own, only arguments.
                 _ if event.is_read
-                    && event.kind() == Some(Kind::Invoke)
                     && value.is_object()
-                    && is_data(column)
+                    && (event.kind() == Some(Kind::Invoke) && is_data(column)
+                        || event.is_record() && is_arguments(&name) && input != Some(value))
                     && paths.lead_into(&name) =>
                 {
                     paths.add_other_members(fields, &name, value);
