@@ -743,3 +743,14 @@ fn a_release_just_in_case_may_do_nothing() {
     )
     .expect(1, &[]);
 }
+
+#[test]
+fn a_stream_may_return_its_version() {
+    let history =
+        edn("1 version > :ok :value nil; 1 append :value 7 > :ok; 1 version > :ok :value X");
+    for (convention, right, wrong) in [("usual", "1", "0"), ("versions-from-zero", "0", "1")] {
+        let flags = format!("--model stream --convention {convention}");
+        verify("version", &history.replace('X', right), &flags).expect(0, &[]);
+        verify("version", &history.replace('X', wrong), &flags).expect(1, &[]);
+    }
+}

@@ -119,7 +119,10 @@ impl Function {
             Some((function, _)) => {
                 matches!(function, Read | Dequeue | Drain | Poll | Generate | Echo)
             }
-            None => matches!(&*outcome::plain(name), "range" | "contains" | "length"),
+            None => matches!(
+                &*outcome::plain(name),
+                "range" | "contains" | "length" | "version"
+            ),
         }
     }
 

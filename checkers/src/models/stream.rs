@@ -307,7 +307,9 @@ impl Decode for Stream {
                     .decode_append(event)?
                     .map(|request| (request, event.response())));
             }
-            "read" | "length" | "tail" | "checktail" if !event.has_read() => return Ok(None),
+            "read" | "length" | "tail" | "checktail" | "version" if !event.has_read() => {
+                return Ok(None);
+            }
             "read" if event.given(REQUEST, Role::From) == Some(Raw("\"start\"")) => {
                 self.read(0, event)?
             }
@@ -325,7 +327,16 @@ impl Decode for Stream {
                 };
                 Request::Length(length, length)
             }
-            _ => return unknown("append, read and length"),
+            "version" => {
+                let is_empty = event.is_missing() || event.value(RESPONSE)?.is_null();
+                let length = if is_empty {
+                    0
+                } else {
+                    length_at(event.value(RESPONSE)?, event)?.unwrap_or(0)
+                };
+                Request::Length(length, length)
+            }
+            _ => return unknown("append, read, length and version"),
         };
         Ok(Some((request, event.response())))
     }
