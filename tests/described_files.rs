@@ -409,7 +409,12 @@ fn one_path_may_lead_into_the_input_and_the_output() {
 fn the_empty_argument_of_a_read_is_not_its_result() {
     let history = r#"{"Input":{"Op":"put","Body":"a"},"Call":1,"Output":{"Body":""},"Return":2}
         {"Input":{"Op":"get","Body":""},"Call":3,"Output":{"Body":"X"},"Return":4}"#;
-    for flags in ["", "--model revisioned", "--field output=Output.Body"] {
+    for flags in [
+        "",
+        "--model revisioned",
+        "--field output=Output.Body",
+        "--field output=Body",
+    ] {
         for (read, code) in [("a", 0), ("b", 1)] {
             let flags = format!("--field value=Body {flags}");
             verify_confirmed("argument", &history.replace('X', read), &flags).expect(code, &[]);
@@ -447,4 +452,16 @@ fn the_arguments_of_a_read_are_listed_in_a_record() {
         &format!("{flags} --field from=args.position"),
     )
     .expect(0, &[]);
+}
+
+#[test]
+fn the_whole_path_of_a_value_is_asked_for_if_a_result_lacks_it() {
+    let history =
+        edn("1 get > :ok :response {}; 1 put :val 1 > :ok; 1 get > :ok :response {:val 1}");
+    let (flags, whole) = (
+        "--model revisioned --field value=val",
+        "--field value=response.val",
+    );
+    verify("whole", &history, flags).expect(3, &[whole]);
+    verify_confirmed("whole", &history, &format!("{flags} {whole}")).expect(0, &[]);
 }

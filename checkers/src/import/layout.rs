@@ -323,7 +323,10 @@ impl Layout {
             let output = given.get(Column::Output);
             let output = output.filter(|_| !field.role.is_condition());
             let within = |object: Option<Raw<'t>>| find(object?, &field.path);
-            let outside = within(Some(object)).or_else(|| within(given.get(Column::Value)));
+            // Arguments may have the path of an output too.
+            let is_of_output = field.role == Role::Output && within(output).is_some();
+            let outside = within(Some(object))
+                .or_else(|| within(given.get(Column::Value).filter(|_| !is_of_output)));
             let in_result = outside.is_none().then(|| within(output)).flatten();
             // A record has a declared field on both sides, where this one would be its own condition.
             if in_result.is_some() && is_record && self.is_also_condition(field) {

@@ -109,6 +109,22 @@ fn unread_values(
         )));
     }
     let unused = unused_fields(&reading.remarks);
+    let is_declared_part = |path: &&&str| {
+        path.split_once('.').is_some_and(|(outer, rest)| {
+            let mut fields = arguments.fields.iter();
+            is_result_field(outer) && fields.any(|field| field.path_with(Role::Value) == Some(rest))
+        })
+    };
+    if let Some(path) = unused
+        .iter()
+        .find(is_declared_part)
+        .filter(|_| model.is_some())
+    {
+        let flag = Flag::field(Role::Value, path);
+        return Ok(Some(format!(
+            "a result that lacks the declared value was taken for that as a whole; add {flag}"
+        )));
+    }
     if !unused.is_empty()
         && let Some(history) = reading.all_fields(arguments, input)
         && let Some(name) = values_elsewhere(history, &unused)
