@@ -465,3 +465,22 @@ fn the_whole_path_of_a_value_is_asked_for_if_a_result_lacks_it() {
     verify("whole", &history, flags).expect(3, &[whole]);
     verify_confirmed("whole", &history, &format!("{flags} {whole}")).expect(0, &[]);
 }
+
+#[test]
+fn the_output_of_an_operation_is_no_value_itself() {
+    let history = r#"{"Input":{"op":"put","value":7},"Call":0,"Output":{},"Return":1}
+        {"Input":{"op":"put","value":8},"Call":2,"Output":{"result":X},"Return":3}"#;
+    for (old, code) in [("7", 0), ("6", 1)] {
+        let flags = "--model revisioned --convention returns-old-value";
+        verify("wrapper", &history.replace('X', old), flags).expect(code, &[]);
+    }
+    let history = r#"{"Input":{"op":"get"},"Call":0,"Output":{"Value":"","Kv":null},"Return":1}
+        {"Input":{"op":"put","value":7},"Call":2,"Output":{},"Return":3}
+        {"Input":{"op":"get"},"Call":4,"Output":{"Kv":{"n":7}},"Return":5}"#;
+    verify(
+        "wrapper",
+        history,
+        "--model revisioned --field output=Output.Kv.n",
+    )
+    .expect(0, &[]);
+}

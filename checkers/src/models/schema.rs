@@ -188,7 +188,9 @@ impl<'d> Schema<'d> {
         let outer = spelling
             .split_once('.')
             .and_then(|(outer, _)| Role::of_column(outer));
-        if outer == Some(Role::Value) && self.declares(Role::Value) {
+        if outer == Some(Role::Value) && self.declares(Role::Value)
+            || outer == Some(Role::Output) && self.declares(Role::Output) && name == "value"
+        {
             return None;
         }
         let named = NAMES

@@ -39,6 +39,14 @@ fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
     let is_data =
         |result: &Raw<'_>| !matches!(result.0, "true" | "false") && of_result(*result).is_none();
     let result = event.result().filter(is_data)?;
+    // Porcupine's output only has the result.
+    let is_wrapper = result.is_object()
+        && event
+            .peek(RESPONSE, Role::Output)
+            .is_some_and(|(path, _)| path.text == "Output");
+    if is_wrapper {
+        return None;
+    }
     // Only the outcome of a put if absent depends on it.
     let returns_old = if if_absent {
         let conventions = [Convention::ReturnsOldValue, Convention::ReturnsStoredValue];
