@@ -381,3 +381,10 @@ fn an_empty_condition_hides_no_other() {
         .expect(code, &[]);
     }
 }
+
+#[test]
+fn a_cas_without_a_condition_gives_no_pass() {
+    let history = edn("1 put :value 1 > :ok :version 1; 1 cas :old 7 :value 2 > :ok :version 2");
+    verify("none", &history, "--model revisioned").expect(3, &["no cas has a condition"]);
+    verify("none", &history, "--model revisioned --field expected=old").expect(1, &[]);
+}

@@ -81,8 +81,8 @@ trait Decode: Model {
         None
     }
 
-    /// The field of conditions, if they seem to name versions, but none can match one.
-    fn unmatched_condition(&self) -> Option<&str> {
+    /// Why no condition was really tested, if none was.
+    fn untested(&self) -> Option<Untested> {
         None
     }
 
@@ -90,6 +90,16 @@ trait Decode: Model {
     fn allows(&self, _convention: Convention) -> bool {
         true
     }
+}
+
+/// Why a history that fits a model shows nothing about its conditions.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub enum Untested {
+    /// Those in this field seem to name versions, but none can match one.
+    NeverMatch(String),
+    /// There are compare-and-sets, but none has a condition.
+    Unread,
 }
 
 /// A verdict, and the fields that it does not depend on.
@@ -112,9 +122,9 @@ pub struct Checked {
     /// The field of requests that `versioned` has taken for their condition, unless errors show the store to be that of MIT.
     #[doc(hidden)]
     pub bare_condition: Option<FieldRole>,
-    /// The field of conditions, if they seem to name versions, but none can match one.
+    /// Why no condition was really tested, if none was.
     #[doc(hidden)]
-    pub unmatched_condition: Option<String>,
+    pub untested: Option<Untested>,
     /// Whether every request's value is a pair, whose first item may be a key.
     #[doc(hidden)]
     pub has_pairs: bool,
@@ -270,7 +280,7 @@ impl BuiltIn {
                 .collect(),
             conventions,
             other_roles,
-            unmatched_condition: model.unmatched_condition().map(str::to_owned),
+            untested: model.untested(),
             has_pairs,
             has_owners: schema.paths.iter().any(|path| {
                 matches!(path.role, Some(Role::Owner | Role::Client)) && path.is_used()

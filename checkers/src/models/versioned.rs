@@ -72,9 +72,10 @@ pub(super) struct Versioned {
     has_numbered_text: bool,
     /// The field in which a put has expected -1, if that may require an absent key.
     minus_one: Option<String>,
-    /// The name of a `cas` that has a pair as its value, and whether any has a field for a condition.
+    /// The name of a `cas` that has a pair as its value, whether any has a field for a condition, and whether there is any.
     cas_of_pair: Option<String>,
     has_conditional_cas: bool,
+    has_cas: bool,
     /// Whether some put if absent has returned its own value, and whether some has returned null.
     has_own_results: bool,
     has_null_results: bool,

@@ -8,7 +8,7 @@ use sibcheck_checkers::{
         values_elsewhere, writes_wrap_values,
     },
     judged::Conditional,
-    models::BuiltIn,
+    models::{BuiltIn, Untested},
     outside::Outside,
     sequential::History,
 };
@@ -55,15 +55,18 @@ fn condition(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<
 }
 
 /// Why a valid history says nothing about its conditions.
-fn unmatched_conditions(reading: &Reading) -> Option<String> {
+fn untested_conditions(reading: &Reading) -> Option<String> {
     let model = reading
         .model
         .as_ref()
         .filter(|_| reading.outcome() == Outcome::Valid)?;
-    let flag = Flag::field(Role::Condition, model.unmatched_condition.as_ref()?);
-    Some(format!(
-        "all conditions are texts and all versions are numbers, so none could match; record them alike, or confirm that with {flag}"
-    ))
+    Some(match model.untested.as_ref()? {
+        Untested::Unread => "no cas has a condition; name it with --field condition=PATH for a version or --field expected=PATH for a value, or give --function put=NAME".to_owned(),
+        Untested::NeverMatch(path) => format!(
+            "all conditions are texts and all versions are numbers, so none could match; record them alike, or confirm that with {}",
+            Flag::field(Role::Condition, path)
+        ),
+    })
 }
 
 /// Why a violation may only show that the values of reads were not found.
@@ -249,7 +252,7 @@ fn doubt(
             "violated with {violated} ({violation}), but not with {valid}; give one of the two{conflict}"
         )));
     }
-    if let Some(why) = unmatched_conditions(reading) {
+    if let Some(why) = untested_conditions(reading) {
         return Ok(Some(why));
     }
     let is_register = arguments.object.is_none()

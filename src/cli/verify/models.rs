@@ -10,7 +10,7 @@ use sibcheck_checkers::{
         self, Format, OtherRoles, Remark, Role, Verbatim, import_verbatim,
         import_verbatim_with_roles,
     },
-    models::{BuiltIn, Checked, Convention},
+    models::{BuiltIn, Checked, Convention, Untested},
     outside::{self, Outside},
 };
 use sibcheck_reports::{Found, Judgement, Source};
@@ -56,8 +56,7 @@ pub(super) struct ModelReading {
     pub(super) chosen: Option<String>,
     /// See [`Checked::unread`].
     pub(super) unread: Vec<String>,
-    /// See [`Checked::unmatched_condition`].
-    pub(super) unmatched_condition: Option<String>,
+    pub(super) untested: Option<Untested>,
     /// The role of a bare `version`, if the store may choose its versions itself.
     pub(super) bare_condition: Option<import::FieldRole>,
     /// Whether values may be pairs of a key and a value.
@@ -214,7 +213,7 @@ fn judge(
                 other_roles: checked.other_roles,
                 chosen: None,
                 unread: checked.unread,
-                unmatched_condition: checked.unmatched_condition,
+                untested: checked.untested,
                 has_pairs: checked.has_pairs,
                 has_results: checked.has_results,
                 bare_condition: checked.bare_condition,

@@ -112,6 +112,7 @@ impl Versioned {
             return;
         }
         let field = |role| event.peek(REQUEST, role).map(|(_, value)| value);
+        self.has_cas = true;
         self.has_conditional_cas |= field(Role::Condition).or(field(Role::IfAbsent)).is_some();
         if self.cas_of_pair.is_none()
             && field(Role::Value).and_then(Raw::tuple::<2>).is_some()

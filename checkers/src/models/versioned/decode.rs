@@ -13,7 +13,7 @@ use crate::{
         roles::Role,
     },
     models::{
-        Convention, Decode,
+        Convention, Decode, Untested,
         conditions::{existence, is_declared_text, is_forced, number_within},
         event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
         schema::{Path, Schema},
@@ -396,9 +396,14 @@ impl Decode for Versioned {
         self.other_conditions(schema)
     }
 
-    fn unmatched_condition(&self) -> Option<&str> {
-        self.field_without_match()
-            .filter(|_| self.has_numbered_text)
+    fn untested(&self) -> Option<Untested> {
+        if self.has_cas && !self.has_conditional_cas {
+            return Some(Untested::Unread);
+        }
+        let path = self
+            .field_without_match()
+            .filter(|_| self.has_numbered_text)?;
+        Some(Untested::NeverMatch(path.to_owned()))
     }
 
     fn allows(&self, convention: Convention) -> bool {
