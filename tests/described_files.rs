@@ -484,3 +484,16 @@ fn the_output_of_an_operation_is_no_value_itself() {
     )
     .expect(0, &[]);
 }
+
+#[test]
+fn the_members_of_an_object_named_node_are_listed() {
+    let history = edn("1 put :node {:name 1 :base 0} > :ok; 1 get > :ok :value 1");
+    for model in ["", "--model revisioned"] {
+        verify(
+            "node",
+            &history,
+            &format!("--field put:value=node.name {model}"),
+        )
+        .expect(3, &["node.base"]);
+    }
+}

@@ -511,7 +511,7 @@ impl Layout {
             match column {
                 _ if is_declared => {}
                 // Only a model opens objects itself.
-                None if !self.is_verbatim && paths.lead_into(&name) => {
+                None | Some((Column::Node, _)) if !self.is_verbatim && paths.lead_into(&name) => {
                     paths.add_other_members(fields, &name, value);
                 }
                 // A read has no value of its own, only arguments.

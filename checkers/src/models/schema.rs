@@ -324,7 +324,7 @@ impl<'d> Schema<'d> {
                 None | Some(Role::Status | Role::Expected | Role::Condition) => true,
                 // Such an object has arguments, while one named `start` may have the parts of a time.
                 Some(Role::Start) => self.paths[path].name == "call",
-                Some(Role::Version) => !self.paths[path].is_declared,
+                Some(Role::Version | Role::Node) => !self.paths[path].is_declared,
                 Some(Role::Value) => self.opens_values && self.paths[path].name == "value",
                 // The import has opened the output of Porcupine's operations.
                 Some(Role::Output) => {
