@@ -497,3 +497,19 @@ fn the_members_of_an_object_named_node_are_listed() {
         .expect(3, &["node.base"]);
     }
 }
+
+#[test]
+fn a_declared_path_that_fits_only_some_functions_is_refused() {
+    let history = edn("1 put :doc {:n 7} > :ok :body 1; 1 get > :ok :body {:n 7 :rev 1}");
+    let [put, get] = ["--field put:value=doc.n", "--field get:value=body.n"];
+    for flags in [
+        put.to_owned(),
+        get.to_owned(),
+        format!("{put} {get} --field version=body"),
+    ] {
+        verify("some", &history, &format!("--model revisioned {flags}")).expect(2, &[]);
+    }
+    let all =
+        format!("--model revisioned {put} {get} --field version=body.rev --field version=body");
+    verify("some", &history, &all).expect(0, &[]);
+}

@@ -235,7 +235,9 @@ impl Layout {
         let taken = fields.columns();
         self.add_others(&mut fields, Raw(&text), &event);
         // A response leaves out a nested value that does not exist.
-        if self.declared().any(is_nested_value)
+        if self
+            .declared()
+            .any(|field| is_nested_value(field) && self.is_for(field, function))
             && !taken.has(Column::Output)
             && !fields.columns().has(Column::Value)
         {

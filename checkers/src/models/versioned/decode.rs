@@ -299,6 +299,12 @@ impl Decode for Versioned {
         self.has_keys |= event.key > 0;
         self.demand_one_mode(event)?;
         demand_one_condition(event)?;
+        if event
+            .peek(RESPONSE, Role::Version)
+            .is_some_and(|(path, version)| version.is_object() && !path.is_tag)
+        {
+            return Err("the version is an object; first name the number within it with another --field version=PATH, or compare it as a whole with --field etag=PATH".to_owned());
+        }
         let returned = self.version(event, RESPONSE, Role::Version);
         self.demand_condition(event)?;
         self.returns_versions |= returned.is_some();
