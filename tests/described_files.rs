@@ -513,3 +513,16 @@ fn a_declared_path_that_fits_only_some_functions_is_refused() {
         format!("--model revisioned {put} {get} --field version=body.rev --field version=body");
     verify("some", &history, &all).expect(0, &[]);
 }
+
+#[test]
+fn values_that_only_share_a_part_are_asked_for() {
+    let history = edn(
+        r#"1 put :args {:where {:id 1} :data {:title "a"}} > :ok; 1 get :args {:where {:id 1}} > :ok :result {:id 1 :title "X"}"#,
+    );
+    let key = "--field key=args.where.id";
+    verify("parts", &history.replace('X', "a"), key).expect(3, &["a part of it"]);
+    let flags = format!("{key} --field value=args.data.title --field value=result.title");
+    for (title, code) in [("a", 0), ("b", 1)] {
+        verify_confirmed("parts", &history.replace('X', title), &flags).expect(code, &[]);
+    }
+}

@@ -101,6 +101,55 @@ pub fn reads_wrap_values(history: &History, is_model: bool) -> bool {
         })
 }
 
+/// Adds the texts and numbers within a value.
+fn add_leaves(leaves: &mut BTreeSet<String>, value: Raw<'_>, depth: usize) {
+    if !value.is_object() && !value.is_array() {
+        leaves.extend((!matches!(value.0, "null" | "true" | "false")).then(|| canonical(value)));
+    } else if let Some(depth) = depth.checked_sub(1) {
+        for inner in value
+            .fields()
+            .map(|(_, member)| member)
+            .chain(value.items())
+        {
+            add_leaves(leaves, inner, depth);
+        }
+    }
+}
+
+/// Whether no read returns a value as it was written, but the response to one has a part of such a value within an object.
+pub fn reads_share_parts(history: &History) -> bool {
+    let (reads, writes) = reads_and_writes(history);
+    let responses = || reads.iter().filter_map(|read| read.response.as_deref());
+    let written = written_values(&writes);
+    if responses()
+        .flat_map(values)
+        .any(|value| written.contains(&canonical(value)))
+    {
+        return false;
+    }
+    let mut parts = BTreeSet::new();
+    for value in writes.iter().flat_map(|write| values(&write.request)) {
+        add_leaves(&mut parts, value, MAX_DEPTH);
+    }
+    // Beside the value, a number may be a version.
+    let texts = parts
+        .iter()
+        .filter(|part| part.starts_with('"'))
+        .cloned()
+        .collect();
+    let fields = responses().flat_map(|response| Raw(response).fields());
+    fields
+        .filter(|(_, field)| field.is_object())
+        .any(|(name, field)| {
+            let wanted = match Column::named(&name) {
+                _ if name == "value" && field.field("value").is_none() => &parts,
+                None => &texts,
+                Some(_) => return false,
+            };
+            path_of_written(field, wanted, MAX_DEPTH).is_some()
+        })
+}
+
 /// Whether every read that finds something returns a list, although no list was written, and some have a written value in it.
 pub fn reads_list_values(history: &History) -> bool {
     let (reads, writes) = reads_and_writes(history);

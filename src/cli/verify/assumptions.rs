@@ -4,8 +4,8 @@ use sibcheck_checkers::{
     AnyJudged, Outcome,
     import::{
         FieldRole, FieldShape, Format, Note, OutcomeWord, Remark, Role, expects_no_value,
-        is_result_field, reads_list_values, reads_wrap_values, result_beside_values, unused_paths,
-        values_elsewhere, writes_wrap_values,
+        is_result_field, reads_list_values, reads_share_parts, reads_wrap_values,
+        result_beside_values, unused_paths, values_elsewhere, writes_wrap_values,
     },
     judged::Conditional,
     models::{BuiltIn, Untested},
@@ -136,6 +136,22 @@ fn unread_values(
         return Ok(Some(format!(
             "no read returns what was written, but another field has that; give {flag}, or the role ignore"
         )));
+    }
+    let is_for_reads = |field: &FieldRole| {
+        field.path_with(Role::Output).is_some()
+            || field.path_with(Role::Value).is_some()
+                && field
+                    .only_function()
+                    .is_none_or(|name| matches!(name, "get" | "read"))
+    };
+    if arguments.describes_file()
+        && (has_one_value || reading.has_garbage_read())
+        && !arguments.fields.iter().any(is_for_reads)
+        && reading
+            .all_fields(arguments, input)
+            .is_some_and(reads_share_parts)
+    {
+        return Ok(Some("no read returns what was written, but responses have a part of it; name that in writes and in reads, with --field value=PATH for each".to_owned()));
     }
     // What a counter returns was never written.
     let unused = unused
