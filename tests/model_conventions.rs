@@ -754,3 +754,21 @@ fn a_stream_may_return_its_version() {
         verify("version", &history.replace('X', wrong), &flags).expect(1, &[]);
     }
 }
+
+#[test]
+fn a_set_whose_changes_always_return_true_may_say_nothing() {
+    let history = edn(
+        "1 add :value 4 > :ok :result true; 1 add :value 4 > :ok :result true; 1 add :value 4 > :ok :result X",
+    );
+    let (always, once) = (history.replace('X', "true"), history.replace('X', "false"));
+    verify("constant", &always, "--model set").expect(3, &["--convention returns-no-value"]);
+    verify("constant", &always, "--model set --convention usual").expect(1, &[]);
+    let read = always + &edn("1 read > :ok :value [4]");
+    verify(
+        "constant",
+        &read,
+        "--model set --convention returns-no-value",
+    )
+    .expect(0, &[]);
+    verify("constant", &once, "--model set").expect(1, &[]);
+}

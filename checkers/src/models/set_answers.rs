@@ -27,6 +27,7 @@ struct Said {
     answers: bool,
     /// Whether one is a rejection. Then a success without a result is a yes.
     rejects: bool,
+    is_ever_false: bool,
 }
 
 /// The responses to each function of a file.
@@ -56,6 +57,7 @@ impl Answers {
             let response = Raw(exchange.response.as_deref().unwrap_or("{}"));
             let returned = response.field("value").filter(|value| !value.is_null());
             let result = response.fields().find(|(name, _)| is_result_field(name));
+            said.is_ever_false |= response.fields().any(|(_, value)| value.0 == "false");
             if matches!(exchange.ending, Some(Ending::Rejected(_))) {
                 said.rejects = true;
                 continue;
@@ -74,7 +76,14 @@ impl Answers {
     pub(super) fn read(&self, event: &Event<'_>) -> Option<bool> {
         let (function, result) = (event.function(), event.get(RESPONSE, Role::Output));
         if let Some(flag) = event.flag().filter(|_| event.has_read()) {
-            return Some(flag);
+            let convention = Convention::ReturnsNoValue;
+            // A change that only ever returns true may just say that it has succeeded.
+            let is_ignored = match self.0.get(&function) {
+                _ if function == "contains" || !flag => false,
+                Some(said) if !said.is_ever_false => event.follows(convention),
+                _ => event.options.conventions.contains(&convention),
+            };
+            return (!is_ignored).then_some(flag);
         }
         let said = event.response().and(self.0.get(&function))?;
         // Only a field that the user has named may hold exit codes.
