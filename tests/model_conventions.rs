@@ -772,3 +772,24 @@ fn a_set_whose_changes_always_return_true_may_say_nothing() {
     .expect(0, &[]);
     verify("constant", &once, "--model set").expect(1, &[]);
 }
+
+#[test]
+fn a_lock_with_a_holder_needs_owners() {
+    let history = r#"{"pid":1,"op":"acquire","start":1,"end":2,"status":"ok"}
+        {"pid":2,"op":"acquire","start":3,"end":4,"status":"X"}
+        {"pid":2,"op":"release","start":5,"end":6,"status":"ok"}"#;
+    let (flags, owner) = ("--model mutex --convention renewable", "--field owner=pid");
+    verify("holder", &history.replace('X', "ok"), flags).expect(3, &["--field owner=PATH"]);
+    verify(
+        "holder",
+        &history.replace('X', "ok"),
+        &format!("{flags} {owner}"),
+    )
+    .expect(1, &[]);
+    verify(
+        "holder",
+        &history.replace('X', "timeout"),
+        &format!("{flags} {owner}"),
+    )
+    .expect(3, &["ignores-other-releases"]);
+}

@@ -81,7 +81,7 @@ trait Decode: Model {
         None
     }
 
-    /// Why no condition was really tested, if none was.
+    /// Why conditions or owners were not really tested, if they were not.
     fn untested(&self) -> Option<Untested> {
         None
     }
@@ -92,7 +92,7 @@ trait Decode: Model {
     }
 }
 
-/// Why a history that fits a model shows nothing about its conditions.
+/// Why a history that fits a model shows nothing about its conditions or owners.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub enum Untested {
@@ -100,6 +100,8 @@ pub enum Untested {
     NeverMatch(String),
     /// There are compare-and-sets, but none has a condition.
     Unread,
+    /// A lock has a holder, but operations have neither owners nor clients.
+    NoOwners,
 }
 
 /// A verdict, and the fields that it does not depend on.
@@ -122,7 +124,7 @@ pub struct Checked {
     /// The field of requests that `versioned` has taken for their condition, unless errors show the store to be that of MIT.
     #[doc(hidden)]
     pub bare_condition: Option<FieldRole>,
-    /// Why no condition was really tested, if none was.
+    /// Why conditions or owners were not really tested, if they were not.
     #[doc(hidden)]
     pub untested: Option<Untested>,
     /// Whether every request's value is a pair, whose first item may be a key.

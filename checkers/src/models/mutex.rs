@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
-    BuiltIn, Convention, Decode,
+    BuiltIn, Convention, Decode, Untested,
     event::{Event, REQUEST, RESPONSE, Value, Version, unknown, value},
     schema::Schema,
 };
@@ -24,7 +24,9 @@ pub(super) struct Mutex {
     has_answers: bool,
     /// Whether some operation has its client as its owner, for lack of another.
     has_client_owners: bool,
-    /// The clients whose last operation is an attempt with an unknown outcome. They may release a lock just in case.
+    /// Whether some operation needs an owner, and has not even a client.
+    lacks_owners: bool,
+    /// The owners or clients whose last operation is an attempt with an unknown outcome. They may release a lock just in case.
     in_doubt: BTreeSet<Value>,
 }
 
@@ -71,16 +73,16 @@ impl Mutex {
             kind,
             has_answers: false,
             has_client_owners: false,
+            lacks_owners: false,
             in_doubt: BTreeSet::new(),
         }
     }
 
     /// See [`Request::may_be_idle`]. Only a release without a flag after an attempt in doubt suggests the convention.
-    fn may_be_idle(&mut self, event: &Event<'_>, acquires: bool) -> bool {
+    fn may_be_idle(&mut self, event: &Event<'_>, acquires: bool, owner: Option<Raw<'_>>) -> bool {
         let client = || {
-            event
-                .peek(REQUEST, Role::Client)
-                .map(|(_, client)| value(client))
+            let client = event.peek(REQUEST, Role::Client).map(|(_, client)| client);
+            owner.or(client).map(value)
         };
         let was_in_doubt = !self.in_doubt.is_empty()
             && client().is_some_and(|client| self.in_doubt.remove(&client));
@@ -200,6 +202,7 @@ impl Decode for Mutex {
         let named = named_owner(event);
         self.has_client_owners |= clients_own && named.is_none();
         let owner = named.or_else(|| clients_own.then(|| event.given(REQUEST, Role::Client))?);
+        self.lacks_owners |= clients_own && owner.is_none();
         let mut token = event.given(if acquires { RESPONSE } else { REQUEST }, Role::Token);
         let returned = event.peek(RESPONSE, Role::Value).map(|(_, value)| value);
         if let Some(flag @ Raw("true" | "false" | "\"t\"" | "\"f\"")) = returned {
@@ -232,7 +235,7 @@ impl Decode for Mutex {
         let request = Request {
             acquires,
             is_refused,
-            may_be_idle: self.may_be_idle(event, acquires),
+            may_be_idle: self.may_be_idle(event, acquires, named),
             reentry,
             owner: owner.map(value),
             token: token.filter(|_| !is_refused).map(Version::of),
@@ -258,6 +261,10 @@ impl Decode for Mutex {
             other,
             is_stricter,
         })
+    }
+
+    fn untested(&self) -> Option<Untested> {
+        self.lacks_owners.then_some(Untested::NoOwners)
     }
 
     fn allows(&self, convention: Convention) -> bool {

@@ -54,14 +54,15 @@ fn condition(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<
     })
 }
 
-/// Why a valid history says nothing about its conditions.
-fn untested_conditions(reading: &Reading) -> Option<String> {
+/// Why a valid history says nothing about its conditions or owners.
+fn untested(reading: &Reading) -> Option<String> {
     let model = reading
         .model
         .as_ref()
         .filter(|_| reading.outcome() == Outcome::Valid)?;
     Some(match model.untested.as_ref()? {
         Untested::Unread => "no cas has a condition; name it with --field condition=PATH for a version or --field expected=PATH for a value, or give --function put=NAME".to_owned(),
+        Untested::NoOwners => "operations have neither an owner nor a client, so all count as those of the holder; name one with --field owner=PATH".to_owned(),
         Untested::NeverMatch(path) => format!(
             "all conditions are texts and all versions are numbers, so none could match; record them alike, or confirm that with {}",
             Flag::field(Role::Condition, path)
@@ -268,7 +269,7 @@ fn doubt(
             "violated with {violated} ({violation}), but not with {valid}; give one of the two{conflict}"
         )));
     }
-    if let Some(why) = untested_conditions(reading) {
+    if let Some(why) = untested(reading) {
         return Ok(Some(why));
     }
     let is_register = arguments.object.is_none()
