@@ -229,7 +229,7 @@ fn length_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<i128>, String
         "any" | "streamexists" => None,
         _ => {
             let number = integer(version).map_err(|problem| {
-                format!("{problem}; the words for a condition are no_stream, stream_exists and any")
+                format!("{problem}; the words for a condition are no_stream, stream_exists and any; declare others with --field if-absent=PATH=TEXT or force=PATH=TEXT")
             })?;
             let shift = event.follows(Convention::VersionsFromZero).into();
             Some(number.saturating_add(shift)).filter(|length| *length >= 0)
