@@ -526,3 +526,21 @@ fn values_that_only_share_a_part_are_asked_for() {
         verify_confirmed("parts", &history.replace('X', title), &flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_value_within_a_result_of_the_output_is_asked_for() {
+    let history = r#"{"Input":{"op":"put","value":"a"},"Call":0,"Output":{},"Return":1}
+        {"Input":{"op":"get"},"Call":2,"Output":{"response":{"value":"a"}},"Return":3}"#;
+    for flags in [
+        "--model revisioned",
+        "--model revisioned --field value=value",
+    ] {
+        verify("inner", history, flags).expect(3, &["within other fields"]);
+    }
+    verify(
+        "inner",
+        history,
+        "--model revisioned --field output=response.value",
+    )
+    .expect(0, &[]);
+}

@@ -65,12 +65,15 @@ fn values(event: &str) -> impl Iterator<Item = Raw<'_>> {
 }
 
 /// Whether no read returns a value as it was written, but some return an object that contains one.
-/// A model finds the `value` in a result itself.
+/// A model finds the `value` in a result itself, unless that is within Porcupine's output.
 pub fn reads_wrap_values(history: &History, is_model: bool) -> bool {
     let (reads, writes) = reads_and_writes(history);
     let is_opened = |read: &Exchange| {
         let mut fields = Raw(read.response.as_deref().unwrap_or("null")).fields();
         is_model
+            && Raw(&read.request)
+                .fields()
+                .all(|(name, _)| !name.eq_ignore_ascii_case("input"))
             && fields
                 .any(|(name, result)| is_result_field(&name) && result.field("value").is_some())
     };
