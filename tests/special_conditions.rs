@@ -336,6 +336,10 @@ fn a_cas_may_expect_the_version_that_a_register_ignores() {
         edn("1 put :value 70 > :ok :version 1; 1 cas :expected X :value 71 > :ok :version 2");
     verify("version", &history.replace('X', "1"), "").expect(3, &["--model revisioned"]);
     verify("version", &history.replace('X', "1"), "--model revisioned").expect(0, &[]);
+    let put = edn(
+        "1 put :value 2 > :ok :version 1; 1 put :value 70 > :ok :version 2; 1 put :expected 2 :value 71 > :ok :version 3",
+    );
+    verify("version", &put, "").expect(3, &["--model revisioned"]);
     verify("version", &history.replace('X', "5"), "").expect(1, &[]);
     verify("version", &history.replace("expected X", "old 1"), "").expect(1, &[]);
 }

@@ -114,11 +114,15 @@ pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Opti
     Some(functions.into_iter().map(role).collect())
 }
 
-/// Whether a compare-and-set with a field `expected` has returned a version under one of the usual names, so that it may expect versions too.
+/// Whether a write with a field `expected` has returned a version under one of the usual names, so that it may expect versions too.
 pub fn swaps_return_versions(history: &History) -> bool {
     let exchanges = history.operations.iter().map(|operation| &operation.action);
     let responses = exchanges
-        .filter(|each| is_swap(each) && Raw(&each.request).field("expected").is_some())
+        .filter(|each| {
+            Raw(&each.request)
+                .field("expected")
+                .is_some_and(|value| !value.is_null())
+        })
         .filter_map(|each| each.response.as_deref());
     responses
         .flat_map(|response| Raw(response).fields())
