@@ -209,7 +209,7 @@ impl Reading {
         }
         if arguments.needs_model() && imported.is_ok() {
             return Err(
-                input.refuse("these fields and conventions are for a built-in model; add --model, with --convention preloaded in place of --initial")
+                input.refuse("these fields and conventions are for a built-in model; add --model (there, --convention preloaded replaces --initial)")
             );
         }
         let (
