@@ -714,7 +714,14 @@ fn arguments_that_are_named_like_times_are_read() {
         let history = edn(&format!(
             r#"1 lock :call {{:owner "a"}} > :ok; 2 unlock :call {{:owner "{owner}"}} > :ok"#
         ));
-        verify("call", &history, "--model owned-mutex").expect(code, &[]);
+        for name in ["call", "start", "end"] {
+            verify(
+                "call",
+                &history.replace("call", name),
+                "--model owned-mutex",
+            )
+            .expect(code, &[]);
+        }
     }
     let records = r#"{"Input":{"op":"append","value":[1,2]},"Call":0,"Output":{},"Return":5}
         {"Input":{"op":"read","start":1},"Call":10,"Output":{"value":[2]},"Return":15}"#;

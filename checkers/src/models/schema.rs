@@ -322,8 +322,11 @@ impl<'d> Schema<'d> {
             };
             let opens = match self.paths[path].role {
                 None | Some(Role::Status | Role::Expected | Role::Condition) => true,
-                // Such an object has arguments, while one named `start` may have the parts of a time.
-                Some(Role::Start) => self.paths[path].name == "call",
+                // Any other object with such a name may have the parts of a time.
+                Some(Role::Start | Role::End) => {
+                    self.paths[path].name == "call"
+                        || object.fields().any(|(name, _)| plain(&name) == "owner")
+                }
                 Some(Role::Version | Role::Node) => !self.paths[path].is_declared,
                 Some(Role::Value) => self.opens_values && self.paths[path].name == "value",
                 // The import has opened the output of Porcupine's operations.
