@@ -737,3 +737,10 @@ fn a_report_says_that_a_missed_delete_counts_as_a_read() {
     let history = edn("1 put :value 1 > :ok; 1 delete > :ok :status 404");
     verify("missed", &history, "").expect(1, &["count as reads of no value: 1"]);
 }
+
+#[test]
+fn a_table_in_which_only_conditional_puts_return_a_value_is_doubted() {
+    let table = "client,op,start,end,value,expected,w\n1,put,0,5,1,,\n1,put,10,15,2,1,1\n1,put,20,25,3,1,2\n1,put,30,35,4,,\n";
+    verify("table", table, "").expect(3, &["record them as cas"]);
+    verify("table", table, "--object register").expect(1, &[]);
+}

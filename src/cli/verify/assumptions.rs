@@ -4,7 +4,7 @@ use sibcheck_checkers::{
     AnyJudged, Outcome,
     import::{
         FieldRole, FieldShape, Format, Note, OutcomeWord, Remark, Role, expects_no_value,
-        is_result_field, reads_list_values, reads_share_parts, reads_wrap_values,
+        found_values, is_result_field, reads_list_values, reads_share_parts, reads_wrap_values,
         result_beside_values, unused_paths, values_elsewhere, writes_wrap_values,
     },
     judged::Conditional,
@@ -169,6 +169,25 @@ fn unread_values(
     Ok(None)
 }
 
+/// Why a violation may only show that conditional puts return what they have found. No role fits if the other puts have
+/// that field too, as in a table.
+fn unread_refusals(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<String> {
+    let unused = unused_fields(&reading.remarks);
+    let is_open = reading.outcome() == Outcome::Violated
+        && reading.judged()?.object() == "register"
+        && arguments.allows_detection()
+        && !unused.is_empty();
+    let history = is_open.then(|| reading.all_fields(arguments, input))??;
+    let roles = found_values(history, |name| unused.contains(&name))?;
+    let of_puts = roles
+        .iter()
+        .find(|role| matches!(role.only_function(), Some("put" | "write" | "set")))?;
+    Some(format!(
+        "conditional puts may return what they have found in {}; record them as cas, or confirm the violation with --object register",
+        Outside(of_puts.path_with(Role::ReplacedValue)?)
+    ))
+}
+
 /// Why a violation may only show that a declared success has hidden what another field says.
 fn hidden_outcome(
     arguments: &Arguments,
@@ -269,7 +288,7 @@ fn doubt(
             "violated with {violated} ({violation}), but not with {valid}; give one of the two{conflict}"
         )));
     }
-    if let Some(why) = untested(reading) {
+    if let Some(why) = untested(reading).or_else(|| unread_refusals(arguments, input, reading)) {
         return Ok(Some(why));
     }
     let is_register = arguments.object.is_none()
