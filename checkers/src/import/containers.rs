@@ -8,7 +8,9 @@ use sibcheck_checkers_core::{
     raw_json::Raw,
 };
 
-use super::{columns::Column, outcome::plain, outcome_words::OutcomeWord};
+use super::{
+    columns::Column, outcome::plain, outcome_words::OutcomeWord, verbatim::response_or_rejection,
+};
 use crate::sequential::History;
 
 /// What stores keep their keys in.
@@ -31,10 +33,11 @@ fn container_in(text: &str) -> Option<&str> {
     };
     let is_compound = |word: &str| {
         let word = plain(word);
-        let mut forms = CONTAINERS
-            .split(' ')
-            .flat_map(|name| [format!("nosuch{name}"), format!("{name}notfound")]);
-        forms.any(|form| word.contains(&form))
+        CONTAINERS.split(' ').any(|name| {
+            word.match_indices(name).any(|(at, _)| {
+                word[..at].ends_with("nosuch") || word[at + name.len()..].starts_with("notfound")
+            })
+        })
     };
     let is_missing = |at: usize| {
         let before = at.checked_sub(1);
@@ -65,23 +68,18 @@ pub fn missing_containers(history: &History, declared: &[OutcomeWord]) -> Vec<Ou
     for exchange in
         exchanges.filter(|each| each.ending == Some(Ending::Rejected(Rejection::Missing)))
     {
-        let as_rejection = exchange.rejection.as_ref().map(|rejection| &*rejection.1);
-        let response = Raw(exchange
-            .response
-            .as_deref()
-            .or(as_rejection)
-            .unwrap_or("null"));
+        let response = Raw(response_or_rejection(exchange).unwrap_or("null"));
         for (name, field) in response.fields() {
             let may_explain = matches!(
                 Column::named(&name),
                 None | Some((Column::Error | Column::Output, _))
             );
-            let is_open = may_explain && !declared.iter().any(|own| own.explains(&name, field));
-            words.extend(
-                container_word(field)
-                    .filter(|_| is_open)
-                    .map(|word| (name, word)),
-            );
+            if may_explain
+                && !declared.iter().any(|own| own.explains(&name, field))
+                && let Some(word) = container_word(field)
+            {
+                words.insert((name, word));
+            }
         }
         if words.len() >= MAX_WORDS {
             break;

@@ -9,7 +9,7 @@ use super::{
     outcome_words::{OutcomeWord, is_result_field},
     sign_words::{Doubted, Sign, leaves_outcome_open, sign, stem},
     signs::OtherOutcomes,
-    verbatim::is_read,
+    verbatim::{is_read, response_or_rejection},
 };
 use crate::sequential::History;
 
@@ -111,10 +111,7 @@ pub fn absence_by_value(history: &History, paths: &[&str]) -> Vec<OtherOutcomes>
 pub fn doubtful_rejections(history: &History, doubted: Doubted<'_>) -> Vec<OutcomeWord> {
     let exchanges = || history.operations.iter().map(|operation| &operation.action);
     let rejected = exchanges().filter(|each| matches!(each.ending, Some(Ending::Rejected(_))));
-    let responses = rejected.filter_map(|each| {
-        let as_rejection = each.rejection.as_ref().map(|rejection| &*rejection.1);
-        each.response.as_deref().or(as_rejection)
-    });
+    let responses = rejected.filter_map(response_or_rejection);
     let mut words = Vec::new();
     for (name, text) in responses.flat_map(|response| Raw(response).fields()) {
         let is_doubtful = text.is_string()

@@ -40,6 +40,12 @@ pub(super) fn is_swap(write: &Exchange) -> bool {
     write_function(write).is_some_and(|name| Function::is_swap(&Raw(name).as_name()))
 }
 
+/// The response to an imported operation, also if it was a rejection.
+pub(super) fn response_or_rejection(exchange: &Exchange) -> Option<&str> {
+    let rejection = exchange.rejection.as_ref().map(|rejection| &*rejection.1);
+    exchange.response.as_deref().or(rejection)
+}
+
 /// A JSON object with the given fields, and then the other ones of two objects.
 fn merged(first: &[(&str, Option<Raw<'_>>)], inner: Option<Raw<'_>>, outer: Raw<'_>) -> String {
     let first = first
