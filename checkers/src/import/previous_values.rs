@@ -11,7 +11,7 @@ use super::{
     outcome_words::is_result_field,
     verbatim::{is_swap, write_function},
 };
-use crate::sequential::History;
+use crate::sequential::{Exchange, History};
 
 /// How many numbers must fit, unless the name of their field says what they are. They must differ, as far as the written
 /// values do.
@@ -74,16 +74,17 @@ pub fn previous_values(
     Some(name.into())
 }
 
+/// Whether a request has something in its field `expected`.
+fn has_expected(exchange: &Exchange) -> bool {
+    let expected = Raw(&exchange.request).field("expected");
+    expected.is_some_and(|value| !value.is_null())
+}
+
 /// The roles for an unused field in which a compare-and-set has returned its expected value, one for each name of that
 /// function. Another value there may be a refusal.
 pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Option<Vec<FieldRole>> {
     let exchanges = history.operations.iter().map(|operation| &operation.action);
-    let swaps = exchanges.filter(|each| {
-        is_swap(each)
-            || Raw(&each.request)
-                .field("expected")
-                .is_some_and(|value| !value.is_null())
-    });
+    let swaps = exchanges.filter(|each| is_swap(each) || has_expected(each));
     let name = swaps.clone().find_map(|swap| {
         let (request, response) = (Raw(&swap.request), Raw(swap.response.as_deref()?));
         let pair = || {
@@ -118,11 +119,7 @@ pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Opti
 pub fn swaps_return_versions(history: &History) -> bool {
     let exchanges = history.operations.iter().map(|operation| &operation.action);
     let responses = exchanges
-        .filter(|each| {
-            Raw(&each.request)
-                .field("expected")
-                .is_some_and(|value| !value.is_null())
-        })
+        .filter(|each| has_expected(each))
         .filter_map(|each| each.response.as_deref());
     responses
         .flat_map(|response| Raw(response).fields())
