@@ -392,3 +392,47 @@ fn a_cas_without_a_condition_gives_no_pass() {
     verify("none", &history, "--model revisioned").expect(3, &["no cas has a condition"]);
     verify("none", &history, "--model revisioned --field expected=old").expect(1, &[]);
 }
+
+#[test]
+fn an_expected_number_may_be_a_value_or_a_version() {
+    let stale = edn(
+        "1 put :value 1 > :ok :version 1; 1 put :value 1 > :ok :version 2; 1 cas :expected 1 :value 2 > :ok :version 3",
+    );
+    verify("stale", &stale, "").expect(3, &["--field condition=expected"]);
+    verify(
+        "stale",
+        &stale,
+        "--model revisioned --field condition=expected",
+    )
+    .expect(1, &[]);
+    for history in [
+        "1 put :value 70 > :ok :version 1; 1 cas :expected 70 :value 71 > :ok :swapped false",
+        "1 put :value 5 > :ok :version 1; 1 put :value 1 > :ok :version 2; 1 cas :expected 1 :value 3 > :ok :swapped false",
+    ] {
+        let history = edn(history);
+        verify("rejected", &history, "--model revisioned")
+            .expect(3, &["--field expected=expected"]);
+        verify(
+            "rejected",
+            &history,
+            "--model revisioned --field expected=expected",
+        )
+        .expect(1, &[]);
+    }
+}
+
+#[test]
+fn many_swaps_show_that_they_expect_values() {
+    let swaps = (1..20).map(|at| {
+        let (old, new) = ((at - 1) % 3 + 1, at % 3 + 1);
+        format!(
+            "; 1 cas :expected {old} :value {new} > :ok :version {}",
+            at + 1
+        )
+    });
+    let history = format!(
+        "1 put :value 1 > :ok :version 1{}",
+        swaps.collect::<String>()
+    );
+    verify("values", &edn(&history), "").expect(0, &[]);
+}

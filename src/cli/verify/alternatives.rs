@@ -158,6 +158,11 @@ impl Alternative {
         )
     }
 
+    /// Whether it does nothing but take a condition for a value.
+    pub(super) fn expects_value(&self) -> bool {
+        matches!(&self.other[..], [flag] if flag.path_with(Role::Expected).is_some())
+    }
+
     /// The same with its key as a further part of another.
     pub(super) fn as_key_part(&self) -> Self {
         let mut part = self.clone();

@@ -233,13 +233,22 @@ impl Reading {
         (!lengths.is_empty()).then(|| (Reverse(lengths.len()), lengths.iter().sum()))
     }
 
-    /// Whether something suggests an alternative, or many operations fit this reading under it.
-    fn is_plausible(&self, alternative: &Alternative) -> bool {
-        let explained = match self.progress() {
+    /// How many operations fit it, on average before each violation.
+    fn explained(&self) -> usize {
+        match self.progress() {
             Some((Reverse(violations), length)) => length / violations,
             None => self.judged().map_or(0, AnyJudged::operations),
-        };
-        !alternative.needs_evidence || explained >= MIN_EVIDENCE
+        }
+    }
+
+    /// Whether something suggests an alternative, or many operations fit this reading under it.
+    fn is_plausible(&self, alternative: &Alternative) -> bool {
+        !alternative.needs_evidence || self.explained() >= MIN_EVIDENCE
+    }
+
+    /// Whether many more operations fit another reading.
+    pub(super) fn is_refuted_by(&self, other: &Self) -> bool {
+        other.explained() >= self.explained() + MIN_EVIDENCE
     }
 
     /// Whether it counts, as the reading under an alternative to `base`.

@@ -28,7 +28,11 @@ pub(super) enum Stricter {
 /// The first unused field that a model would take for a condition.
 fn possible_condition(reading: &Reading) -> Option<String> {
     let other_roles = &reading.model.as_ref()?.other_roles;
-    let mut fields = other_roles.iter().flat_map(|roles| &roles.other);
+    let is_value = |field: &FieldRole| field.path_with(Role::Expected).is_some();
+    let unused = other_roles
+        .iter()
+        .filter(|roles| !roles.assumed.iter().any(is_value));
+    let mut fields = unused.flat_map(|roles| &roles.other);
     let path = fields.find_map(|field| field.path_with(Role::Condition))?;
     Some(path.to_owned())
 }
@@ -104,7 +108,9 @@ pub(super) fn stricter_model(
             (None, None) => break,
             (Some(violation), None) => return Ok(Stricter::Violated(alternative, violation)),
             (Some(violation), Some((further, _)))
-                if model == BuiltIn::Revisioned && further.ignores_results() =>
+                if model == BuiltIn::Revisioned
+                    && (further.ignores_results()
+                        || further.expects_value() && !stricter.is_refuted_by(reading)) =>
             {
                 alternative.other.extend(further.assumed);
                 return Ok(Stricter::Violated(alternative, violation));

@@ -2,7 +2,7 @@
 
 use std::slice;
 
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{ABSENT, Versioned};
 use crate::{
@@ -163,6 +163,10 @@ impl Versioned {
             !raw.is_null() && self.written.of(&(event.key, expected.clone())).writes > 0;
         self.expects_values |= was_written;
         self.expects_written |= was_written && is_bare;
+        let was_returned =
+            self.returned.len() >= MAX_RETURNED || self.returned.contains(&Version::of(raw));
+        self.expects_returned |= was_returned;
+        self.accepts_returned |= was_returned && event.ending.get() == Ending::Succeeded;
         Some((expected, event.is_rejected()))
     }
 
@@ -237,7 +241,8 @@ impl Versioned {
         Some(OtherRoles {
             assumed: vec![FieldRole::new(assumed, path)],
             other: vec![FieldRole::new(other, path)],
-            is_stricter: false,
+            // Rejections alone fit nearly any wrong reading.
+            is_stricter: other == Role::Expected && !self.accepts_returned,
         })
     }
 }
