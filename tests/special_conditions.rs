@@ -270,7 +270,7 @@ fn an_expected_value_is_checked_beside_versions() {
         ))
     };
     let right = history("70", ":version 2");
-    verify("values", &right, "--model revisioned").expect(3, &["--field expected=expected"]);
+    verify("values", &right, "--model revisioned").expect(0, &[]);
     verify(
         "values",
         &right,
@@ -435,4 +435,18 @@ fn many_swaps_show_that_they_expect_values() {
         swaps.collect::<String>()
     );
     verify("values", &edn(&history), "").expect(0, &[]);
+}
+
+#[test]
+fn a_delete_may_answer_in_the_place_of_a_value() {
+    let table = "client,op,start,end,value\n1,put,0,1,7\n1,delete,2,3,true\n1,delete,4,5,false\n1,put,6,7,8\n1,delete,8,9,X\n1,get,10,11,\n";
+    let events = edn(
+        "1 put :value 7 > :ok; 1 delete > :ok :value true; 1 delete > :ok :value false; 1 put :value 8 > :ok; 1 delete > :ok :value X; 1 get > :ok :value nil",
+    );
+    for history in [table, &events] {
+        let [right, wrong] = ["true", "false"].map(|answer| history.replace('X', answer));
+        verify("right", &right, "").expect(0, &[]);
+        verify("wrong", &wrong, "").expect(3, &["--model revisioned"]);
+        verify("wrong", &wrong, "--model revisioned --convention usual").expect(1, &[]);
+    }
 }

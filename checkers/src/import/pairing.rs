@@ -312,6 +312,12 @@ impl Operations {
             self.has_other_values |= operation.function == Function::CompareAndSet
                 && event.marks.ending == Ending::Succeeded
                 && event.value.as_deref() == Some("false");
+            // Such a delete may say whether its key existed. A record has that as its value.
+            self.has_other_values |= operation.function == Function::Delete
+                && matches!(
+                    event.value.as_deref().or(operation.asked.as_deref()),
+                    Some("false" | "1")
+                );
             operation.answered = event
                 .value
                 .filter(|_| !operation.function.returns_nothing());

@@ -147,7 +147,9 @@ impl FieldRole {
     }
 
     /// The same for one function.
-    pub(crate) fn only_for(self, function: &str) -> Self {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn only_for(self, function: &str) -> Self {
         Self {
             function: Some(function.to_owned()),
             ..self

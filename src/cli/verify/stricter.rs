@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::{
     Outcome,
-    import::{Note, Remark, Role, is_result_field},
+    import::{FieldRole, Note, Remark, Role, is_result_field},
     models::{BuiltIn, Convention},
 };
 
@@ -35,6 +35,11 @@ fn possible_condition(reading: &Reading) -> Option<String> {
     let mut fields = unused.flat_map(|roles| &roles.other);
     let path = fields.find_map(|field| field.path_with(Role::Condition))?;
     Some(path.to_owned())
+}
+
+/// The flags that ignore what deletes have in the place of a value, which may be their result.
+fn values_of_deletes() -> [Flag; 2] {
+    ["delete", "del"].map(|name| Flag::Field(FieldRole::new(Role::Ignore, "value").only_for(name)))
 }
 
 /// Asks the model that reads more of a file than `reading` has.
@@ -82,6 +87,7 @@ pub(super) fn stricter_model(
             .filter(|name| !(keeps_results && is_result_field(name)));
         let ignored: Vec<_> = ignored
             .map(|name| Flag::field(Role::Ignore, name))
+            .chain(values_of_deletes())
             .collect();
         let reading = attempt(&plain.with(&ignored), input)?;
         Ok(reading.is_some_and(|reading| reading.outcome() == Outcome::Valid))

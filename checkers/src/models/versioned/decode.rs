@@ -195,14 +195,23 @@ impl Versioned {
         let has_answered = event.ending.get() == Ending::Succeeded || event.is_missing();
         let mut request = self.put(event, NULL, returned);
         let has_version = request.version.is_some() || request.other_than.is_some();
-        let result = event
-            .result()
-            .filter(|_| is_plain && has_answered && !has_version);
+        // A record may have its answer in the place of a value, unless that is what it has deleted.
+        let own = event.peek(RESPONSE, Role::Value).map(|(_, own)| own);
+        let own = own.filter(|own| {
+            matches!(own.0, "true" | "false" | "0" | "1")
+                && self.written.of(&(event.key, value(*own))).writes == 0
+        });
+        let result = event.result();
+        let result = result
+            .filter(|result| !result.is_object())
+            .or(own)
+            .or(result);
+        let result = result.filter(|_| is_plain && has_answered && !has_version);
         let is_count = matches!(result, Some(Raw("0" | "1")))
             && request.put.is_some()
             && request.value.is_none();
         let is_inverted = is_count && event.follows(Convention::ZeroIsTrue);
-        let is_answer = is_count || result.is_some() && event.flag().is_some();
+        let is_answer = is_count || matches!(result, Some(Raw("true" | "false")));
         self.delete_results[2] |= result.is_some() && request.put.is_some() && !is_count;
         match result.filter(|_| is_answer && !event.follows(Convention::ReturnsNoValue)) {
             Some(Raw("true")) => request.says_present = request.put.is_some(),
