@@ -544,3 +544,32 @@ fn a_value_within_a_result_of_the_output_is_asked_for() {
     )
     .expect(0, &[]);
 }
+
+#[test]
+fn a_false_flag_of_a_read_may_say_that_it_found_nothing() {
+    let table =
+        "client,op,start,end,value,ok\n1,put,0,1,a,true\n1,get,2,3,a,true\n1,get,4,5,,false\n";
+    let events = r#"{"type":"invoke","client":1,"f":"put","value":"a"} {"type":"ok","client":1}
+        {"type":"invoke","client":1,"f":"get"} {"type":"ok","client":1,"response":{"val":"a"}}
+        {"type":"invoke","client":1,"f":"get"} {"type":"ok","client":1,"response":{"ok":false}}"#
+        .replace("} {", "}\n{");
+    for (history, flags, path) in [
+        (table, "", "ok"),
+        (table, "--model revisioned", "ok"),
+        (
+            &events,
+            "--model revisioned --field output=response.val",
+            "response.ok",
+        ),
+    ] {
+        verify("open", history, flags).expect(3, &[&format!("get:missing={path}=false")]);
+        for (outcome, code) in [("missing", 1), ("unknown", 0)] {
+            let flags = format!("{flags} --outcome get:{outcome}={path}=false");
+            verify("declared", history, &flags).expect(code, &[]);
+        }
+    }
+    // Puts have it too, or a read finds nothing without it.
+    for row in ["2,put,6,7,b,false\n", "2,get,0,1,,true\n"] {
+        verify("timeout", &format!("{table}{row}"), "").expect(0, &[]);
+    }
+}

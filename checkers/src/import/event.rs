@@ -103,7 +103,7 @@ impl Function {
     }
 
     /// Whether a name is that of a read.
-    pub(super) fn is_read(name: &str) -> bool {
+    pub(crate) fn is_read(name: &str) -> bool {
         matches!(Self::named(name), Some((Self::Read, _)))
     }
 

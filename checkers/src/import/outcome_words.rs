@@ -40,10 +40,18 @@ impl OutcomeWord {
         }
     }
 
-    pub(super) fn absence(path: &str, text: &str) -> Self {
+    pub(crate) fn absence(path: &str, text: &str) -> Self {
         Self {
             outcome: OUTCOMES[2],
             ..Self::rejection(path, text)
+        }
+    }
+
+    /// The same for only one function.
+    pub(crate) fn only_for(self, function: &str) -> Self {
+        Self {
+            function: Some(without_colons(function)),
+            ..self
         }
     }
 

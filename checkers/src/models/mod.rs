@@ -28,7 +28,7 @@ use sibcheck_checkers_core::{ending::Ending, interned::NameTable, raw_json::Raw}
 use crate::{
     Judged,
     history::{Operation, Status},
-    import::{FieldRole, OtherRoles, Remark, outcome, roles::Role},
+    import::{FieldRole, OtherRoles, OutcomeWord, Remark, event::Function, outcome, roles::Role},
     sequential::{Budget, Call, Exchange, History, Model, ModelError, check_calls},
 };
 use event::{Event, REQUEST, RESPONSE};
@@ -270,6 +270,11 @@ impl BuiltIn {
         let mut other_roles = sample.other_roles(self, &schema);
         other_roles.extend(model.other_roles(&schema));
         other_roles.extend(reader.record_flag.as_deref().map(readings::open_outcome));
+        other_roles.extend(
+            reader
+                .read_flag
+                .map(|word| OtherRoles::of_open_errors(&[word])),
+        );
         let has_errors = schema.paths.iter().any(|path| path.name == "err");
         let mut conventions = reader.possible.into_inner();
         conventions
@@ -347,6 +352,8 @@ struct Reader<'o> {
     possible: RefCell<Vec<Convention>>,
     /// The first flag of success that was false beside the status of a record.
     record_flag: Option<String>,
+    /// The first such flag within the result of a read, as a sign that it has found nothing.
+    read_flag: Option<OutcomeWord>,
 }
 
 impl<'o> Reader<'o> {
@@ -358,6 +365,7 @@ impl<'o> Reader<'o> {
             keys: NameTable::default(),
             possible: RefCell::default(),
             record_flag: None,
+            read_flag: None,
         }
     }
 
@@ -417,6 +425,12 @@ impl<'o> Reader<'o> {
                 let is_record = event.peek(REQUEST, Role::Start).is_some();
                 if is_record && path.depth == 0 && path.role == Some(Role::Status) {
                     self.record_flag.get_or_insert_with(|| path.text.clone());
+                } else if self.read_flag.is_none()
+                    && let Some((_, name)) = event.peek(REQUEST, Role::Function)
+                    && Function::is_read(&name.as_name())
+                {
+                    let absence = OutcomeWord::absence(&path.text, "false");
+                    self.read_flag = Some(absence.only_for(&name.as_name()));
                 }
             }
             visit(operation, &event).break_value()
