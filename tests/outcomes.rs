@@ -744,3 +744,20 @@ fn a_table_in_which_only_conditional_puts_return_a_value_is_doubted() {
     verify("table", table, "").expect(3, &["record them as cas"]);
     verify("table", table, "--object register").expect(1, &[]);
 }
+
+#[test]
+fn a_declared_outcome_completes_an_event_of_any_type() {
+    let history = [
+        r#"{"event":"call","thread":1,"f":"put","value":1}"#,
+        r#"{"event":"raise","thread":1,"exception":"Stale"}"#,
+        r#"{"event":"call","thread":2,"f":"get"}"#,
+        r#"{"event":"return","thread":2,"value":1}"#,
+    ]
+    .join("\n");
+    verify("raise", &history, "").expect(2, &[]);
+    for model in ["--initial null", "--model revisioned --convention usual"] {
+        for (outcome, code) in [("unknown=event=raise", 0), ("failed=exception=Stale", 1)] {
+            verify("raise", &history, &format!("{model} --outcome {outcome}")).expect(code, &[]);
+        }
+    }
+}

@@ -186,7 +186,7 @@ pub(super) struct Event {
     pub(super) versions: Option<Box<str>>,
 }
 
-const NO_TYPE: &str = "expected a \"type\" of invoke, ok, fail or info (for whole operations, --field start=NAME and --field end=NAME name their times)";
+const NO_TYPE: &str = "expected a \"type\" of invoke, ok, fail or info (--outcome declares another; for whole operations, --field start=NAME and --field end=NAME name their times)";
 
 /// The fault of an event that does not have the form of one.
 pub(super) fn malformed(line: u64, problem: impl Into<String>) -> Fault {

@@ -136,7 +136,12 @@ impl<'e> Event<'e> {
         let kind = self.kind();
         if kind != Some(Kind::Invoke) && !fields.columns().has(Column::Status) {
             fields.add("status", status);
-            if kind.is_some() {
+            // A type such as `raise` is not understood by itself.
+            let has_type = self
+                .declared_as(Role::Type)
+                .or(self.given.get(Column::Type));
+            let has_start = self.is_record() || self.declared_as(Role::Start).is_some();
+            if kind.is_some() || has_type.is_some() && !has_start {
                 fields.add("type", Raw("\"ok\""));
             }
         }
