@@ -143,6 +143,11 @@ impl Alternative {
         paths.any(is_outcome)
     }
 
+    /// Whether it takes outcomes from a field, although nothing suggests that.
+    pub(super) fn guesses_outcome(&self) -> bool {
+        self.needs_evidence && matches!(self.other.last(), Some(Flag::Outcome(_)))
+    }
+
     /// Whether it gives each key an initial value of its own.
     pub(super) fn preloads(&self) -> bool {
         self.other

@@ -272,7 +272,13 @@ fn doubt(
         },
         found => (found, None),
     };
-    if let Some((Alternative { assumed, other, .. }, violation)) = reversed {
+    if let Some((alternative, violation)) = reversed {
+        let third = if alternative.guesses_outcome() {
+            ", or if that field has no outcomes, name its role with --field, such as key or ignore"
+        } else {
+            ""
+        };
+        let Alternative { assumed, other, .. } = alternative;
         let [violated, valid] = if reading.headline().is_some() {
             [assumed, other]
         } else {
@@ -285,7 +291,7 @@ fn doubt(
             ""
         };
         return Ok(Some(format!(
-            "violated with {violated} ({violation}), but not with {valid}; give one of the two{conflict}"
+            "violated with {violated} ({violation}), but not with {valid}; give one of the two{third}{conflict}"
         )));
     }
     if let Some(why) = untested(reading).or_else(|| unread_refusals(arguments, input, reading)) {
