@@ -573,3 +573,15 @@ fn a_false_flag_of_a_read_may_say_that_it_found_nothing() {
         verify("timeout", &format!("{table}{row}"), "").expect(0, &[]);
     }
 }
+
+#[test]
+fn a_flag_that_no_put_sets_may_be_no_timeout() {
+    let rows = "1,put,0,1,a,false\n1,put,2,3,b,false\n1,get,4,5,X,true\n";
+    let table = |read| format!("client,op,start,end,value,ok\n{}", rows.replace('X', read));
+    for model in ["", "--model revisioned"] {
+        verify("right", &table("b"), model).expect(0, &[]);
+        verify("stale", &table("a"), model).expect(3, &["put:ok=ok=false"]);
+        let flags = format!("{model} --outcome put:ok=ok=false");
+        verify("stale", &table("a"), &flags).expect(1, &[]);
+    }
+}

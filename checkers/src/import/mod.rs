@@ -26,6 +26,7 @@
 )]
 
 pub(crate) mod absent;
+mod access;
 mod batch;
 mod call_list;
 mod calls;
@@ -36,6 +37,7 @@ mod described;
 mod edn;
 mod encoding;
 pub(crate) mod event;
+mod false_flags;
 pub(crate) mod field_shapes;
 mod finals;
 #[doc(hidden)]

@@ -1,7 +1,7 @@
 //! Finds errors that may be a store's way to say that a key does not exist, or that a condition was false. Such a response
 //! could show a violation, while an operation that has timed out shows nothing.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::{collections::BTreeMap, slice};
 
 use sibcheck_checkers_core::{
     ending::{Ending, Rejection},
@@ -10,11 +10,13 @@ use sibcheck_checkers_core::{
 
 use super::{
     OtherRoles, OutcomeWord, Remark,
+    access::Access,
     columns::{Column, Fields},
     containers::container_word,
     event::Function,
-    outcome::{is_error, is_false, is_of_transport, plain},
-    pairing::{Operation, Operations},
+    false_flags::FalseFlags,
+    outcome::{is_error, is_of_transport, plain},
+    pairing::Operations,
 };
 
 /// The most errors that are kept. Keys are absent at the beginning of a history.
@@ -35,8 +37,7 @@ pub(super) struct OpenErrors {
     lacks_container: bool,
     /// The first others, by their lines.
     others: BTreeMap<u64, OutcomeWord>,
-    /// The first flags of success that are false without an error, by their lines. Go's maps say so that a key is absent.
-    flags: BTreeMap<u64, OutcomeWord>,
+    flags: FalseFlags,
 }
 
 fn words(error: &str) -> impl Iterator<Item = &str> {
@@ -65,42 +66,10 @@ fn words_of_absence(error: &str) -> Option<&str> {
     phrase.or_else(|| words(error).find(is_name))
 }
 
-/// A flag of success that is false without an error, also in Porcupine's output, as a sign of absence.
-fn false_flag(fields: &Fields) -> Option<OutcomeWord> {
-    let output = fields
-        .get(Column::Output)
-        .filter(|output| output.is_object());
-    let output = output.map(Fields::of);
-    let all = || [fields].into_iter().chain(&output);
-    let is_timeout = |fields: &Fields| {
-        fields.get(Column::Error).is_some_and(is_error)
-            || fields.get(Column::TimedOut) == Some(Raw("true"))
-    };
-    let mut word = all()
-        .filter(|_| !all().any(is_timeout))
-        .find_map(|fields| {
-            let flag = fields.get(Column::Status).filter(|flag| is_false(*flag))?;
-            let name = fields.spelling(Column::Status)?;
-            (!matches!(name, "status" | "outcome"))
-                .then(|| OutcomeWord::absence(name, &flag.as_name()))
-        })?;
-    word.function = fields
-        .get(Column::Function)
-        .map(|name| name.as_name().into());
-    Some(word)
-}
-
 impl OpenErrors {
     /// Notes the error of a completion, unless its meaning was declared or understood.
     pub(super) fn note(&mut self, line: u64, fields: &Fields, ending: Ending) {
-        if matches!(
-            ending,
-            Ending::Unknown | Ending::Rejected(Rejection::Condition)
-        ) && self.flags.len() < MAX_ERRORS
-        {
-            self.flags
-                .extend(false_flag(fields).map(|word| (line, word)));
-        }
+        self.flags.note(line, fields, ending);
         if !matches!(ending, Ending::Unknown | Ending::Failed) {
             return;
         }
@@ -146,13 +115,11 @@ impl OpenErrors {
         for word in &later.refusals {
             self.add_refusal(Some(word.clone()));
         }
-        for (own, later) in [
-            (&mut self.others, &later.others),
-            (&mut self.flags, &later.flags),
-        ] {
-            let first = later.iter().take(MAX_ERRORS - own.len());
-            own.extend(first.map(|(line, word)| (*line, word.clone())));
-        }
+        self.flags.add(&later.flags);
+        let room = MAX_ERRORS - self.others.len();
+        let others = later.others.iter().take(room);
+        self.others
+            .extend(others.map(|(line, word)| (*line, word.clone())));
     }
 
     /// The error of a read that has ended before any write of its key began, unless other reads say that they found nothing.
@@ -183,42 +150,12 @@ impl OpenErrors {
         })
     }
 
-    /// The false flag of a read, unless other reads say that they found nothing.
-    fn flag_of_read(&self, operations: &Operations) -> Option<OutcomeWord> {
-        self.flags.first_key_value()?;
-        let (mut first, mut has_failed_puts) = (None, false);
-        for operation in &operations.list {
-            let Access {
-                function, found, ..
-            } = Access::of(operations, operation);
-            let flag = self.flags.get(&operations.line(operation.completed));
-            let flag = flag.filter(|_| operation.marks.ending != Ending::Succeeded);
-            match (Function::named(&function), flag) {
-                (Some((Function::Read, _)), Some(word)) => {
-                    _ = first.get_or_insert((word, function))
-                }
-                (Some((Function::Read, _)), None) if found == Some(Raw::NULL) => return None,
-                (Some((Function::Write, _)), Some(_)) => has_failed_puts = true,
-                _ => {}
-            }
-        }
-        // Then it is rather the sign of a timeout.
-        let (word, function) = first.filter(|_| !has_failed_puts)?;
-        Some(
-            word.clone()
-                .only_for(word.function.as_deref().unwrap_or(&function)),
-        )
-    }
-
     /// The remarks on errors that may say more than a timeout.
     pub(super) fn remarks(&self, operations: &Operations) -> Vec<Remark> {
         let absence = self.worded.as_ref();
-        let absence = absence
-            .or_else(|| self.before_any_write(operations))
-            .cloned();
-        let absence = absence.or_else(|| self.flag_of_read(operations));
+        let absence = absence.or_else(|| self.before_any_write(operations));
         let refusals = remark("possible_refusal", &self.refusals);
-        let absence = remark("possible_absence", absence.as_slice());
+        let absence = remark("possible_absence", absence.map_or(&[], slice::from_ref));
         let container = self.lacks_container.then(|| {
             let text = "a 404 about a bucket or the like shows an absent key".to_owned();
             Remark::new(Remark::MISSING_CONTAINER, "assumed", text)
@@ -226,6 +163,10 @@ impl OpenErrors {
         refusals
             .into_iter()
             .chain(absence)
+            .chain(remark(
+                "possible_answer",
+                &self.flags.other_outcomes(operations),
+            ))
             .chain(container)
             .collect()
     }
@@ -252,42 +193,4 @@ fn remark(kind: &'static str, words: &[OutcomeWord]) -> Option<Remark> {
         text,
         OtherRoles::of_open_errors(words),
     ))
-}
-
-/// An operation on a key, whether it was imported for an object or for a model.
-struct Access<'o> {
-    /// The name of its function, or a usual one for that.
-    function: Cow<'o, str>,
-    key: Option<&'o str>,
-    /// The value in its response, if it has observed something.
-    found: Option<Raw<'o>>,
-}
-
-impl<'o> Access<'o> {
-    fn of(operations: &'o Operations, operation: &'o Operation) -> Self {
-        let has_observed = matches!(
-            operation.marks.ending,
-            Ending::Succeeded | Ending::Rejected(_)
-        );
-        let response = operation.answered().filter(|_| has_observed);
-        if operation.function != Function::Operation {
-            let is_get = operation.function == Function::Read && operation.marks.of_map;
-            return Self {
-                function: if is_get {
-                    "get"
-                } else {
-                    operation.function.name()
-                }
-                .into(),
-                key: operation.key.map(|key| operations.label(key).0),
-                found: response,
-            };
-        }
-        let asked = |name| operation.asked()?.field(name);
-        Self {
-            function: asked("f").map(Raw::as_name).unwrap_or_default(),
-            key: asked("key").map(|key| key.0),
-            found: response.map(|response| response.field("value").unwrap_or(Raw::NULL)),
-        }
-    }
 }

@@ -155,6 +155,14 @@ pub(super) fn is_of_transport(error: &str) -> bool {
     parts.iter().any(|part| error.contains(part))
 }
 
+/// What the fields of a completion say, or else those of its result, as in Porcupine's operations.
+pub(super) fn said_within<T>(fields: &Fields, said: impl Fn(&Fields) -> Option<T>) -> Option<T> {
+    let result = fields
+        .get(Column::Output)
+        .filter(|result| result.is_object());
+    said(fields).or_else(|| said(&Fields::of(result?)))
+}
+
 /// Whether an error is one: some recorders always have the field.
 pub(super) fn is_error(error: Raw<'_>) -> bool {
     let none = [

@@ -1,0 +1,107 @@
+//! Finds flags such as `ok` that are false without an error. They were read as timeouts, but Go's maps report an absent key
+//! so, and one structure for all results has the flag for writes too.
+
+use std::collections::BTreeMap;
+
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
+
+use super::{
+    OutcomeWord,
+    access::Access,
+    columns::{Column, Fields},
+    event::Function,
+    outcome::{is_error, is_false, said_within},
+    pairing::Operations,
+};
+
+/// The most flags that are kept.
+const MAX_FLAGS: usize = 64;
+
+/// The first such flags by their lines, each as a sign of absence.
+#[derive(Debug, Default)]
+pub(super) struct FalseFlags(BTreeMap<u64, OutcomeWord>);
+
+fn false_flag(fields: &Fields) -> Option<OutcomeWord> {
+    let has_error = |fields: &Fields| {
+        let is_timeout = fields.get(Column::TimedOut) == Some(Raw("true"));
+        (is_timeout || fields.get(Column::Error).is_some_and(is_error)).then_some(())
+    };
+    if said_within(fields, has_error).is_some() {
+        return None;
+    }
+    let mut word = said_within(fields, |fields| {
+        let flag = fields.get(Column::Status).filter(|flag| is_false(*flag))?;
+        let name = fields.spelling(Column::Status)?;
+        (!matches!(name, "status" | "outcome")).then(|| OutcomeWord::absence(name, &flag.as_name()))
+    })?;
+    let function = fields.get(Column::Function);
+    word.function = function.map(|name| name.as_name().into());
+    Some(word)
+}
+
+impl FalseFlags {
+    /// Notes the flag of a completion that has shown nothing.
+    pub(super) fn note(&mut self, line: u64, fields: &Fields, ending: Ending) {
+        let is_open = matches!(
+            ending,
+            Ending::Unknown | Ending::Rejected(Rejection::Condition)
+        );
+        if is_open && self.0.len() < MAX_FLAGS {
+            self.0.extend(false_flag(fields).map(|word| (line, word)));
+        }
+    }
+
+    /// Adds those of a later part of the file.
+    pub(super) fn add(&mut self, later: &Self) {
+        let first = later.0.iter().take(MAX_FLAGS - self.0.len());
+        self.0
+            .extend(first.map(|(line, word)| (*line, word.clone())));
+    }
+
+    /// What they may say, unless only some puts have one: that reads have found nothing, and that writes leave it unset.
+    pub(super) fn other_outcomes(&self, operations: &Operations) -> Vec<OutcomeWord> {
+        if self.0.is_empty() {
+            return Vec::new();
+        }
+        let (mut words, mut flagged_puts) = (Vec::new(), 0);
+        let (mut has_found_nothing, mut has_put) = (false, false);
+        for operation in &operations.list {
+            let access = Access::of(operations, operation);
+            let function = Function::named(&access.function).map(|(function, _)| function);
+            let ending = operation.marks.ending;
+            let flag = self.0.get(&operations.line(operation.completed));
+            let Some(flag) = flag.filter(|_| ending != Ending::Succeeded) else {
+                has_found_nothing |=
+                    function == Some(Function::Read) && access.found == Some(Raw::NULL);
+                has_put |= function == Some(Function::Write) && ending == Ending::Succeeded;
+                continue;
+            };
+            flagged_puts += usize::from(function == Some(Function::Write));
+            let word = flag
+                .clone()
+                .only_for(flag.function.as_deref().unwrap_or(&access.function));
+            let word = match function {
+                Some(Function::Read) => word,
+                Some(Function::Write | Function::Delete) if ending == Ending::Unknown => {
+                    word.as_success()
+                }
+                _ => continue,
+            };
+            if !words.contains(&word) {
+                words.push(word);
+            }
+        }
+        let is_unset = !has_put && flagged_puts > 1;
+        words.retain(|word| {
+            if *word == word.as_success() {
+                is_unset
+            } else {
+                !has_found_nothing && (is_unset || flagged_puts == 0)
+            }
+        });
+        words
+    }
+}
