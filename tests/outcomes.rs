@@ -761,3 +761,21 @@ fn a_declared_outcome_completes_an_event_of_any_type() {
         }
     }
 }
+
+#[test]
+fn a_false_flag_says_nothing_beside_a_timeout() {
+    for (error, code) in [("i/o timeout", 0), ("", 1)] {
+        let table = format!(
+            "client,op,start,end,value,hit,err\n1,put,0,1,a,,\n1,get,2,3,a,true,\n1,get,4,5,,false,{error}\n"
+        );
+        verify("flag", &table, "--outcome get:missing=hit=false").expect(code, &[]);
+    }
+    let table =
+        "client,op,start,end,value,sent,err\n1,put,0,1,a,false,connection refused\n1,get,2,3,a,,\n";
+    verify(
+        "unsent",
+        table,
+        "--initial null --outcome failed=sent=false",
+    )
+    .expect(1, &[]);
+}

@@ -124,7 +124,20 @@ impl<'e> Event<'e> {
 
     /// Gives a completion the status of the first declared outcome that one of its fields has.
     fn add_outcome(&self, fields: &mut Fields) {
-        let mut found = self.found.iter();
+        let timeout = |fields: &Fields| {
+            let error = fields.get(Column::Error);
+            error
+                .is_some_and(|error| outcome::is_of_transport(error.0))
+                .then_some(())
+        };
+        // Typed languages leave a flag false if no response has come.
+        let mut found = self.found.iter().filter(|(field, value)| {
+            value.0 != "false"
+                || field
+                    .outcome()
+                    .is_none_or(|word| *word == word.as_failure())
+                || outcome::said_within(self.given, timeout).is_none()
+        });
         let status = found.find_map(|(field, value)| field.outcome()?.status(*value, self.is_read));
         if let Some(status) = status {
             self.add_status(fields, status);
