@@ -779,3 +779,12 @@ fn a_false_flag_says_nothing_beside_a_timeout() {
     )
     .expect(1, &[]);
 }
+
+#[test]
+fn a_status_before_any_write_may_mean_absence() {
+    let table = "client,op,start,end,value,status\n1,get,0,1,,403\n1,put,2,3,a,200\n1,get,4,5,a,200\n1,get,6,7,,403\n";
+    verify("forbidden", table, "").expect(3, &["missing=status=403"]);
+    verify("forbidden", table, "--outcome missing=status=403").expect(1, &[]);
+    verify("forbidden", table, "--outcome failed=status=403").expect(0, &[]);
+    verify("throttled", &table.replace("403", "429"), "").expect(0, &[]);
+}

@@ -78,7 +78,11 @@ impl OpenErrors {
             .any(|column| matches!(fields.get(*column), Some(Raw("\"info\""))));
         let error = fields.get(Column::Error);
         let error = error.filter(|error| !is_declared && is_error(*error));
-        let Some((name, error)) = fields.spelling(Column::Error).zip(error) else {
+        // Some stores answer so for a key that does not exist.
+        let code = fields.get(Column::Status);
+        let code = code.filter(|code| matches!(code.as_u64(), Some(400 | 403)));
+        let error = fields.spelling(Column::Error).zip(error);
+        let Some((name, error)) = error.or(fields.spelling(Column::Status).zip(code)) else {
             return;
         };
         let is_open = ending == Ending::Unknown && !is_of_transport(error.0);
