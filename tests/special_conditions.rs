@@ -450,3 +450,17 @@ fn a_delete_may_answer_in_the_place_of_a_value() {
         verify("wrong", &wrong, "--model revisioned --convention usual").expect(1, &[]);
     }
 }
+
+#[test]
+fn whether_a_write_has_found_its_key_is_not_its_outcome() {
+    let history = |found| {
+        edn(&format!(
+            "1 put :value 1 > :ok :found false; 1 setnx :value 2 > :ok :found {found}; 1 get > :ok :value 1 :found true; 1 delete > :ok :found false; 1 get > :ok :found false"
+        ))
+    };
+    let [right, wrong] = [true, false].map(history);
+    verify("unset", &right, "--model revisioned").expect(3, &["returns-no-value"]);
+    let flags = "--model revisioned --convention returns-no-value";
+    verify("unset", &right, flags).expect(0, &[]);
+    verify("replaced", &wrong, flags).expect(1, &[]);
+}

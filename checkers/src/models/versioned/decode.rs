@@ -34,6 +34,12 @@ fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
         .is_some_and(|(_, tag)| tag.0.starts_with("\"W/"))
 }
 
+/// The result of a write, if that says whether it has found its key, and not whether it was accepted.
+fn found_key(event: &Event<'_>) -> Option<bool> {
+    let (path, _) = event.peek(RESPONSE, Role::Output)?;
+    event.flag().filter(|_| path.name == "found")
+}
+
 /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
 fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
     let is_data =
@@ -247,7 +253,15 @@ impl Versioned {
                 .result()
                 .is_some_and(|result| result.is_null() || is_false(result)),
         };
-        event.reject_if(event.flag() == Some(false) || if_absent && has_found_one);
+        let has_condition = expected.is_some() || if_present || written == NULL;
+        event.reject_if(match found_key(event) {
+            Some(true) => if_absent,
+            // One structure for all results leaves it false.
+            Some(false) => {
+                has_condition && !if_absent && !event.follows(Convention::ReturnsNoValue)
+            }
+            None => event.flag() == Some(false) || if_absent && has_found_one,
+        });
         if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
             self.demand_flag(event, &written);
         }
