@@ -464,3 +464,13 @@ fn whether_a_write_has_found_its_key_is_not_its_outcome() {
     verify("unset", &right, flags).expect(0, &[]);
     verify("replaced", &wrong, flags).expect(1, &[]);
 }
+
+#[test]
+fn a_function_may_also_be_a_condition() {
+    let flags = "--model revisioned --function put=Replace --field if-present=op=Replace";
+    for (first, code) in [("put", 0), ("delete", 1)] {
+        let table =
+            format!("client,op,start,end,value\n1,{first},0,1,a\n1,Replace,2,3,b\n1,get,4,5,b\n");
+        verify("replace", &table, &format!("{flags} --convention usual")).expect(code, &[]);
+    }
+}

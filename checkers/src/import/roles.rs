@@ -156,6 +156,13 @@ impl FieldRole {
         }
     }
 
+    /// The role that its field keeps, if it makes the name of a function a condition, as in `if-present=op=replace`.
+    #[doc(hidden)]
+    pub fn kept_function(&self) -> Option<Self> {
+        (self.when.is_some() && Role::of_column(&self.path) == Some(Role::Function))
+            .then(|| Self::new(Role::Function, &self.path))
+    }
+
     /// Gives a role to one text of a field.
     pub(crate) fn of_text(role: Role, path: &str, text: &str) -> Self {
         Self {

@@ -213,12 +213,19 @@ impl Arguments {
         }
     }
 
+    /// The roles of fields, with those that they keep.
+    fn field_roles(&self) -> Vec<FieldRole> {
+        let kept = self.fields.iter().find_map(FieldRole::kept_function);
+        let kept = kept.filter(|_| !self.declares(Role::Function));
+        kept.into_iter().chain(self.fields.clone()).collect()
+    }
+
     /// The roles of fields, the names of functions, the words for outcomes, and the value that stands for none.
     pub(super) fn roles(&self) -> Vec<FieldRole> {
         let outcomes: Vec<_> = self.outcomes().cloned().map(FieldRole::from).collect();
         let absent = self.absent.as_deref().map(value).map(FieldRole::of_absent);
         [
-            &self.fields[..],
+            &self.field_roles()[..],
             &self.functions,
             &outcomes,
             absent.as_slice(),
@@ -243,7 +250,7 @@ impl Arguments {
     /// What the command line says to a built-in model.
     pub(super) fn model_options(&self) -> models::Options {
         let mut options = models::Options::default();
-        options.fields.clone_from(&self.fields);
+        options.fields = self.field_roles();
         options.outcomes = self.outcomes().cloned().collect();
         options.conventions.clone_from(&self.conventions);
         options.explains = self.explain;
