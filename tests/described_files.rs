@@ -547,8 +547,7 @@ fn a_value_within_a_result_of_the_output_is_asked_for() {
 
 #[test]
 fn a_false_flag_of_a_read_may_say_that_it_found_nothing() {
-    let table =
-        "client,op,start,end,value,ok\n1,put,0,1,a,true\n1,get,2,3,a,true\n1,get,4,5,,false\n";
+    let table = "client,op,start,end,value,ok\n1,get,0,1,,false\n1,put,2,3,a,true\n1,get,4,5,a,true\n1,get,6,7,,false\n";
     let events = r#"{"type":"invoke","client":1,"f":"put","value":"a"} {"type":"ok","client":1}
         {"type":"invoke","client":1,"f":"get"} {"type":"ok","client":1,"response":{"val":"a"}}
         {"type":"invoke","client":1,"f":"get"} {"type":"ok","client":1,"response":{"ok":false}}"#
@@ -572,6 +571,7 @@ fn a_false_flag_of_a_read_may_say_that_it_found_nothing() {
     for row in ["2,put,6,7,b,false\n", "2,get,0,1,,true\n"] {
         verify("timeout", &format!("{table}{row}"), "").expect(0, &[]);
     }
+    verify("late", &table.replace("1,get,0,1,,false\n", ""), "").expect(0, &[]);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! One view of paired operations for the imports of objects and of models.
 
-use std::borrow::Cow;
+use std::{borrow::Cow, collections::BTreeMap};
 
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
@@ -45,4 +45,35 @@ impl<'o> Access<'o> {
             found: response.map(|response| response.field("value").unwrap_or(Raw::NULL)),
         }
     }
+}
+
+/// Of some errors by their lines, that of a read which has ended before any write of its key began, unless other reads say that they found nothing.
+pub(super) fn before_any_write<'e, E>(
+    errors: &'e BTreeMap<u64, E>,
+    operations: &Operations,
+) -> Option<&'e E> {
+    errors.first_key_value()?;
+    let (mut first_writes, mut failed_reads) = (BTreeMap::new(), Vec::new());
+    for operation in &operations.list {
+        let Access {
+            function,
+            key,
+            found,
+        } = Access::of(operations, operation);
+        if !Function::is_read(&function) {
+            let invoked = operations.time(operation.invoked);
+            let first = first_writes.entry(key).or_insert(invoked);
+            *first = invoked.min(*first);
+        } else if let Some(word) = errors.get(&operations.line(operation.completed)) {
+            failed_reads.push((key, operations.time(operation.completed), word));
+        } else if found == Some(Raw::NULL) {
+            return None;
+        }
+    }
+    failed_reads.into_iter().find_map(|(key, completed, word)| {
+        let first_write = first_writes.get(&key);
+        first_write
+            .is_none_or(|invoked| completed < *invoked)
+            .then_some(word)
+    })
 }

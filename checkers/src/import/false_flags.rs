@@ -10,7 +10,7 @@ use sibcheck_checkers_core::{
 
 use super::{
     OutcomeWord,
-    access::Access,
+    access::{Access, before_any_write},
     columns::{Column, Fields},
     event::Function,
     outcome::{is_error, is_false, said_within},
@@ -66,7 +66,7 @@ impl FalseFlags {
         if self.0.is_empty() {
             return Vec::new();
         }
-        let (mut words, mut flagged_puts) = (Vec::new(), 0);
+        let (mut of_reads, mut of_writes, mut flagged_puts) = (Vec::new(), Vec::new(), 0);
         let (mut has_found_nothing, mut has_put) = (false, false);
         for operation in &operations.list {
             let access = Access::of(operations, operation);
@@ -83,10 +83,10 @@ impl FalseFlags {
             let word = flag
                 .clone()
                 .only_for(flag.function.as_deref().unwrap_or(&access.function));
-            let word = match function {
-                Some(Function::Read) => word,
+            let (words, word) = match function {
+                Some(Function::Read) => (&mut of_reads, word),
                 Some(Function::Write | Function::Delete) if ending == Ending::Unknown => {
-                    word.as_success()
+                    (&mut of_writes, word.as_success())
                 }
                 _ => continue,
             };
@@ -94,14 +94,13 @@ impl FalseFlags {
                 words.push(word);
             }
         }
-        let is_unset = !has_put && flagged_puts > 1;
-        words.retain(|word| {
-            if *word == word.as_success() {
-                is_unset
-            } else {
-                !has_found_nothing && (is_unset || flagged_puts == 0)
-            }
-        });
-        words
+        if !has_put && flagged_puts > 1 {
+            of_writes.extend(of_reads.into_iter().filter(|_| !has_found_nothing));
+            of_writes
+        } else if flagged_puts == 0 && before_any_write(&self.0, operations).is_some() {
+            of_reads
+        } else {
+            Vec::new()
+        }
     }
 }

@@ -10,10 +10,9 @@ use sibcheck_checkers_core::{
 
 use super::{
     OtherRoles, OutcomeWord, Remark,
-    access::Access,
+    access::before_any_write,
     columns::{Column, Fields},
     containers::container_word,
-    event::Function,
     false_flags::FalseFlags,
     outcome::{is_error, is_of_transport, plain},
     pairing::Operations,
@@ -126,38 +125,10 @@ impl OpenErrors {
             .extend(others.map(|(line, word)| (*line, word.clone())));
     }
 
-    /// The error of a read that has ended before any write of its key began, unless other reads say that they found nothing.
-    fn before_any_write(&self, operations: &Operations) -> Option<&OutcomeWord> {
-        self.others.first_key_value()?;
-        let (mut first_writes, mut failed_reads) = (BTreeMap::new(), Vec::new());
-        for operation in &operations.list {
-            let Access {
-                function,
-                key,
-                found,
-            } = Access::of(operations, operation);
-            if !Function::is_read(&function) {
-                let invoked = operations.time(operation.invoked);
-                let first = first_writes.entry(key).or_insert(invoked);
-                *first = invoked.min(*first);
-            } else if let Some(word) = self.others.get(&operations.line(operation.completed)) {
-                failed_reads.push((key, operations.time(operation.completed), word));
-            } else if found == Some(Raw::NULL) {
-                return None;
-            }
-        }
-        failed_reads.into_iter().find_map(|(key, completed, word)| {
-            let first_write = first_writes.get(&key);
-            first_write
-                .is_none_or(|invoked| completed < *invoked)
-                .then_some(word)
-        })
-    }
-
     /// The remarks on errors that may say more than a timeout.
     pub(super) fn remarks(&self, operations: &Operations) -> Vec<Remark> {
         let absence = self.worded.as_ref();
-        let absence = absence.or_else(|| self.before_any_write(operations));
+        let absence = absence.or_else(|| before_any_write(&self.others, operations));
         let refusals = remark("possible_refusal", &self.refusals);
         let absence = remark("possible_absence", absence.map_or(&[], slice::from_ref));
         let container = self.lacks_container.then(|| {
@@ -189,7 +160,7 @@ impl OtherRoles {
 
 fn remark(kind: &'static str, words: &[OutcomeWord]) -> Option<Remark> {
     let text = format!(
-        "an error shows nothing, although it may mean {}",
+        "a failure shows nothing, although it may mean {}",
         words.first()?
     );
     Some(Remark::assumption(
