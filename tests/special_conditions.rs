@@ -474,3 +474,19 @@ fn a_function_may_also_be_a_condition() {
         verify("replace", &table, &format!("{flags} --convention usual")).expect(code, &[]);
     }
 }
+
+#[test]
+fn texts_stay_values_beside_many_versions() {
+    let swaps = (1..1_100).map(|at| {
+        format!(
+            r#"; 1 cas :expected "v{}" :value "v{at}" > :ok :version {}"#,
+            at - 1,
+            at + 1
+        )
+    });
+    let history = format!(
+        r#"1 put :value "v0" > :ok :version 1{}"#,
+        swaps.collect::<String>()
+    );
+    verify("long", &edn(&history), "--model revisioned").expect(0, &[]);
+}

@@ -46,7 +46,7 @@ pub(super) struct Versioned {
     /// Whether the user has said that it is a value, and whether it has had one that was written before.
     declares_values: bool,
     expects_written: bool,
-    /// Whether it has had a version that was returned, and whether a write was accepted with that.
+    /// Whether it has had 0 or a version that may have been returned, and whether a write was accepted with that.
     expects_returned: bool,
     accepts_returned: bool,
     /// Whether some response has a version that is no number, and whether a write has returned a weak entity tag.
@@ -182,7 +182,7 @@ impl Versioned {
     const fn compares_values(&self) -> bool {
         self.declares_values
             || self.expects_values && !self.returns_versions
-            || self.expects_written && !self.expects_returned
+            || self.expects_written && (!self.expects_returned || self.never_matches())
     }
 
     /// Whether deletes return how many keys they have found, and not a constant or a value.

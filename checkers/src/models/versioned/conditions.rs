@@ -163,8 +163,10 @@ impl Versioned {
             !raw.is_null() && self.written.of(&(event.key, expected.clone())).writes > 0;
         self.expects_values |= was_written;
         self.expects_written |= was_written && is_bare;
-        let was_returned =
-            self.returned.len() >= MAX_RETURNED || self.returned.contains(&Version::of(raw));
+        let version = Version::of(raw);
+        let was_returned = version == ABSENT
+            || self.returned.contains(&version)
+            || self.returned.len() >= MAX_RETURNED;
         self.expects_returned |= was_returned;
         self.accepts_returned |= was_returned && event.ending.get() == Ending::Succeeded;
         Some((expected, event.is_rejected()))
