@@ -462,7 +462,12 @@ fn whether_a_write_has_found_its_key_is_not_its_outcome() {
     verify("unset", &right, "--model revisioned").expect(3, &["returns-no-value"]);
     let flags = "--model revisioned --convention returns-no-value";
     verify("unset", &right, flags).expect(0, &[]);
-    verify("replaced", &wrong, flags).expect(1, &[]);
+    verify(
+        "replaced",
+        &wrong,
+        &format!("{flags} --outcome setnx:rejected=found=true"),
+    )
+    .expect(1, &[]);
 }
 
 #[test]
@@ -489,4 +494,48 @@ fn texts_stay_values_beside_many_versions() {
         swaps.collect::<String>()
     );
     verify("long", &edn(&history), "--model revisioned").expect(0, &[]);
+}
+
+#[test]
+fn an_empty_result_may_be_no_refusal() {
+    let history = |first: &str, second: &str| {
+        edn(&format!(
+            "1 setnx :value 1 > :ok {first}; 1 put :value 2 > :ok :result nil; 1 setnx :value 3 > :ok {second}; 1 get > :ok :value 2"
+        ))
+    };
+    let empty = history(":result nil", ":status 412");
+    verify(
+        "empty",
+        &empty,
+        "--model revisioned --convention returns-no-value",
+    )
+    .expect(0, &[]);
+    verify("empty", &empty, "--model revisioned").expect(3, &["returns-no-value"]);
+    let usual = "--model revisioned --convention usual";
+    verify("empty", &empty, usual).expect(1, &[]);
+    verify(
+        "empty",
+        &empty,
+        &format!("{usual} --outcome ok=result=null"),
+    )
+    .expect(0, &[]);
+    let within = empty.replace(":value 2}", ":result {:text 2}}").replacen(
+        ":result {:text 2}}",
+        ":value 2}",
+        1,
+    );
+    verify(
+        "empty",
+        &within,
+        &format!("{usual} --field output=result.text"),
+    )
+    .expect(0, &[]);
+    let flags = history(":found true", ":found false");
+    verify("flags", &flags, "--model revisioned --convention usual")
+        .expect(3, &["setnx:rejected=found=false"]);
+    for (text, code) in [(false, 0), (true, 1)] {
+        let options =
+            format!("--model revisioned --convention usual --outcome setnx:rejected=found={text}");
+        verify("flags", &flags, &options).expect(code, &[]);
+    }
 }

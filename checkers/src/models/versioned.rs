@@ -8,6 +8,7 @@
 
 mod conditions;
 mod decode;
+mod results;
 
 use std::collections::BTreeSet;
 
@@ -82,6 +83,7 @@ pub(super) struct Versioned {
     /// Whether some put if absent has returned its own value, and whether some has returned null.
     has_own_results: bool,
     has_null_results: bool,
+    results: results::Results,
     /// Whether a value was read that no operation writes.
     has_unwritten: bool,
     /// Whether a condition is a tag, unless it is a value.

@@ -7,11 +7,7 @@ use super::{
     conditions::{MAX_RETURNED, demand_one_condition},
 };
 use crate::{
-    import::{
-        OtherRoles,
-        outcome::{is_false, of_result},
-        roles::Role,
-    },
+    import::{OtherRoles, outcome::of_result, roles::Role},
     models::{
         Convention, Decode, Untested,
         conditions::{existence, is_declared_text, is_forced, number_within},
@@ -32,12 +28,6 @@ fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
     event
         .peek(side, role)
         .is_some_and(|(_, tag)| tag.0.starts_with("\"W/"))
-}
-
-/// The result of a write, if that says whether it has found its key, and not whether it was accepted.
-fn found_key(event: &Event<'_>) -> Option<bool> {
-    let (path, _) = event.peek(RESPONSE, Role::Output)?;
-    event.flag().filter(|_| path.name == "found")
 }
 
 /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
@@ -247,21 +237,11 @@ impl Versioned {
         let may_find_own = if_absent
             && old.as_ref() == Some(&written)
             && event.follows(Convention::ReturnsStoredValue);
-        let has_found_one = match &old {
-            Some(old) => *old != NULL && !may_find_own,
-            None => event
-                .result()
-                .is_some_and(|result| result.is_null() || is_false(result)),
-        };
         let has_condition = expected.is_some() || if_present || written == NULL;
-        event.reject_if(match found_key(event) {
-            Some(true) => if_absent,
-            // One structure for all results leaves it false.
-            Some(false) => {
-                has_condition && !if_absent && !event.follows(Convention::ReturnsNoValue)
-            }
-            None => event.flag() == Some(false) || if_absent && has_found_one,
-        });
+        let is_refused = self
+            .results
+            .is_refusal(event, if_absent, has_condition, old.as_ref());
+        event.reject_if(is_refused && !may_find_own);
         if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
             self.demand_flag(event, &written);
         }
@@ -423,6 +403,7 @@ impl Decode for Versioned {
 
     fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
         self.other_conditions(schema)
+            .or_else(|| self.results.other_outcomes())
     }
 
     fn untested(&self) -> Option<Untested> {
@@ -440,7 +421,9 @@ impl Decode for Versioned {
             Convention::VersionsRestart => self.has_first && !self.counts,
             Convention::StoreRevision => self.has_keys,
             Convention::UnseenTagIsAbsent => self.returns_tags || self.has_zeros,
-            Convention::ReturnsNoValue => self.deletes_say_absent || self.deletes_count(),
+            Convention::ReturnsNoValue => {
+                self.deletes_say_absent || self.deletes_count() || self.results.are_empty()
+            }
             Convention::ZeroIsTrue => self.deletes_count(),
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
