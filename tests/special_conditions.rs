@@ -539,3 +539,19 @@ fn an_empty_result_may_be_no_refusal() {
         verify("flags", &flags, &options).expect(code, &[]);
     }
 }
+
+#[test]
+fn any_condition_may_name_the_next_version() {
+    for (count, undeclared) in [(2, 1), (20, 3)] {
+        let appends =
+            (1..=count).map(|at| format!("1 append :value {at} :expected-version {at} > :ok"));
+        let history = edn(&appends.collect::<Vec<_>>().join("; "));
+        verify("next", &history, "--model stream").expect(undeclared, &[]);
+        verify(
+            "next",
+            &history,
+            "--model stream --convention names-next-version",
+        )
+        .expect(0, &[]);
+    }
+}

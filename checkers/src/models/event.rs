@@ -217,11 +217,6 @@ impl<'a> Event<'a> {
         self.options.conventions.contains(&convention)
     }
 
-    /// Whether its condition is the new version. A name such as `expected_version` rules that out, so only a declared one may be.
-    pub(super) fn names_next_version(&self) -> bool {
-        self.schema.declares(Role::Condition) && self.follows(Convention::NamesNextVersion)
-    }
-
     /// Notes the fields that say something which was not read.
     pub(super) fn note_skipped(&self) {
         use Role::{

@@ -41,6 +41,9 @@ use schema::{Path, Schema};
 /// The most names of unused fields.
 const MAX_UNUSED: usize = 20;
 
+/// The fewest operations that may show an undeclared condition to be the new version.
+const MIN_FOR_NEXT_VERSION: usize = 20;
+
 /// A built-in model.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumString, strum::VariantNames,
@@ -279,6 +282,12 @@ impl BuiltIn {
         let mut conventions = reader.possible.into_inner();
         conventions
             .retain(|convention| options.leaves_open(*convention) && model.allows(*convention));
+        // A name such as `expected_version` speaks against it, so it needs many operations, and comes last.
+        if !schema.declares(Role::Condition) {
+            let is_next = |each: &Convention| *each == Convention::NamesNextVersion;
+            conventions.retain(|each| !is_next(each) || calls.len() >= MIN_FOR_NEXT_VERSION);
+            conventions.sort_by_key(is_next);
+        }
         Ok(Checked {
             judged: check_calls(history, &calls, &mut model, budget)?,
             unread: unread.map(|path| path.text.clone()).collect(),

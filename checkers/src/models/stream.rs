@@ -268,7 +268,7 @@ fn expected_length(event: &Event<'_>) -> Result<Option<i128>, String> {
             if version.0 == "-1" {
                 return Ok((!event.follows(Convention::MinusOneIsAny)).then_some(0));
             }
-            let is_next = integer(version).is_ok() && event.names_next_version();
+            let is_next = integer(version).is_ok() && event.follows(Convention::NamesNextVersion);
             Ok(length_at(version, event)?.map(|length| length - i128::from(is_next)))
         }
     }

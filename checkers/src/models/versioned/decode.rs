@@ -138,7 +138,7 @@ impl Versioned {
                 let next = version
                     .number()
                     .or(wrapped)
-                    .filter(|_| event.names_next_version());
+                    .filter(|_| event.follows(Convention::NamesNextVersion));
                 // No version comes before 0.
                 next.map_or(version, |next| Version::Number(next.wrapping_sub(1)))
             });
