@@ -788,3 +788,13 @@ fn a_status_before_any_write_may_mean_absence() {
     verify("forbidden", table, "--outcome failed=status=403").expect(0, &[]);
     verify("throttled", &table.replace("403", "429"), "").expect(0, &[]);
 }
+
+#[test]
+fn the_lack_of_a_timeout_is_no_refusal() {
+    for (read, code) in [(2, 0), (1, 1)] {
+        let history = edn(&format!(
+            "1 put :value 1 > :ok :unknown false; 1 put :value 2 > :ok :unknown false; 1 get > :ok :value {read} :unknown false"
+        ));
+        verify("known", &history, "--model revisioned").expect(code, &[]);
+    }
+}

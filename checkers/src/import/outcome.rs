@@ -163,6 +163,11 @@ pub(super) fn said_within<T>(fields: &Fields, said: impl Fn(&Fields) -> Option<T
     said(fields).or_else(|| said(&Fields::of(result?)))
 }
 
+/// Whether a flag with this name is true after a timeout, so that false is no refusal.
+pub(crate) fn names_timeout(name: &str) -> bool {
+    matches!(Column::named(name), Some((Column::TimedOut, _)))
+}
+
 /// Whether an error is one: some recorders always have the field.
 pub(super) fn is_error(error: Raw<'_>) -> bool {
     let none = [

@@ -427,7 +427,9 @@ impl<'o> Reader<'o> {
             }
             // The import has seen neither a nested flag, nor one beside a status.
             let declined = event.fields(RESPONSE).find(|(path, flag)| {
-                matches!(path.role, Some(Role::Status | Role::Accepted)) && flag.0 == "false"
+                matches!(path.role, Some(Role::Status | Role::Accepted))
+                    && flag.0 == "false"
+                    && !outcome::names_timeout(&path.name)
             });
             if let Some((path, _)) = declined.filter(|_| ending == Ending::Succeeded) {
                 event.reject_if(true);
