@@ -585,3 +585,14 @@ fn a_flag_that_no_put_sets_may_be_no_timeout() {
         verify("stale", &table("a"), &flags).expect(1, &[]);
     }
 }
+
+#[test]
+fn a_record_without_a_function_is_no_report_of_etcd() {
+    let record = r#"{"client":0,"path":"docs:patch","args":{"text":"a"},"start":0,"end":9}"#;
+    let said = verify("path", record, "");
+    assert!(
+        said.stderr.contains("--field function=PATH"),
+        "{}",
+        said.stderr
+    );
+}

@@ -67,7 +67,8 @@ pub(super) fn events(
         remedy: REMEDY,
     };
     settle_function(fields);
-    let is_nested = unpack(fields);
+    let has_input = fields.spelling(Column::Value) == Some("input");
+    let is_nested = unpack(fields) && has_input;
     let client = fields
         .given(Column::Client)
         .map(|client| Key::of(client, true).name);
@@ -84,7 +85,9 @@ pub(super) fn events(
         });
     }
     let mut invocation = invocation?;
-    let missing = || fault("expected what the operation did, such as read or write".to_owned());
+    let missing = || {
+        fault("expected what the operation did, such as read or write (--field function=PATH names it)".to_owned())
+    };
     let function = invocation.function.ok_or_else(missing)?;
     let (start, end) = span(fields).map_err(fault)?;
     let output = fields.get(Column::Output);
