@@ -798,3 +798,12 @@ fn the_lack_of_a_timeout_is_no_refusal() {
         verify("known", &history, "--model revisioned").expect(code, &[]);
     }
 }
+
+#[test]
+fn an_outcome_for_a_function_applies_to_its_synonyms() {
+    let table = "client,op,start,end,value,hit\n1,Set,0,1,a,\n1,Read,2,3,a,yes\n1,Read,4,5,a,no\n";
+    for (function, code) in [("get", 1), ("read", 1), ("put", 0)] {
+        let flags = format!("--outcome {function}:missing=hit=no --outcome ok=hit=yes");
+        verify("synonym", table, &flags).expect(code, &[]);
+    }
+}

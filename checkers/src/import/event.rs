@@ -107,6 +107,13 @@ impl Function {
         matches!(Self::named(name), Some((Self::Read, _)))
     }
 
+    /// Whether an option for one function applies to a name. The usual names stand for their synonyms too.
+    pub(super) fn covers(only: &str, name: &str) -> bool {
+        let function = |name| Self::named(name).map(|(function, _)| function);
+        only.eq_ignore_ascii_case(name.trim_start_matches(':'))
+            || matches!(only, "get" | "put" | "delete" | "cas") && function(only) == function(name)
+    }
+
     /// Whether a name is that of a compare-and-set.
     pub(super) fn is_swap(name: &str) -> bool {
         matches!(Self::named(name), Some((Self::CompareAndSet, _)))

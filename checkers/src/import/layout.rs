@@ -459,7 +459,9 @@ impl Layout {
     fn is_for(&self, field: &FieldRole, function: Option<Raw<'_>>) -> bool {
         field.only_function().is_none_or(|only| {
             function.is_some_and(|name| {
-                name.as_name().trim_start_matches(':') == only || self.function(name) == Some(only)
+                let own = name.as_name();
+                own.trim_start_matches(':') == only
+                    || Function::covers(only, self.function(name).unwrap_or(&own))
             })
         })
     }

@@ -37,11 +37,6 @@ fn possible_condition(reading: &Reading) -> Option<String> {
     Some(path.to_owned())
 }
 
-/// The flags that ignore what deletes have in the place of a value, which may be their result.
-fn values_of_deletes() -> [Flag; 2] {
-    ["delete", "del"].map(|name| Flag::Field(FieldRole::new(Role::Ignore, "value").only_for(name)))
-}
-
 /// Asks the model that reads more of a file than `reading` has.
 pub(super) fn stricter_model(
     arguments: &Arguments,
@@ -87,7 +82,10 @@ pub(super) fn stricter_model(
             .filter(|name| !(keeps_results && is_result_field(name)));
         let ignored: Vec<_> = ignored
             .map(|name| Flag::field(Role::Ignore, name))
-            .chain(values_of_deletes())
+            // A delete may have its result in the place of a value.
+            .chain([Flag::Field(
+                FieldRole::new(Role::Ignore, "value").only_for("delete"),
+            )])
             .collect();
         let reading = attempt(&plain.with(&ignored), input)?;
         Ok(reading.is_some_and(|reading| reading.outcome() == Outcome::Valid))
