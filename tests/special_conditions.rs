@@ -555,3 +555,14 @@ fn any_condition_may_name_the_next_version() {
         .expect(0, &[]);
     }
 }
+
+#[test]
+fn a_delete_that_can_miss_its_key_has_otherwise_found_it() {
+    for (last, open, usual) in [(404, 0, 0), (204, 3, 1)] {
+        let history = edn(&format!(
+            "1 delete > :ok :status 404; 1 put :value 1 > :ok; 1 delete > :ok :status 204; 1 delete > :ok :status {last}"
+        ));
+        verify("twice", &history, "--model revisioned").expect(open, &[]);
+        verify("twice", &history, "--model revisioned --convention usual").expect(usual, &[]);
+    }
+}

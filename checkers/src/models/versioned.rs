@@ -66,6 +66,8 @@ pub(super) struct Versioned {
     has_zeros: bool,
     /// Whether some delete without a condition has returned false, or is a `del`.
     deletes_say_absent: bool,
+    /// Whether such a delete has been answered with a 404 or the like.
+    deletes_miss: bool,
     /// Whether such deletes have returned 0, 1, and anything else.
     delete_results: [bool; 3],
     /// Whether a condition has a number, and how many have only a text, in which undeclared field.
@@ -138,6 +140,8 @@ pub(super) struct Request {
     is_present: bool,
     /// Whether it is a delete that has returned true, which says the same unless all do.
     says_present: bool,
+    /// Whether it is a delete that has succeeded, which says the same if others miss their key.
+    has_not_missed: bool,
     /// Whether it is a delete that has returned 1 or 0, which may be how many keys it has found.
     has_deleted: Option<bool>,
     /// A number that the version does not exceed.

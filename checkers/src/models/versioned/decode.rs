@@ -217,6 +217,10 @@ impl Versioned {
                 self.delete_results[usize::from(is_one)] = true;
                 request.has_deleted = Some(is_one != is_inverted);
             }
+            None if is_plain && has_answered && !event.follows(Convention::ReturnsNoValue) => {
+                self.deletes_miss |= event.is_missing();
+                request.has_not_missed = request.put.is_some();
+            }
             None => {}
         }
         request
@@ -368,7 +372,8 @@ impl Decode for Versioned {
                 .as_ref()
                 .is_some_and(|(request, _)| self.unwritten(request).is_some());
         if let Some((request, _)) = call {
-            request.is_present |= request.says_present && self.deletes_say_absent;
+            request.is_present |= request.says_present && self.deletes_say_absent
+                || request.has_not_missed && self.deletes_miss;
             match request.has_deleted.take().filter(|_| self.deletes_count()) {
                 Some(true) => request.is_present = true,
                 Some(false) => request.value = Some(NULL),
@@ -422,7 +427,10 @@ impl Decode for Versioned {
             Convention::StoreRevision => self.has_keys,
             Convention::UnseenTagIsAbsent => self.returns_tags || self.has_zeros,
             Convention::ReturnsNoValue => {
-                self.deletes_say_absent || self.deletes_count() || self.results.are_empty()
+                self.deletes_say_absent
+                    || self.deletes_miss
+                    || self.deletes_count()
+                    || self.results.are_empty()
             }
             Convention::ZeroIsTrue => self.deletes_count(),
             Convention::OmitsFalse => self.has_flags,
