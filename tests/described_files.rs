@@ -596,3 +596,25 @@ fn a_record_without_a_function_is_no_report_of_etcd() {
         said.stderr
     );
 }
+
+#[test]
+fn a_false_flag_of_a_described_file_needs_an_outcome() {
+    let operation = |op, value, output, at: u32| {
+        format!(
+            r#"{{"ClientId":0,"Input":{{"Op":"{op}","Value":"{value}"}},"Call":{at},"Output":{{{output}}},"Return":{}}}"#,
+            at + 1
+        )
+    };
+    let history = [
+        operation("Delete", "", r#""Ok":true"#, 0),
+        operation("SetIfAbsent", "b", r#""Ok":false"#, 2),
+        operation("Get", "", r#""Ok":true,"Value":"b""#, 4),
+    ]
+    .join("\n");
+    let flags = "--function setnx=SetIfAbsent --convention usual";
+    verify_confirmed("open", &history, flags).expect(3, &["--outcome unknown=ok=false"]);
+    for (outcome, code) in [("unknown", 0), ("setnx:rejected", 1)] {
+        let flags = format!("{flags} --outcome {outcome}=ok=false");
+        verify_confirmed("declared", &history, &flags).expect(code, &[]);
+    }
+}

@@ -9,13 +9,14 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    OutcomeWord,
+    OutcomeWord, Remark,
     access::{Access, before_any_write},
     columns::{Column, Fields},
     event::Function,
-    outcome::{is_error, is_false, said_within},
+    outcome::{Kind, is_error, is_false, said_within},
     pairing::Operations,
 };
+use crate::outside::Outside;
 
 /// The most flags that are kept.
 const MAX_FLAGS: usize = 64;
@@ -29,7 +30,13 @@ fn false_flag(fields: &Fields) -> Option<OutcomeWord> {
         let is_timeout = fields.get(Column::TimedOut) == Some(Raw("true"));
         (is_timeout || fields.get(Column::Error).is_some_and(is_error)).then_some(())
     };
-    if said_within(fields, has_error).is_some() {
+    let is_open = |column| fields.get(column).and_then(Kind::of) == Some(Kind::Info);
+    let is_declared = is_open(Column::Type)
+        || fields
+            .get(Column::Status)
+            .is_some_and(|status| !is_false(status))
+            && is_open(Column::Status);
+    if is_declared || said_within(fields, has_error).is_some() {
         return None;
     }
     let mut word = said_within(fields, |fields| {
@@ -59,6 +66,21 @@ impl FalseFlags {
         let first = later.0.iter().take(MAX_FLAGS - self.0.len());
         self.0
             .extend(first.map(|(line, word)| (*line, word.clone())));
+    }
+
+    /// The remark on the first that was read as a timeout.
+    pub(super) fn remark(&self, operations: &Operations) -> Option<Remark> {
+        self.0.first_key_value()?;
+        let mut unknown = operations
+            .list
+            .iter()
+            .filter(|each| each.marks.ending == Ending::Unknown);
+        let word = unknown.find_map(|each| self.0.get(&operations.line(each.completed)))?;
+        let [path, text] = [&word.path, &word.text].map(Outside);
+        let text = format!(
+            "{path} {text} without an error is a timeout; confirm that with --outcome unknown={path}={text}, or say for each function what it means, as in --outcome get:missing={path}={text} (also ok, rejected)"
+        );
+        Some(Remark::new(Remark::FALSE_FLAG, "assumed", text))
     }
 
     /// What they may say, unless only some puts have one: that reads have found nothing, and that writes leave it unset.

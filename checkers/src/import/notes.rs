@@ -48,6 +48,9 @@ impl Remark {
     /// The kind of the remark that an error about a bucket or the like counts as an absent key.
     #[doc(hidden)]
     pub const MISSING_CONTAINER: &str = "missing_container";
+    /// The kind of the remark on a flag of success that is false without an error.
+    #[doc(hidden)]
+    pub const FALSE_FLAG: &str = "false_flag";
 
     /// How the list of ignored fields names the numbers that the additions of a counter return.
     #[doc(hidden)]

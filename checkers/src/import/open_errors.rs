@@ -142,6 +142,7 @@ impl OpenErrors {
                 "possible_answer",
                 &self.flags.other_outcomes(operations),
             ))
+            .chain(self.flags.remark(operations))
             .chain(container)
             .collect()
     }

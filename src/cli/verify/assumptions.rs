@@ -237,6 +237,12 @@ fn undeclared_fields(arguments: &Arguments, reading: &Reading) -> Option<String>
         Some(violation) => format!("violated ({violation})"),
         None => "valid".to_owned(),
     };
+    if ignored.is_empty() && reading.outcome() == Outcome::Valid && reading.has(Remark::FALSE_FLAG)
+    {
+        return Some(
+            "valid if a false flag is a timeout; declare its outcome as shown below".to_owned(),
+        );
+    }
     (!ignored.is_empty()).then(|| {
         format!(
             "{verdict} without reading {}; give a role to each field that matters, and confirm the others with {}",
