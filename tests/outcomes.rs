@@ -786,6 +786,7 @@ fn a_status_before_any_write_may_mean_absence() {
     verify("forbidden", table, "").expect(3, &["missing=status=403"]);
     verify("forbidden", table, "--outcome missing=status=403").expect(1, &[]);
     verify("forbidden", table, "--outcome failed=status=403").expect(0, &[]);
+    verify("late", &table.replace("1,get,0,1,,403\n", ""), "").expect(3, &["missing=status=403"]);
     verify("throttled", &table.replace("403", "429"), "").expect(0, &[]);
 }
 

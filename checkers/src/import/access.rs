@@ -5,6 +5,7 @@ use std::{borrow::Cow, collections::BTreeMap};
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
+    OutcomeWord,
     event::Function,
     pairing::{Operation, Operations},
 };
@@ -47,11 +48,12 @@ impl<'o> Access<'o> {
     }
 }
 
-/// Of some errors by their lines, that of a read which has ended before any write of its key began, unless other reads say that they found nothing.
-pub(super) fn before_any_write<'e, E>(
-    errors: &'e BTreeMap<u64, E>,
+/// Of some errors by their lines, the first that suggests absence, unless other reads say that they found nothing. It is that
+/// of a read which has ended before any write of its key began, or a 403, with which stores hide whether a key exists.
+pub(super) fn suggested_absence<'e>(
+    errors: &'e BTreeMap<u64, OutcomeWord>,
     operations: &Operations,
-) -> Option<&'e E> {
+) -> Option<&'e OutcomeWord> {
     errors.first_key_value()?;
     let (mut first_writes, mut failed_reads) = (BTreeMap::new(), Vec::new());
     for operation in &operations.list {
@@ -72,8 +74,7 @@ pub(super) fn before_any_write<'e, E>(
     }
     failed_reads.into_iter().find_map(|(key, completed, word)| {
         let first_write = first_writes.get(&key);
-        first_write
-            .is_none_or(|invoked| completed < *invoked)
-            .then_some(word)
+        let is_early = first_write.is_none_or(|invoked| completed < *invoked);
+        (is_early || word.text == "403").then_some(word)
     })
 }

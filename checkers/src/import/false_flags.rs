@@ -10,7 +10,7 @@ use sibcheck_checkers_core::{
 
 use super::{
     OutcomeWord, Remark,
-    access::{Access, before_any_write},
+    access::{Access, suggested_absence},
     columns::{Column, Fields},
     event::Function,
     outcome::{Kind, is_error, is_false, said_within},
@@ -119,7 +119,7 @@ impl FalseFlags {
         if !has_put && flagged_puts > 1 {
             of_writes.extend(of_reads.into_iter().filter(|_| !has_found_nothing));
             of_writes
-        } else if flagged_puts == 0 && before_any_write(&self.0, operations).is_some() {
+        } else if flagged_puts == 0 && suggested_absence(&self.0, operations).is_some() {
             of_reads
         } else {
             Vec::new()

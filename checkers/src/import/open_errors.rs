@@ -10,7 +10,7 @@ use sibcheck_checkers_core::{
 
 use super::{
     OtherRoles, OutcomeWord, Remark,
-    access::before_any_write,
+    access::suggested_absence,
     columns::{Column, Fields},
     containers::container_word,
     false_flags::FalseFlags,
@@ -128,7 +128,7 @@ impl OpenErrors {
     /// The remarks on errors that may say more than a timeout.
     pub(super) fn remarks(&self, operations: &Operations) -> Vec<Remark> {
         let absence = self.worded.as_ref();
-        let absence = absence.or_else(|| before_any_write(&self.others, operations));
+        let absence = absence.or_else(|| suggested_absence(&self.others, operations));
         let refusals = remark("possible_refusal", &self.refusals);
         let absence = remark("possible_absence", absence.map_or(&[], slice::from_ref));
         let container = self.lacks_container.then(|| {
