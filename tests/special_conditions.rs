@@ -519,11 +519,7 @@ fn an_empty_result_may_be_no_refusal() {
         &format!("{usual} --outcome ok=result=null"),
     )
     .expect(0, &[]);
-    let within = empty.replace(":value 2}", ":result {:text 2}}").replacen(
-        ":result {:text 2}}",
-        ":value 2}",
-        1,
-    );
+    let within = empty.replace(":ok :value 2", ":ok :result {:text 2}");
     verify(
         "empty",
         &within,
@@ -533,6 +529,18 @@ fn an_empty_result_may_be_no_refusal() {
     let flags = history(":found true", ":found false");
     verify("flags", &flags, "--model revisioned --convention usual")
         .expect(3, &["setnx:rejected=found=false"]);
+    verify(
+        "flags",
+        &flags,
+        &format!("{usual} --outcome setnx:ok=found=true --outcome setnx:failed=found=false"),
+    )
+    .expect(0, &[]);
+    verify(
+        "flags",
+        &flags.replace(":f :setnx", ":f :put :nx true"),
+        usual,
+    )
+    .expect(3, &["put:rejected=found=false"]);
     for (text, code) in [(false, 0), (true, 1)] {
         let options =
             format!("--model revisioned --convention usual --outcome setnx:rejected=found={text}");

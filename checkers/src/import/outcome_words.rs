@@ -6,7 +6,10 @@ use std::{fmt, str::FromStr};
 
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::columns::{Column, without_colons};
+use super::{
+    columns::{Column, without_colons},
+    event::Function,
+};
 
 /// The outcomes that can be declared, each with a status that means it.
 const OUTCOMES: [(&str, &str); 6] = [
@@ -81,7 +84,18 @@ impl OutcomeWord {
     /// Whether it leaves no doubt about a value of a field: that has the text, or is a flag.
     pub(crate) fn explains(&self, name: &str, value: Raw<'_>) -> bool {
         let is_flag = matches!(value.0, "true" | "false");
-        self.path == name && (is_flag || self.status(value, false).is_some())
+        self.path == name && (is_flag || self.matches(value))
+    }
+
+    /// Whether a write's field has its text.
+    pub(crate) fn matches(&self, field: Raw<'_>) -> bool {
+        self.status(field, false).is_some()
+    }
+
+    /// Whether it applies to the function with a name.
+    pub(crate) fn is_for(&self, function: &str) -> bool {
+        let only = self.function.as_deref();
+        only.is_none_or(|only| Function::covers(only, function))
     }
 
     pub(crate) fn is_rejection(&self) -> bool {

@@ -241,10 +241,10 @@ impl Versioned {
         let may_find_own = if_absent
             && old.as_ref() == Some(&written)
             && event.follows(Convention::ReturnsStoredValue);
-        let has_condition = expected.is_some() || if_present || written == NULL;
+        let needs_key = expected.is_some() || if_present || written == NULL;
         let is_refused = self
             .results
-            .is_refusal(event, if_absent, has_condition, old.as_ref());
+            .is_refusal(event, if_absent, needs_key, old.as_ref());
         event.reject_if(is_refused && !may_find_own);
         if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
             self.demand_flag(event, &written);

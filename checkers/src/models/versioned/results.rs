@@ -10,14 +10,14 @@ use crate::{
     },
 };
 
-/// What the results of conditional writes have been.
+/// What the results of conditional writes and deletes have been.
 #[derive(Default)]
 pub(super) struct Results {
     /// Whether some were null or an unset `found`, and whether some were anything else.
     has_empty: bool,
     has_other: bool,
-    /// The path in which a `setnx` has returned whether it has found its key.
-    found: Option<String>,
+    /// The function and the path in which a put if absent has returned whether it has found its key.
+    found: Option<(String, String)>,
 }
 
 /// Whether the user has said that null at a path is a success, or that the result is only a part of that field.
@@ -39,10 +39,10 @@ impl Results {
         self.has_empty && !self.has_other
     }
 
-    /// The reading in which `found` says whether a `setnx` has succeeded, as if it were the only flag of a recorder.
+    /// The reading in which `found` says whether such a put has succeeded, as if it were the only flag of a recorder.
     pub(super) fn other_outcomes(&self) -> Option<OtherRoles> {
-        let path = self.found.as_ref()?;
-        let refusal = |text| vec![OutcomeWord::rejection(path, text).only_for("setnx").into()];
+        let (function, path) = self.found.as_ref()?;
+        let refusal = |text| vec![OutcomeWord::rejection(path, text).only_for(function).into()];
         Some(OtherRoles {
             assumed: refusal("true"),
             other: refusal("false"),
@@ -55,7 +55,7 @@ impl Results {
         &mut self,
         event: &Event<'_>,
         if_absent: bool,
-        has_condition: bool,
+        needs_key: bool,
         old: Option<&Value>,
     ) -> bool {
         let Some(result) = event
@@ -71,7 +71,7 @@ impl Results {
         }
         let found = path.filter(|path| path.name == "found" && flag.is_some());
         let is_empty = result.is_null() || found.is_some() && flag == Some(false);
-        if if_absent || has_condition {
+        if if_absent || needs_key {
             self.has_empty |= is_empty;
             self.has_other |= !is_empty;
         }
@@ -84,15 +84,21 @@ impl Results {
             return flag == Some(false) || if_absent && has_found_one();
         };
         if !if_absent {
-            return has_condition && is_empty && counts();
+            return needs_key && is_empty && counts();
         }
-        let mut declared = event.options.outcomes.iter();
-        if declared.any(|word| word.is_rejection() && word.is_at(&path.text)) {
+        let function = event.function();
+        let mut declared = event
+            .options
+            .outcomes
+            .iter()
+            .filter(|word| word.is_for(&function));
+        if declared
+            .any(|word| word.is_at(&path.text) && (word.is_rejection() || word.matches(result)))
+        {
             return false;
         }
-        if event.function() == "setnx" {
-            self.found.get_or_insert_with(|| path.text.clone());
-        }
+        self.found
+            .get_or_insert_with(|| (function.into(), path.text.clone()));
         !is_empty
     }
 }
