@@ -574,3 +574,9 @@ fn a_delete_that_can_miss_its_key_has_otherwise_found_it() {
         verify("twice", &history, "--model revisioned --convention usual").expect(usual, &[]);
     }
 }
+
+#[test]
+fn an_unused_argument_of_a_delete_is_no_count() {
+    let table = "client,op,start,end,value\n1,delete,0,1,1\n1,put,2,3,4\n1,delete,4,5,0\n1,delete,6,7,3\n1,get,8,9,\n";
+    verify("argument", table, "--model revisioned").expect(0, &[]);
+}

@@ -193,6 +193,7 @@ impl Versioned {
         let has_version = request.version.is_some() || request.other_than.is_some();
         // A record may have its answer in the place of a value, unless that is what it has deleted.
         let own = event.peek(RESPONSE, Role::Value).map(|(_, own)| own);
+        let has_value = own.is_some_and(|own| !matches!(own.0, "null" | "\"\""));
         let own = own.filter(|own| {
             matches!(own.0, "true" | "false" | "0" | "1")
                 && self.written.of(&(event.key, value(*own))).writes == 0
@@ -208,7 +209,9 @@ impl Versioned {
             && request.value.is_none();
         let is_inverted = is_count && event.follows(Convention::ZeroIsTrue);
         let is_answer = is_count || matches!(result, Some(Raw("true" | "false")));
-        self.delete_results[2] |= result.is_some() && request.put.is_some() && !is_count;
+        self.delete_results[2] |= (result.is_some() || has_value && is_plain && has_answered)
+            && request.put.is_some()
+            && !is_count;
         match result.filter(|_| is_answer && !event.follows(Convention::ReturnsNoValue)) {
             Some(Raw("true")) => request.says_present = request.put.is_some(),
             Some(Raw("false")) => (request.value, self.deletes_say_absent) = (Some(NULL), true),
