@@ -808,3 +808,34 @@ fn an_outcome_for_a_function_applies_to_its_synonyms() {
         verify("synonym", table, &flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn an_empty_result_says_nothing_after_a_timeout() {
+    let flags = "--outcome get:missing=result=null";
+    for (status, kind, code) in [("ok", "ok", 1), ("timeout", "info", 0), ("fail", "fail", 0)] {
+        let table = format!(
+            "client,op,start,end,value,result,status\n1,put,0,1,a,OK,ok\n1,get,2,3,,a,ok\n1,get,4,5,,,{status}\n"
+        );
+        verify("record", &table, flags).expect(code, &[]);
+        let events = edn(&format!(
+            "1 put :value 1 > :ok; 1 get > :ok :result 1; 1 get > :{kind}"
+        ));
+        verify("event", &events, flags).expect(code, &[]);
+    }
+    let failed = edn("1 put :value 1 > :ok; 1 delete > :fail; 1 get > :ok :value 1");
+    verify(
+        "failed",
+        &failed,
+        &format!("{flags} --outcome delete:missing=result=null"),
+    )
+    .expect(0, &[]);
+    let table = "client,op,start,end,value,result,ok\n1,put,0,1,a,OK,true\n1,get,2,3,,a,true\n1,get,4,5,,,false\n";
+    verify("flag", table, flags).expect(1, &[]);
+    let table = "client,op,start,end,value,status,definite,error\n1,put,0,1,a,failed,false,i/o timeout\n2,get,2,3,a,ok,,\n";
+    verify(
+        "open",
+        table,
+        "--initial null --outcome unknown=definite=false",
+    )
+    .expect(0, &[]);
+}

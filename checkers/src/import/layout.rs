@@ -20,7 +20,7 @@ use super::{
     micro_ops::first_verb,
     misfits::Misfits,
     outcome::{self, Kind, Source, plain},
-    outcome_words::{is_in_result, is_result_field},
+    outcome_words::{OutcomeWord, is_in_result, is_result_field},
     replaced::Replacing,
     roles::{FieldRole, Meaning, Role, find},
 };
@@ -122,21 +122,24 @@ impl<'e> Event<'e> {
         serde_json::json!(parts.map(escaped).collect::<Vec<_>>().join("/")).to_string()
     }
 
+    /// Whether a field is only false or null because its operation has failed, and so shows nothing of what was found.
+    fn is_left_empty(&self, word: &OutcomeWord, value: Raw<'_>) -> bool {
+        let has_failed = || {
+            let own = outcome::ending(self.kind().unwrap_or(Kind::Ok), self.given, Source::Event);
+            matches!(own, Ending::Failed | Ending::Unknown)
+        };
+        matches!(value.0, "false" | "null")
+            && ![word.as_failure(), word.as_unknown()].contains(word)
+            && (outcome::has_timed_out(self.given)
+                || (self.is_read || *word == word.as_success()) && value.is_null() && has_failed())
+    }
+
     /// Gives a completion the status of the first declared outcome that one of its fields has.
     fn add_outcome(&self, fields: &mut Fields) {
-        let timeout = |fields: &Fields| {
-            let error = fields.get(Column::Error);
-            error
-                .is_some_and(|error| outcome::is_of_transport(error.0))
-                .then_some(())
-        };
-        // Typed languages leave a flag false if no response has come.
         let mut found = self.found.iter().filter(|(field, value)| {
-            value.0 != "false"
-                || field
-                    .outcome()
-                    .is_none_or(|word| *word == word.as_failure())
-                || outcome::said_within(self.given, timeout).is_none()
+            field
+                .outcome()
+                .is_some_and(|word| !self.is_left_empty(word, *value))
         });
         let status = found.find_map(|(field, value)| field.outcome()?.status(*value, self.is_read));
         if let Some(status) = status {
@@ -360,8 +363,12 @@ impl Layout {
                 return None;
             }
             let value = outside.or(in_result).or_else(|| {
-                let is_about_null = field.outcome()?.is_empty_result();
-                (is_record && is_about_null).then(|| "null".into())
+                let word = field.outcome().filter(|word| word.is_empty_result())?;
+                // Other events lack a result anyway, or have it as their value.
+                let is_of_reads = |name| Function::is_read(self.meaning(name).unwrap_or(name));
+                let is_left_out = word.function.as_deref().is_some_and(is_of_reads)
+                    && !given.columns().has(Column::Value);
+                (is_record || is_left_out).then(|| "null".into())
             })?;
             is_found.store(true, Ordering::Relaxed);
             Some((field, value))

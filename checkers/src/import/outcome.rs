@@ -163,6 +163,22 @@ pub(super) fn said_within<T>(fields: &Fields, said: impl Fn(&Fields) -> Option<T
     said(fields).or_else(|| said(&Fields::of(result?)))
 }
 
+/// Whether the type, the status or the error of a completion says that no response has come.
+pub(super) fn has_timed_out(fields: &Fields) -> bool {
+    let is_open = |said: Raw<'_>| {
+        Kind::of(said) == Some(Kind::Info) && !matches!(&*plain(said.0), "error" | "false" | "null")
+    };
+    let says_so = |fields: &Fields| {
+        let has = |column, test: &dyn Fn(Raw<'_>) -> bool| fields.get(column).is_some_and(test);
+        (has(Column::Type, &is_open)
+            || has(Column::Status, &is_open)
+            || has(Column::TimedOut, &|flag| flag.0 == "true")
+            || has(Column::Error, &|error| is_of_transport(error.0)))
+        .then_some(())
+    };
+    said_within(fields, says_so).is_some()
+}
+
 /// Whether a flag with this name is true after a timeout, so that false is no refusal.
 pub(crate) fn names_timeout(name: &str) -> bool {
     matches!(Column::named(name), Some((Column::TimedOut, _)))

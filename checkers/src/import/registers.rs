@@ -309,7 +309,7 @@ impl Registers {
     ) -> Result<(), BadEvent> {
         match (&mut operation.action, recorded.status) {
             (Action::Read(returned), Status::Ok) => {
-                let remedy = "record what each answered read found, null for nothing, or give --outcome missing=FIELD=TEXT";
+                let remedy = "record what each answered read found, null for nothing, or give --outcome missing=FIELD=TEXT, such as get:missing=result=null for a result that is left out";
                 let missing = || recorded.bad_response("expected the value that was read", remedy);
                 *returned = Some(self.value(answered.ok_or_else(missing)?));
             }
