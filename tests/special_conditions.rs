@@ -572,6 +572,8 @@ fn a_delete_that_can_miss_its_key_has_otherwise_found_it() {
         ));
         verify("twice", &history, "--model revisioned").expect(open, &[]);
         verify("twice", &history, "--model revisioned --convention usual").expect(usual, &[]);
+        let history = history.replacen(":delete", ":pop", 2);
+        verify("two", &history, "--model revisioned --function delete=pop").expect(0, &[]);
     }
 }
 

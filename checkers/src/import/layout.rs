@@ -429,10 +429,8 @@ impl Layout {
 
     /// The function that the user has declared a name to stand for.
     fn meaning(&self, name: &str) -> Option<&str> {
-        self.declared().find_map(|field| match &field.meaning {
-            Some(Meaning::Function(meant)) if field.path == name => Some(&**meant),
-            _ => None,
-        })
+        let mut named = self.declared().filter(|field| field.path == name);
+        named.find_map(FieldRole::meant_function)
     }
 
     /// The same for a name in an event.

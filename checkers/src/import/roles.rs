@@ -163,6 +163,14 @@ impl FieldRole {
             .then(|| Self::new(Role::Function, &self.path))
     }
 
+    /// The function that its name stands for, if it declares one.
+    pub(crate) fn meant_function(&self) -> Option<&str> {
+        match &self.meaning {
+            Some(Meaning::Function(meant)) => Some(meant),
+            _ => None,
+        }
+    }
+
     /// Gives a role to one text of a field.
     pub(crate) fn of_text(role: Role, path: &str, text: &str) -> Self {
         Self {

@@ -90,6 +90,8 @@ pub struct Options {
     pub fields: Vec<FieldRole>,
     /// The declared outcomes, which the import has applied.
     pub outcomes: Vec<OutcomeWord>,
+    /// The declared names of functions, which the import has replaced.
+    pub functions: Vec<FieldRole>,
     /// The conventions that the store is known to follow, with [`Convention::Usual`] if it follows no others.
     pub conventions: Vec<Convention>,
     /// Whether a field named `start` is an argument or a result, as in the events of a stream, and not a time.
@@ -99,6 +101,12 @@ pub struct Options {
 }
 
 impl Options {
+    /// Whether a delete may stand for several functions, which need not answer alike.
+    pub(super) fn renames_deletes(&self) -> bool {
+        let mut meanings = self.functions.iter().filter_map(FieldRole::meant_function);
+        meanings.any(|name| Function::covers("delete", name))
+    }
+
     /// Whether the user has not said if a convention holds.
     pub fn leaves_open(&self, convention: Convention) -> bool {
         !self.conventions.contains(&convention) && !self.conventions.contains(&Convention::Usual)

@@ -221,7 +221,7 @@ impl Versioned {
                 request.has_deleted = Some(is_one != is_inverted);
             }
             None if is_plain && has_answered && !event.follows(Convention::ReturnsNoValue) => {
-                self.deletes_miss |= event.is_missing();
+                self.deletes_miss |= event.is_missing() && !event.options.renames_deletes();
                 request.has_not_missed = request.put.is_some();
             }
             None => {}
