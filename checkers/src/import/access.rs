@@ -1,6 +1,6 @@
 //! One view of paired operations for the imports of objects and of models.
 
-use std::{borrow::Cow, collections::BTreeMap};
+use std::collections::BTreeMap;
 
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
@@ -12,8 +12,8 @@ use super::{
 
 /// An operation on a key, whether it was imported for an object or for a model.
 pub(super) struct Access<'o> {
-    /// The name of its function, or a usual one for that.
-    pub(super) function: Cow<'o, str>,
+    /// `None` if only a model knows it.
+    pub(super) function: Option<Function>,
     pub(super) key: Option<&'o str>,
     /// The value in its response, if it has observed something.
     pub(super) found: Option<Raw<'o>>,
@@ -27,21 +27,15 @@ impl<'o> Access<'o> {
         );
         let response = operation.answered().filter(|_| has_observed);
         if operation.function != Function::Operation {
-            let is_get = operation.function == Function::Read && operation.marks.of_map;
             return Self {
-                function: if is_get {
-                    "get"
-                } else {
-                    operation.function.name()
-                }
-                .into(),
+                function: Some(operation.function),
                 key: operation.key.map(|key| operations.label(key).0),
                 found: response,
             };
         }
         let asked = |name| operation.asked()?.field(name);
         Self {
-            function: asked("f").map(Raw::as_name).unwrap_or_default(),
+            function: asked("f").and_then(|name| Some(Function::named(&name.as_name())?.0)),
             key: asked("key").map(|key| key.0),
             found: response.map(|response| response.field("value").unwrap_or(Raw::NULL)),
         }
@@ -62,7 +56,7 @@ pub(super) fn suggested_absence<'e>(
             key,
             found,
         } = Access::of(operations, operation);
-        if !Function::is_read(&function) {
+        if function != Some(Function::Read) {
             let invoked = operations.time(operation.invoked);
             let first = first_writes.entry(key).or_insert(invoked);
             *first = invoked.min(*first);

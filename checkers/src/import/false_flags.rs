@@ -30,23 +30,18 @@ fn false_flag(fields: &Fields) -> Option<OutcomeWord> {
         let is_timeout = fields.get(Column::TimedOut) == Some(Raw("true"));
         (is_timeout || fields.get(Column::Error).is_some_and(is_error)).then_some(())
     };
-    let is_open = |column| fields.get(column).and_then(Kind::of) == Some(Kind::Info);
-    let is_declared = is_open(Column::Type)
-        || fields
-            .get(Column::Status)
-            .is_some_and(|status| !is_false(status))
-            && is_open(Column::Status);
+    let is_open = |said: Raw<'_>| !is_false(said) && Kind::of(said) == Some(Kind::Info);
+    let is_declared = [Column::Type, Column::Status]
+        .iter()
+        .any(|column| fields.get(*column).is_some_and(is_open));
     if is_declared || said_within(fields, has_error).is_some() {
         return None;
     }
-    let mut word = said_within(fields, |fields| {
+    said_within(fields, |fields| {
         let flag = fields.get(Column::Status).filter(|flag| is_false(*flag))?;
         let name = fields.spelling(Column::Status)?;
         (!matches!(name, "status" | "outcome")).then(|| OutcomeWord::absence(name, &flag.as_name()))
-    })?;
-    let function = fields.get(Column::Function);
-    word.function = function.map(|name| name.as_name().into());
-    Some(word)
+    })
 }
 
 impl FalseFlags {
@@ -91,24 +86,25 @@ impl FalseFlags {
         let (mut of_reads, mut of_writes, mut flagged_puts) = (Vec::new(), Vec::new(), 0);
         let (mut has_found_nothing, mut has_put) = (false, false);
         for operation in &operations.list {
-            let access = Access::of(operations, operation);
-            let function = Function::named(&access.function).map(|(function, _)| function);
+            let Access {
+                function, found, ..
+            } = Access::of(operations, operation);
             let ending = operation.marks.ending;
             let flag = self.0.get(&operations.line(operation.completed));
             let Some(flag) = flag.filter(|_| ending != Ending::Succeeded) else {
-                has_found_nothing |=
-                    function == Some(Function::Read) && access.found == Some(Raw::NULL);
+                has_found_nothing |= function == Some(Function::Read) && found == Some(Raw::NULL);
                 has_put |= function == Some(Function::Write) && ending == Ending::Succeeded;
                 continue;
             };
             flagged_puts += usize::from(function == Some(Function::Write));
-            let word = flag
-                .clone()
-                .only_for(flag.function.as_deref().unwrap_or(&access.function));
+            let is_unknown = ending == Ending::Unknown;
             let (words, word) = match function {
-                Some(Function::Read) => (&mut of_reads, word),
-                Some(Function::Write | Function::Delete) if ending == Ending::Unknown => {
-                    (&mut of_writes, word.as_success())
+                Some(Function::Read) => (&mut of_reads, flag.clone().only_for("get")),
+                Some(Function::Write) if is_unknown => {
+                    (&mut of_writes, flag.as_success().only_for("put"))
+                }
+                Some(Function::Delete) if is_unknown => {
+                    (&mut of_writes, flag.as_success().only_for("delete"))
                 }
                 _ => continue,
             };
