@@ -618,3 +618,25 @@ fn a_false_flag_of_a_described_file_needs_an_outcome() {
         verify_confirmed("declared", &history, &flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_declared_success_counts_before_the_output_of_porcupine() {
+    let operation = |op, [asked, returned]: [&str; 2], flag, at: u32| {
+        format!(
+            r#"{{"ClientId":0,"Input":{{"Op":"{op}","Value":"{asked}"}},"Call":{at},"Output":{{"Value":"{returned}",{flag}}},"Return":{}}}"#,
+            at + 1
+        )
+    };
+    for (read, code) in [("b", 0), ("a", 1)] {
+        let history = [
+            operation("get", ["", ""], r#""Found":false"#, 0),
+            operation("put", ["a", ""], r#""Ok":false"#, 2),
+            operation("put", ["b", ""], r#""Ok":false"#, 4),
+            operation("get", ["", read], r#""Found":true"#, 6),
+        ];
+        for model in ["", "--model revisioned"] {
+            let flags = format!("{model} --outcome put:ok=Ok=false");
+            verify("unset", &history.join("\n"), &flags).expect(code, &[]);
+        }
+    }
+}

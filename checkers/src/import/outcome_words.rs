@@ -9,6 +9,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 use super::{
     columns::{Column, without_colons},
     event::Function,
+    outcome::plain,
 };
 
 /// The outcomes that can be declared, each with a status that means it.
@@ -90,6 +91,14 @@ impl OutcomeWord {
     /// Whether a write's field has its text.
     pub(crate) fn matches(&self, field: Raw<'_>) -> bool {
         self.status(field, false).is_some()
+    }
+
+    /// Whether the last part of its path has a plain name.
+    pub(crate) fn ends_with(&self, name: &str) -> bool {
+        self.path
+            .rsplit('.')
+            .next()
+            .is_some_and(|last| plain(last) == name)
     }
 
     /// Whether it applies to the function with a name.

@@ -209,7 +209,9 @@ pub(super) fn events(
         }
         (kind, time, outcome::ending(kind, fields, source))
     };
-    if ending == Ending::Succeeded && nested.is_some() {
+    // A declared success has become this status, and counts before what the output says.
+    let is_declared = fields.get(Column::Status) == Some(Raw("200"));
+    if ending == Ending::Succeeded && nested.is_some() && !is_declared {
         ending = outcome::ending(kind, response, source);
     }
     let is_read = || function.is_some_and(|name| Function::is_read(&name.as_name()));

@@ -179,6 +179,21 @@ impl<'a> Event<'a> {
         Some(flag)
     }
 
+    /// Whether the user has said that a value of a field is a success.
+    pub(super) fn is_declared_success(&self, path: &Path, value: Raw<'_>) -> bool {
+        // The import has then added this status, if the word is for its function.
+        let has_status = || {
+            self.fields(RESPONSE)
+                .any(|(path, code)| path.name == "status" && code.0 == "200")
+        };
+        self.options.outcomes.iter().any(|word| {
+            *word == word.as_success()
+                && has_status()
+                && word.ends_with(&path.name)
+                && word.matches(value)
+        })
+    }
+
     pub(super) fn is_missing(&self) -> bool {
         self.ending.get() == Ending::Rejected(Rejection::Missing)
     }

@@ -87,7 +87,9 @@ impl Versioned {
     fn get(&mut self, event: &Event<'_>, returned: Option<Version>) -> Result<Request, String> {
         let name = event.peek(RESPONSE, Role::Version).map(|(path, _)| path);
         // A response with a header leaves out a value that does not exist.
+        let found = event.peek(RESPONSE, Role::Output);
         let is_absent = event.is_missing()
+            || found.is_some_and(|(path, flag)| path.name == "found" && flag.0 == "false")
             || name.is_some_and(|path| path.text.contains('.'))
                 && event.get(RESPONSE, Role::Value).is_none()
             || returned == Some(ABSENT) && event.value(RESPONSE)?.0 == "\"\"";
