@@ -317,7 +317,8 @@ fn a_value_may_stand_for_none() {
         verify("none", &created.replace('X', read), flags).expect(code, &[]);
     }
     let versions = edn("1 put :value 1 > :ok :version 1; 1 put :value 2 :if-version 7 > :ok");
-    verify("none", &versions, "--absent none").expect(2, &["takes no --absent"]);
+    verify("none", &versions, "--absent none").expect(1, &["model: revisioned"]);
+    verify("none", &versions, "--absent none --model stream").expect(2, &["take --absent"]);
     let set = edn("1 add :value 1 > :ok; 1 read > :ok :value [1]");
     verify("none", &set, "--absent 1").expect(0, &["--absent applies only to registers"]);
 }

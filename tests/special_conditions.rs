@@ -582,3 +582,15 @@ fn an_unused_argument_of_a_delete_is_no_count() {
     let table = "client,op,start,end,value\n1,delete,0,1,1\n1,put,2,3,4\n1,delete,4,5,0\n1,delete,6,7,3\n1,get,8,9,\n";
     verify("argument", table, "--model revisioned").expect(0, &[]);
 }
+
+#[test]
+fn a_model_takes_a_word_for_no_value() {
+    for (change, code) in [("delete", 0), ("put :value 2", 1)] {
+        let history = edn(&format!(
+            r#"1 put :value 1 > :ok; 1 {change} > :ok; 1 get > :ok :value "none""#
+        ));
+        verify("word", &history, "--model revisioned --absent none").expect(code, &[]);
+        verify("word", &history, "--model revisioned --absent null").expect(1, &[]);
+        verify("word", &history, "--model revisioned").expect(if code == 0 { 3 } else { 1 }, &[]);
+    }
+}

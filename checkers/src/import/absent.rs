@@ -1,7 +1,9 @@
 //! Values with which a store says that a register has none, as Git does with a hash of zeros and MQTT with an empty payload.
 
 use serde_json::Value as Json;
+use sibcheck_checkers_core::raw_json::Raw;
 
+use super::{FieldRole, OtherRoles};
 use crate::registers::history::{Action, History, ValueId};
 
 /// The fewest zeros that look like a hash.
@@ -10,6 +12,29 @@ const MIN_ZEROS: usize = 32;
 /// Whether a text is a hash of zeros.
 pub(crate) fn is_zeros(text: &str) -> bool {
     text.len() >= MIN_ZEROS && text.bytes().all(|byte| byte == b'0')
+}
+
+/// Whether a value is a text with which languages print that there is none.
+pub(crate) fn is_word_for_none(value: Raw<'_>) -> bool {
+    let words = ["", "nil", "none", "null", "undefined"];
+    value.is_string()
+        && words.contains(
+            &&*value
+                .as_name()
+                .trim_matches(['<', '>', '(', ')'])
+                .to_lowercase(),
+        )
+}
+
+impl OtherRoles {
+    /// The reading in which a text stands for no value.
+    pub(crate) fn of_absent(text: Raw<'_>) -> Self {
+        Self {
+            assumed: vec![FieldRole::of_absent(Json::Null)],
+            other: vec![FieldRole::of_absent(text.as_name().into())],
+            is_stricter: false,
+        }
+    }
 }
 
 /// A text that may stand for no value. One that is written or expected must be a hash of zeros, unless `may_be_empty`.

@@ -440,10 +440,7 @@ impl Layout {
 
     /// The value that the user has declared to stand for none.
     pub(super) fn absent(&self) -> Option<&Json> {
-        self.declared().find_map(|field| match &field.meaning {
-            Some(Meaning::Absent(value)) => Some(value),
-            _ => None,
-        })
+        self.declared().find_map(FieldRole::absent)
     }
 
     /// Whether the user has said that a compare-and-set returns the value that it has found.

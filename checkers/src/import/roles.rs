@@ -187,6 +187,15 @@ impl FieldRole {
         }
     }
 
+    /// The value that it declares to stand for none.
+    #[doc(hidden)]
+    pub const fn absent(&self) -> Option<&Json> {
+        match &self.meaning {
+            Some(Meaning::Absent(value)) => Some(value),
+            _ => None,
+        }
+    }
+
     /// Reads the other name of a function, such as `put=PutObject`.
     ///
     /// # Errors

@@ -141,6 +141,14 @@ impl<'a> Event<'a> {
             .ok_or_else(|| "expected a value, found none; --field value=PATH names it, and --outcome declares an error".to_owned())
     }
 
+    /// A value, or null if the user has said that it stands for none.
+    pub(super) fn unless_absent(&self, raw: Raw<'_>) -> Value {
+        let absent = self.options.absent.as_deref().map(|text| value(Raw(text)));
+        Some(value(raw))
+            .filter(|own| Some(own) != absent.as_ref())
+            .unwrap_or(NULL)
+    }
+
     /// The items of the response's value, which must be a list or null.
     pub(super) fn list(&self) -> Result<impl Iterator<Item = Raw<'a>> + use<'a>, String> {
         if self.is_missing() {

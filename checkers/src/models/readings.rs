@@ -92,6 +92,8 @@ pub struct Options {
     pub outcomes: Vec<OutcomeWord>,
     /// The declared names of functions, which the import has replaced.
     pub functions: Vec<FieldRole>,
+    /// The value that stands for none, as JSON.
+    pub absent: Option<String>,
     /// The conventions that the store is known to follow, with [`Convention::Usual`] if it follows no others.
     pub conventions: Vec<Convention>,
     /// Whether a field named `start` is an argument or a result, as in the events of a stream, and not a time.

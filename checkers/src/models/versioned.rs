@@ -88,6 +88,9 @@ pub(super) struct Versioned {
     results: results::Results,
     /// Whether a value was read that no operation writes.
     has_unwritten: bool,
+    /// The first such value that is a word for none, and whether reads are known to have another sign for that.
+    word_for_none: Option<Value>,
+    has_read_null: bool,
     /// Whether a condition is a tag, unless it is a value.
     expects_tags: bool,
     /// What the file has: versions that are numbers, returned tags, a version 1, deletes, flags of success, and several keys.

@@ -358,9 +358,10 @@ fn of_roles<'r>(
     all: impl Iterator<Item = &'r OtherRoles>,
     is_violated: bool,
 ) -> impl Iterator<Item = Alternative> {
-    let flag = |field: &FieldRole| match field.outcome() {
-        Some(word) => Flag::Outcome(word.clone()),
-        None => Flag::Field(field.clone()),
+    let flag = |field: &FieldRole| match (field.outcome(), field.absent()) {
+        (Some(word), _) => Flag::Outcome(word.clone()),
+        (_, Some(value)) => Flag::Absent(value.to_string()),
+        _ => Flag::Field(field.clone()),
     };
     all.filter(move |roles| is_violated || roles.is_stricter)
         .map(move |roles| Alternative {

@@ -48,7 +48,7 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_hint = clap::ValueHint::Other, help = lists::claims_and_levels("The consistency model to check", "the one that the history names; else linearizable for registers, eventual for siblings"))]
     pub(super) claim: Option<Claimed>,
 
-    #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "absent", "null", "expects_absent", "revisions"], help = format!(
+    #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["strongest", "replica_monotonic", "object", "tombstones", "initial", "preloaded", "null", "expects_absent", "revisions"], help = format!(
         "The sequential model for linearizability: your own in a .py or .mjs file, or {} [default: detected]", BuiltIn::NAMES.join(", ")
     ))]
     pub(super) model: Option<Choice>,
@@ -253,6 +253,7 @@ impl Arguments {
         options.fields = self.field_roles();
         options.outcomes = self.outcomes().cloned().collect();
         options.functions.clone_from(&self.functions);
+        options.absent = self.absent.as_deref().map(|text| value(text).to_string());
         options.conventions.clone_from(&self.conventions);
         options.explains = self.explain;
         options

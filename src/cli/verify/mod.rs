@@ -197,9 +197,6 @@ impl Reading {
         });
         if (!is_understood || arguments.needs_model()) && arguments.allows_detection() {
             match models::check_detected(arguments, input) {
-                Some(Ok(_)) if arguments.absent.is_some() => {
-                    return Err(input.refuse("a built-in model would check more of it, and takes no --absent; leave that out, or give --object register"));
-                }
                 Some(Ok(reading)) => return Ok(reading),
                 Some(Err(failure)) if imported.is_err() || arguments.needs_model() => {
                     return Err(failure);

@@ -196,6 +196,15 @@ fn judge(
             "the role replaced-value is only for registers; for a model, name it as the output, with --convention returns-old-value",
         ));
     }
+    let has_registers = matches!(
+        model,
+        Choice::BuiltIn(BuiltIn::Versioned | BuiltIn::Revisioned)
+    );
+    if arguments.absent.is_some() && !has_registers {
+        return Err(Failure::usage(
+            "of the models, only versioned and revisioned take --absent; give --outcome missing=FIELD=TEXT instead",
+        ));
+    }
     let mut built_in = None;
     let (name, judged) = match model {
         Choice::BuiltIn(model) => {

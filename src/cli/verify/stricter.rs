@@ -50,7 +50,6 @@ pub(super) fn stricter_model(
     let arguments = &Arguments {
         preloaded: false,
         initial: None,
-        absent: None,
         ..arguments.clone()
     };
     let unused = unused_fields(&reading.remarks);
@@ -73,6 +72,13 @@ pub(super) fn stricter_model(
     alternative
         .other
         .extend(preloaded.filter(|_| model == BuiltIn::Revisioned));
+    let arguments = &Arguments {
+        absent: arguments
+            .absent
+            .clone()
+            .filter(|_| model == BuiltIn::Revisioned),
+        ..arguments.clone()
+    };
     let plain = arguments.with(&alternative.other);
     // Without these fields the model has to agree, or it has misread something else.
     // Reads may need their results, though.

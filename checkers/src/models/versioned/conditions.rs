@@ -129,7 +129,7 @@ impl Versioned {
         if is_hash && event.follows(Convention::UnseenTagIsAbsent) {
             NULL
         } else {
-            value(raw)
+            event.unless_absent(raw)
         }
     }
 

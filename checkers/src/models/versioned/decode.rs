@@ -7,7 +7,7 @@ use super::{
     conditions::{MAX_RETURNED, demand_one_condition},
 };
 use crate::{
-    import::{OtherRoles, outcome::of_result, roles::Role},
+    import::{OtherRoles, absent::is_word_for_none, outcome::of_result, roles::Role},
     models::{
         Convention, Decode, Untested,
         conditions::{existence, is_declared_text, is_forced, number_within},
@@ -58,7 +58,7 @@ fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
     }
     // The import has copied the result there.
     event.get(RESPONSE, Role::Value);
-    Some(value(result))
+    Some(event.unless_absent(result))
 }
 
 impl Versioned {
@@ -96,7 +96,7 @@ impl Versioned {
         let found = if is_absent {
             NULL
         } else {
-            value(event.value(RESPONSE)?)
+            event.unless_absent(event.value(RESPONSE)?)
         };
         if let Some(tag @ Version::Tag(_)) = &returned
             && found == NULL
@@ -106,6 +106,7 @@ impl Versioned {
             self.tags_of_absence.push(tag.clone());
         }
         event.follows(Convention::Preloaded);
+        self.has_read_null |= found == NULL || event.options.absent.is_some();
         let mut request = Request {
             key: event.key,
             version: returned.filter(|_| found != NULL),
@@ -372,10 +373,15 @@ impl Decode for Versioned {
                 (value, false) => request.value = Some(value),
             }
         }
-        self.has_unwritten = self.has_unwritten
-            || call
-                .as_ref()
-                .is_some_and(|(request, _)| self.unwritten(request).is_some());
+        if let Some(found) = call
+            .as_ref()
+            .and_then(|(request, _)| self.unwritten(request))
+        {
+            self.has_unwritten = true;
+            if self.word_for_none.is_none() && is_word_for_none(Raw(found)) {
+                self.word_for_none = Some(found.clone());
+            }
+        }
         if let Some((request, _)) = call {
             request.is_present |= request.says_present && self.deletes_say_absent
                 || request.has_not_missed && self.deletes_miss;
@@ -412,7 +418,12 @@ impl Decode for Versioned {
     }
 
     fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
-        self.other_conditions(schema)
+        let word = self
+            .word_for_none
+            .as_ref()
+            .filter(|_| !self.has_read_null && !self.is_preloaded);
+        word.map(|word| OtherRoles::of_absent(Raw(word)))
+            .or_else(|| self.other_conditions(schema))
             .or_else(|| self.results.other_outcomes())
     }
 
