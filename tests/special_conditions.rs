@@ -594,3 +594,18 @@ fn a_model_takes_a_word_for_no_value() {
         verify("word", &history, "--model revisioned").expect(if code == 0 { 3 } else { 1 }, &[]);
     }
 }
+
+#[test]
+fn a_filled_result_is_no_old_value() {
+    for (deleted, code) in [("b", 0), ("a", 1)] {
+        let history = edn(&format!(
+            r#"1 put :value "a" > :ok :result ""; 1 put :value "b" > :ok :result ""; 1 delete > :ok :result "{deleted}""#
+        ));
+        verify(
+            "filled",
+            &history,
+            "--model revisioned --convention returns-old-value",
+        )
+        .expect(code, &[]);
+    }
+}

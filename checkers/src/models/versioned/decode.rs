@@ -236,7 +236,10 @@ impl Versioned {
         let (expected, returned) = self.versions_of_put(event, returned);
         let (if_absent, if_present) = existence(event);
         self.returns_weak_tags |= has_weak_tag(event, RESPONSE, Role::Version);
-        let old = old_value(event, if_absent);
+        // Typed languages fill the result of a function that has none.
+        let old = old_value(event, if_absent).filter(|old| {
+            !matches!(&**old, "0" | "\"\"") || self.written.of(&(event.key, old.clone())).writes > 0
+        });
         if let Some(old) = old.clone().filter(|old| *old != written) {
             self.written.read((event.key, old), event.completed);
         }
