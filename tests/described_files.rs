@@ -641,3 +641,22 @@ fn a_declared_success_counts_before_the_output_of_porcupine() {
         }
     }
 }
+
+#[test]
+fn a_result_is_not_tried_as_the_key() {
+    let operation = |at: usize, (input, output)| {
+        format!(
+            r#"{{"ClientId":0,"Input":{{"Key":"k",{input}}},"Call":{},"Output":{{{output}}},"Return":{}}}"#,
+            2 * at,
+            2 * at + 1
+        )
+    };
+    let round = [
+        (r#""Op":"Set","Value":1"#, r#""Err":"""#),
+        (r#""Op":"Remove""#, r#""Removed":true"#),
+        (r#""Op":"Get""#, r#""Value":1"#),
+    ];
+    let operations = round.into_iter().cycle().take(30).enumerate();
+    let history: Vec<_> = operations.map(|(at, each)| operation(at, each)).collect();
+    verify("result", &history.join("\n"), "--initial 1").expect(1, &[]);
+}

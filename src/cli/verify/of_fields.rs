@@ -49,7 +49,7 @@ fn possible_roles(reading: &Reading, path: &str, shape: FieldShape) -> Vec<(Role
     let mut roles = Vec::new();
     if reading.outcome() == Outcome::Violated {
         let key = match reading.judged() {
-            _ if !is_key && !shape.may_be_key => None,
+            _ if !is_key && !shape.may_be_key || is_result_field(path) => None,
             Some(judged) if judged.keys().len() == 1 || is_lock && is_key => Some(Role::Key),
             Some(judged) if judged.object() != "transactions" => Some(Role::KeyPart),
             _ => None,
