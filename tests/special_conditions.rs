@@ -609,3 +609,20 @@ fn a_filled_result_is_no_old_value() {
         .expect(code, &[]);
     }
 }
+
+#[test]
+fn the_text_of_a_condition_has_to_occur() {
+    let table =
+        "client,op,start,end,value,overwrite\n1,put,0,1,a,True\n1,put,2,3,b,False\n1,get,4,5,b,\n";
+    let flags = |text| {
+        format!("--field if-absent=overwrite={text} --field ignore=overwrite --convention usual")
+    };
+    verify("python", table, &flags("False")).expect(1, &[]);
+    verify(
+        "other",
+        table,
+        &format!("{} --field force=overwrite=always", flags("False")),
+    )
+    .expect(1, &[]);
+    verify("misspelt", table, &flags("no")).expect(2, &["the field and the text"]);
+}

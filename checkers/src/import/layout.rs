@@ -370,7 +370,9 @@ impl Layout {
                     && !given.columns().has(Column::Value);
                 (is_record || is_left_out).then(|| "null".into())
             })?;
-            is_found.store(true, Ordering::Relaxed);
+            if field.has_text(Raw(&value)) != Some(false) {
+                is_found.store(true, Ordering::Relaxed);
+            }
             Some((field, value))
         });
         values.collect()
@@ -567,7 +569,19 @@ impl Layout {
     /// Refuses declarations that do not fit the file.
     pub(super) fn check_declared(&self) -> Result<(), Fault> {
         let declared = self.declared.iter();
-        let unseen = declared.filter(|(_, is_found)| !is_found.load(Ordering::Relaxed));
+        let seen = || {
+            declared
+                .clone()
+                .filter(|(_, is_found)| is_found.load(Ordering::Relaxed))
+        };
+        // A run need not have all texts of one field.
+        let has_other_text = |field: &FieldRole| {
+            field.when.is_some()
+                && seen().any(|(other, _)| other.when.is_some() && other.path == field.path)
+        };
+        let unseen = declared.clone().filter(|(field, is_found)| {
+            !is_found.load(Ordering::Relaxed) && !has_other_text(field)
+        });
         self.misfits.check(unseen.map(|(field, _)| field))
     }
 }

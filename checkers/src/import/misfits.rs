@@ -73,6 +73,12 @@ impl Misfits {
         // An ignored field may be that of an error, which not every run has.
         let missing = unseen.find(|field| field.meaning.is_none() && field.role != Role::Ignore);
         missing.map_or(Ok(()), |field| {
+            if field.when.is_some() {
+                return refuse(
+                    format!("no event has the field and the text of --field {}", Outside(field)),
+                    "spell both as the file does, or leave the option out; --explain lists the fields",
+                );
+            }
             refuse(
                 format!("no event has the field of --field {}", Outside(field)),
                 "join names and positions by dots, as in kvs.0.value or records.*.body; --explain lists the fields",

@@ -163,6 +163,16 @@ impl FieldRole {
             .then(|| Self::new(Role::Function, &self.path))
     }
 
+    /// Whether a field has its text, if it names one. Languages spell flags in either case.
+    pub(crate) fn has_text(&self, field: Raw<'_>) -> Option<bool> {
+        let (text, own) = (
+            self.when.as_deref()?.trim_start_matches(':'),
+            field.as_name(),
+        );
+        let own = own.trim_start_matches(':');
+        Some(own == text || matches!(own, "true" | "false") && own.eq_ignore_ascii_case(text))
+    }
+
     /// The function that its name stands for, if it declares one.
     pub(crate) fn meant_function(&self) -> Option<&str> {
         match &self.meaning {

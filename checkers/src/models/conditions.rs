@@ -25,9 +25,10 @@ fn is_set(event: &Event<'_>, role: Role) -> bool {
     };
     let fields = event.options.fields.iter();
     let fields = fields.filter(|field| field.is_at(&path.text));
-    let matches = |field: &FieldRole| match &field.when {
-        Some(text) => flag.as_name().trim_start_matches(':') == text.trim_start_matches(':'),
-        None => !is_false(flag) && flag.0 != "\"\"",
+    let matches = |field: &FieldRole| {
+        field
+            .has_text(flag)
+            .unwrap_or_else(|| !is_false(flag) && flag.0 != "\"\"")
     };
     let has_role = fields.clone().any(matches) || path.has_role(Role::Condition);
     if !has_role && !is_false(flag) && flag.0 != "\"\"" {
