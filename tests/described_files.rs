@@ -660,3 +660,16 @@ fn a_result_is_not_tried_as_the_key() {
     let history: Vec<_> = operations.map(|(at, each)| operation(at, each)).collect();
     verify("result", &history.join("\n"), "--initial 1").expect(1, &[]);
 }
+
+#[test]
+fn a_status_of_200_is_no_declared_success() {
+    let history = edn(
+        "1 put :value 1 > :ok :status 200 :reply {:ok false}; 1 setnx :value 2 > :ok :status 200 :reply {:ok false}; 1 get > :ok :value 1",
+    );
+    verify(
+        "real",
+        &history,
+        "--model revisioned --outcome put:ok=reply.ok=false",
+    )
+    .expect(0, &[]);
+}

@@ -9,12 +9,14 @@ use sibcheck_checkers_core::raw_json::Raw;
 use super::{
     columns::{Column, without_colons},
     event::Function,
-    outcome::plain,
 };
+
+/// The status of a declared success. No store sends it, so that later steps can tell the two apart.
+pub(crate) const DECLARED_SUCCESS: Raw<'static> = Raw("299");
 
 /// The outcomes that can be declared, each with a status that means it.
 const OUTCOMES: [(&str, &str); 6] = [
-    ("ok", "200"),
+    ("ok", DECLARED_SUCCESS.0),
     ("rejected", "412"),
     ("missing", "404"),
     ("failed", "\"fail\""),
@@ -91,14 +93,6 @@ impl OutcomeWord {
     /// Whether a write's field has its text.
     pub(crate) fn matches(&self, field: Raw<'_>) -> bool {
         self.status(field, false).is_some()
-    }
-
-    /// Whether the last part of its path has a plain name.
-    pub(crate) fn ends_with(&self, name: &str) -> bool {
-        self.path
-            .rsplit('.')
-            .next()
-            .is_some_and(|last| plain(last) == name)
     }
 
     /// Whether it applies to the function with a name.

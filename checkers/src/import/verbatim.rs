@@ -14,6 +14,7 @@ use super::{
     event::{Event, Function, Kind, Marks, Text, malformed},
     moment::Moment,
     outcome::{self, Source, is_error},
+    outcome_words::DECLARED_SUCCESS,
     pairing::{self, BadEvent, Operations},
     records,
     spelling::Key,
@@ -209,8 +210,7 @@ pub(super) fn events(
         }
         (kind, time, outcome::ending(kind, fields, source))
     };
-    // A declared success has become this status, and counts before what the output says.
-    let is_declared = fields.get(Column::Status) == Some(Raw("200"));
+    let is_declared = fields.get(Column::Status) == Some(DECLARED_SUCCESS);
     if ending == Ending::Succeeded && nested.is_some() && !is_declared {
         ending = outcome::ending(kind, response, source);
     }

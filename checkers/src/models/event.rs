@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     history::TimeNs,
-    import::{event::Function, outcome::plain, roles::Role},
+    import::{event::Function, outcome::plain, outcome_words::DECLARED_SUCCESS, roles::Role},
     shown,
 };
 
@@ -187,19 +187,10 @@ impl<'a> Event<'a> {
         Some(flag)
     }
 
-    /// Whether the user has said that a value of a field is a success.
-    pub(super) fn is_declared_success(&self, path: &Path, value: Raw<'_>) -> bool {
-        // The import has then added this status, if the word is for its function.
-        let has_status = || {
-            self.fields(RESPONSE)
-                .any(|(path, code)| path.name == "status" && code.0 == "200")
-        };
-        self.options.outcomes.iter().any(|word| {
-            *word == word.as_success()
-                && has_status()
-                && word.ends_with(&path.name)
-                && word.matches(value)
-        })
+    /// Whether the user has said that its response is a success.
+    pub(super) fn is_declared_success(&self) -> bool {
+        let mut fields = self.fields(RESPONSE);
+        fields.any(|(path, code)| path.text == "status" && code == DECLARED_SUCCESS)
     }
 
     pub(super) fn is_missing(&self) -> bool {

@@ -430,7 +430,7 @@ impl<'o> Reader<'o> {
                 matches!(path.role, Some(Role::Status | Role::Accepted))
                     && flag.0 == "false"
                     && !outcome::names_timeout(&path.name)
-                    && !event.is_declared_success(path, *flag)
+                    && !event.is_declared_success()
             });
             if let Some((path, _)) = declined.filter(|_| ending == Ending::Succeeded) {
                 event.reject_if(true);
