@@ -626,3 +626,18 @@ fn the_text_of_a_condition_has_to_occur() {
     .expect(1, &[]);
     verify("misspelt", table, &flags("no")).expect(2, &["the field and the text"]);
 }
+
+#[test]
+fn a_filled_result_beside_old_values_shows_absence() {
+    for (last, code) in [("b", 0), ("", 1)] {
+        let history = edn(&format!(
+            r#"1 put :value "a" > :ok :result ""; 1 put :value "b" > :ok :result "a"; 1 put :value "c" > :ok :result "{last}""#
+        ));
+        verify(
+            "swap",
+            &history,
+            "--model revisioned --convention returns-old-value",
+        )
+        .expect(code, &[]);
+    }
+}

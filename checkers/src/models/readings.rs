@@ -103,10 +103,10 @@ pub struct Options {
 }
 
 impl Options {
-    /// Whether a delete may stand for several functions, which need not answer alike.
-    pub(super) fn renames_deletes(&self) -> bool {
+    /// Whether a function may stand for several of the store, which need not answer alike.
+    pub(super) fn renames(&self, function: &str) -> bool {
         let mut meanings = self.functions.iter().filter_map(FieldRole::meant_function);
-        meanings.any(|name| Function::covers("delete", name))
+        meanings.any(|name| Function::covers(function, name))
     }
 
     /// Whether the user has not said if a convention holds.

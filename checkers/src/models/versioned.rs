@@ -86,6 +86,8 @@ pub(super) struct Versioned {
     has_own_results: bool,
     has_null_results: bool,
     results: results::Results,
+    /// Whether puts, and whether deletes, have returned an old value other than a filled one.
+    returns_old_values: [bool; 2],
     /// Whether a value was read that no operation writes.
     has_unwritten: bool,
     /// The first such value that is a word for none, and whether reads are known to have another sign for that.
@@ -154,6 +156,8 @@ pub(super) struct Request {
     may_be_rejected: bool,
     /// Whether it does nothing if it finds the value that it writes.
     may_find_own: bool,
+    /// An old value of 0 or an empty text, until the whole file shows whether its function returns any.
+    filled: Option<Box<Value>>,
     /// A value that it has not found.
     other_value: Option<Value>,
     /// What a condition has that may be a value, and whether that was refused, until the whole file shows if it is a value or a version.

@@ -224,7 +224,7 @@ impl Versioned {
                 request.has_deleted = Some(is_one != is_inverted);
             }
             None if is_plain && has_answered && !event.follows(Convention::ReturnsNoValue) => {
-                self.deletes_miss |= event.is_missing() && !event.options.renames_deletes();
+                self.deletes_miss |= event.is_missing() && !event.options.renames("delete");
                 request.has_not_missed = request.put.is_some();
             }
             None => {}
@@ -236,13 +236,20 @@ impl Versioned {
         let (expected, returned) = self.versions_of_put(event, returned);
         let (if_absent, if_present) = existence(event);
         self.returns_weak_tags |= has_weak_tag(event, RESPONSE, Role::Version);
-        // Typed languages fill the result of a function that has none.
-        let old = old_value(event, if_absent).filter(|old| {
-            !matches!(&**old, "0" | "\"\"") || self.written.of(&(event.key, old.clone())).writes > 0
-        });
+        let mut old = old_value(event, if_absent);
         if let Some(old) = old.clone().filter(|old| *old != written) {
             self.written.read((event.key, old), event.completed);
         }
+        // Typed languages fill the result of a function that has none.
+        let filled = old.take_if(|old| {
+            matches!(&**old, "0" | "\"\"") && self.written.of(&(event.key, old.clone())).writes == 0
+        });
+        let is_delete = written == NULL;
+        let is_one_function = !if_absent
+            && !event
+                .options
+                .renames(if is_delete { "delete" } else { "put" });
+        self.returns_old_values[usize::from(is_delete)] |= is_one_function && old.is_some();
         if let Some(result) = event.result().filter(|_| if_absent) {
             self.has_own_results |= value(result) == written;
             self.has_null_results |= result.is_null() && event.ending.get() == Ending::Succeeded;
@@ -305,6 +312,7 @@ impl Versioned {
             };
         }
         request.value = request.value.or(old);
+        request.filled = filled.filter(|_| is_one_function).map(Box::new);
         request.expected = self.bare_expected(event).map(Box::new);
         request
     }
@@ -386,6 +394,14 @@ impl Decode for Versioned {
             }
         }
         if let Some((request, _)) = call {
+            if let Some((filled, (written, _))) = request.filled.take().zip(request.put.as_ref())
+                && self.returns_old_values[usize::from(*written == NULL)]
+            {
+                let is_value = self.written.of(&(request.key, (*filled).clone())).writes > 0;
+                request
+                    .value
+                    .get_or_insert(if is_value { *filled } else { NULL });
+            }
             request.is_present |= request.says_present && self.deletes_say_absent
                 || request.has_not_missed && self.deletes_miss;
             match request.has_deleted.take().filter(|_| self.deletes_count()) {
