@@ -124,10 +124,11 @@ impl<'e> Event<'e> {
 
     /// Whether a field is only false or null because its operation has failed, and so shows nothing of what was found.
     fn is_left_empty(&self, word: &OutcomeWord, value: Raw<'_>) -> bool {
-        let has_failed = || {
-            let own = outcome::ending(self.kind().unwrap_or(Kind::Ok), self.given, Source::Event);
-            matches!(own, Ending::Failed | Ending::Unknown)
+        let failure = |fields: &Fields| {
+            let own = outcome::ending(self.kind().unwrap_or(Kind::Ok), fields, Source::Event);
+            matches!(own, Ending::Failed | Ending::Unknown).then_some(())
         };
+        let has_failed = || outcome::said_within(self.given, failure).is_some();
         matches!(value.0, "false" | "null")
             && ![word.as_failure(), word.as_unknown()].contains(word)
             && (outcome::has_timed_out(self.given)
