@@ -540,7 +540,7 @@ fn an_empty_result_may_be_no_refusal() {
         &flags.replace(":f :setnx", ":f :put :nx true"),
         usual,
     )
-    .expect(3, &["put:rejected=found=false"]);
+    .expect(3, &["put:unknown=found=false"]);
     for (text, code) in [(false, 0), (true, 1)] {
         let options =
             format!("--model revisioned --convention usual --outcome setnx:rejected=found={text}");

@@ -42,10 +42,17 @@ impl Results {
     /// The reading in which `found` says whether such a put has succeeded, as if it were the only flag of a recorder.
     pub(super) fn other_outcomes(&self) -> Option<OtherRoles> {
         let (function, path) = self.found.as_ref()?;
-        let refusal = |text| vec![OutcomeWord::rejection(path, text).only_for(function).into()];
+        let [yes, no] =
+            ["true", "false"].map(|text| OutcomeWord::rejection(path, text).only_for(function));
+        // Other puts may have no condition, and leave the flag unset.
+        let other = if function == "setnx" {
+            vec![no.into()]
+        } else {
+            vec![yes.as_success().into(), no.as_unknown().into()]
+        };
         Some(OtherRoles {
-            assumed: refusal("true"),
-            other: refusal("false"),
+            assumed: vec![yes.into()],
+            other,
             is_stricter: false,
         })
     }
