@@ -641,3 +641,18 @@ fn a_filled_result_beside_old_values_shows_absence() {
         .expect(code, &[]);
     }
 }
+
+#[test]
+fn null_may_be_the_text_of_a_condition() {
+    for (status, code) in [(412, 0), (200, 1)] {
+        let table = format!(
+            "client,op,start,end,value,if_version,status\n1,put,0,1,a,None,200\n1,put,2,3,b,None,{status}\n1,put,4,5,c,,200\n1,get,6,7,c,,200\n"
+        );
+        verify(
+            "none",
+            &table,
+            "--model revisioned --field if-absent=if_version=None",
+        )
+        .expect(code, &[]);
+    }
+}

@@ -163,14 +163,19 @@ impl FieldRole {
             .then(|| Self::new(Role::Function, &self.path))
     }
 
-    /// Whether a field has its text, if it names one. Languages spell flags in either case.
+    /// Whether a field has its text, if it names one. Tables and languages spell null and flags in many ways.
     pub(crate) fn has_text(&self, field: Raw<'_>) -> Option<bool> {
         let (text, own) = (
             self.when.as_deref()?.trim_start_matches(':'),
             field.as_name(),
         );
         let own = own.trim_start_matches(':');
-        Some(own == text || matches!(own, "true" | "false") && own.eq_ignore_ascii_case(text))
+        let is = |word: &str| word.eq_ignore_ascii_case(text);
+        Some(match field.0 {
+            "null" => ["null", "nil", "none"].into_iter().any(is),
+            "true" | "false" => is(own),
+            _ => own == text,
+        })
     }
 
     /// The function that its name stands for, if it declares one.

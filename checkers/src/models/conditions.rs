@@ -20,18 +20,15 @@ pub(super) fn declared_texts<'a>(event: &Event<'a>, role: Role) -> impl Iterator
 
 /// Whether the field with a role that the user has declared is set. Notes a text in it that has no role.
 fn is_set(event: &Event<'_>, role: Role) -> bool {
-    let Some(((path, _), flag)) = event.peek(REQUEST, role).zip(event.given(REQUEST, role)) else {
+    let Some(((path, _), flag)) = event.peek(REQUEST, role).zip(event.get(REQUEST, role)) else {
         return false;
     };
     let fields = event.options.fields.iter();
     let fields = fields.filter(|field| field.is_at(&path.text));
-    let matches = |field: &FieldRole| {
-        field
-            .has_text(flag)
-            .unwrap_or_else(|| !is_false(flag) && flag.0 != "\"\"")
-    };
+    let is_on = !is_false(flag) && !matches!(flag.0, "null" | "\"\"");
+    let matches = |field: &FieldRole| field.has_text(flag).unwrap_or(is_on);
     let has_role = fields.clone().any(matches) || path.has_role(Role::Condition);
-    if !has_role && !is_false(flag) && flag.0 != "\"\"" {
+    if !has_role && is_on {
         path.has_open_texts.set(true);
     }
     fields.filter(|field| field.role == role).any(matches)
@@ -52,7 +49,6 @@ pub(super) fn is_forced(event: &Event<'_>) -> bool {
 /// Whether the function or a flag of a put requires that its key is absent.
 pub(super) fn is_if_absent(event: &Event<'_>) -> bool {
     let has_flag = match event.given(REQUEST, Role::IfAbsent) {
-        None => false,
         Some(flag) if !event.schema.declares(Role::IfAbsent) => {
             matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")
         }
@@ -61,7 +57,7 @@ pub(super) fn is_if_absent(event: &Event<'_>) -> bool {
         {
             (flag == "true") != event.follows(Convention::InvertsIfAbsent)
         }
-        Some(_) => is_set(event, Role::IfAbsent),
+        _ => is_set(event, Role::IfAbsent),
     };
     has_flag || event.function() == "setnx"
 }
