@@ -522,3 +522,26 @@ fn many_clients_and_timeouts_are_decided() {
     )
     .expect(1, &[]);
 }
+
+#[test]
+fn a_users_model_gets_no_response_after_a_timeout() {
+    let folder = empty_folder("readings-user-timeout");
+    let model = "initial = 0\ndef step(state, request, response):\n    return 'it has answered' if response else [state]\n";
+    fs::write(folder.join("m.py"), model).unwrap();
+    for (error, is_violated) in [("context deadline exceeded", false), ("ErrNoKey", true)] {
+        fs::write(
+            folder.join("history"),
+            format!("op,err,start,end\nget,{error},1,2\n"),
+        )
+        .unwrap();
+        if have("python3") {
+            let said = run_line(&folder, "verify history --model m.py");
+            assert_eq!(
+                said.stdout.starts_with("VIOLATED"),
+                is_violated,
+                "{}",
+                said.stdout
+            );
+        }
+    }
+}

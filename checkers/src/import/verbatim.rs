@@ -254,8 +254,13 @@ fn envelope([fields, response]: [&Fields; 2], is_record: bool) -> Option<Kind> {
         .get(Column::Status)
         .filter(|status| is_record || !matches!(status.0, "false" | "null"));
     let has_error = |fields: &Fields| {
-        fields.spelling(Column::Error) == Some("error")
-            && fields.get(Column::Error).is_some_and(is_error)
+        // Under another name it may be an answer, such as `ErrNoKey`.
+        let is_open = |error: Raw<'_>| {
+            fields.spelling(Column::Error) == Some("error") || outcome::is_of_transport(error.0)
+        };
+        fields
+            .get(Column::Error)
+            .is_some_and(|error| is_error(error) && is_open(error))
             || fields.get(Column::TimedOut) == Some(Raw("true"))
     };
     status
