@@ -656,3 +656,32 @@ fn null_may_be_the_text_of_a_condition() {
         .expect(code, &[]);
     }
 }
+
+#[test]
+fn a_declared_version_has_an_order_whatever_its_name() {
+    let history = |tags: &[u32]| {
+        let puts = tags
+            .iter()
+            .zip(0..)
+            .map(|(tag, value)| format!("1 put :value {value} > :ok :etag {tag}"));
+        edn(&puts.collect::<Vec<_>>().join("; "))
+    };
+    for (tags, code) in [
+        (&[1, 2, 3][..], 0),
+        (&[1, 2, 1], 1),
+        (&[90, 71, 85, 12, 40, 33], 3),
+    ] {
+        verify(
+            "version",
+            &history(tags),
+            "--model revisioned --field version=etag",
+        )
+        .expect(code, &[]);
+        verify(
+            "tag",
+            &history(tags),
+            "--model revisioned --field etag=etag",
+        )
+        .expect(0, &[]);
+    }
+}

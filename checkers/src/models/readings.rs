@@ -312,6 +312,17 @@ impl Sample {
         let versions =
             || (0..schema.paths.len()).filter(|at| schema.paths[*at].role == Some(Role::Version));
         let returned = versions().find(|at| schema.paths[*at].is_read[RESPONSE].get());
+        // The user may have named a tag as the version.
+        let hash = returned.filter(|at| {
+            schema.declares_order()
+                && schema.paths[*at].name == "etag"
+                && self.usage.get(at).is_some_and(Usage::is_unordered)
+        });
+        all.extend(hash.map(|at| OtherRoles {
+            assumed: vec![field(Role::Version, at)],
+            other: vec![field(Role::Etag, at)],
+            is_stricter: false,
+        }));
         let is_possible = |path: usize| !is_metadata(&schema.paths[path].text);
         let pairs = self
             .pairs()

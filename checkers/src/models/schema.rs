@@ -161,6 +161,12 @@ impl<'d> Schema<'d> {
             .any(|field| field.role == role || field.role == Role::Etag && role == Role::Version)
     }
 
+    /// Whether the user has named a version, and no tag, so that numbers increase whatever their name.
+    pub(super) fn declares_order(&self) -> bool {
+        let has = |role| self.declared.iter().any(|field| field.role == role);
+        has(Role::Version) && !has(Role::Etag)
+    }
+
     /// Whether the user has said that a field does not matter, except in the roles that it was given.
     pub(super) fn ignores(&self, path: &Path) -> bool {
         let mut fields = self.declared.iter();
@@ -277,8 +283,7 @@ impl<'d> Schema<'d> {
             }),
             text,
             is_tag: roles.iter().any(|(role, _)| *role == Role::Etag)
-                || name == "etag"
-                || name == "ifmatch",
+                || matches!(&*name, "etag" | "ifmatch") && !self.declares_order(),
             name,
             role: role(0),
             further_roles: (1..roles.len())
