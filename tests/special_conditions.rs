@@ -669,7 +669,8 @@ fn a_declared_version_has_an_order_whatever_its_name() {
     for (tags, code) in [
         (&[1, 2, 3][..], 0),
         (&[1, 2, 1], 1),
-        (&[90, 71, 85, 12, 40, 33], 3),
+        (&[4, 5, 6, 1, 2, 3], 1),
+        (&[9012, 7145, 8563, 1290, 4071, 3358], 3),
     ] {
         verify(
             "version",

@@ -141,6 +141,12 @@ struct Usage {
 }
 
 impl Usage {
+    /// Whether writes return unordered numbers that are too great for counts which start again.
+    fn has_hashes(&self) -> bool {
+        let greatest_count = Version::Number(SAMPLE_SIZE as u64);
+        self.is_unordered() && self.written.iter().any(|each| *each > greatest_count)
+    }
+
     /// Whether many of the numbers that writes return are less than those of much earlier ones, as hashes are.
     fn is_unordered(&self) -> bool {
         let (earlier, later) = self.written.split_at(self.written.len() / 2);
@@ -316,7 +322,7 @@ impl Sample {
         let hash = returned.filter(|at| {
             schema.declares_order()
                 && schema.paths[*at].name == "etag"
-                && self.usage.get(at).is_some_and(Usage::is_unordered)
+                && self.usage.get(at).is_some_and(Usage::has_hashes)
         });
         all.extend(hash.map(|at| OtherRoles {
             assumed: vec![field(Role::Version, at)],
