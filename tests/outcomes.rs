@@ -839,3 +839,19 @@ fn an_empty_result_says_nothing_after_a_timeout() {
     )
     .expect(0, &[]);
 }
+
+#[test]
+fn a_false_flag_counts_if_no_response_was_lost() {
+    let header = "client,op,key,start,end,value,hit,err";
+    let quoted = format!(
+        "{header}\n1,put,connections,0,1,a,,\n1,get,connections,2,3,,false,no entry for connections\n"
+    );
+    verify("quoted", &quoted, "--outcome get:missing=hit=false").expect(1, &[]);
+    let refused = format!("{header}\n1,put,k,0,1,a,false,connection refused\n1,get,k,2,3,a,,\n");
+    verify(
+        "refused",
+        &refused,
+        "--initial null --outcome rejected=hit=false",
+    )
+    .expect(1, &[]);
+}

@@ -129,9 +129,21 @@ impl<'e> Event<'e> {
             matches!(own, Ending::Failed | Ending::Unknown).then_some(())
         };
         let has_failed = || outcome::said_within(self.given, failure).is_some();
+        // An error may quote a key such as `connections`. A write whose connection was refused has had no effect.
+        let key = self
+            .key
+            .map(Raw::as_name)
+            .filter(|key| outcome::is_of_transport(key));
+        let is_lost = |error: &str| {
+            let error = key
+                .as_deref()
+                .map_or(error.to_owned(), |key| error.replacen(key, "", 1));
+            outcome::is_of_transport(&error)
+                && (self.is_read || !word.is_rejection() || !error.contains("refused"))
+        };
         matches!(value.0, "false" | "null")
             && ![word.as_failure(), word.as_unknown()].contains(word)
-            && (outcome::has_timed_out(self.given)
+            && (outcome::has_timed_out(self.given, is_lost)
                 || (self.is_read || *word == word.as_success()) && value.is_null() && has_failed())
     }
 

@@ -163,8 +163,8 @@ pub(super) fn said_within<T>(fields: &Fields, said: impl Fn(&Fields) -> Option<T
     said(fields).or_else(|| said(&Fields::of(result?)))
 }
 
-/// Whether the type, the status or the error of a completion says that no response has come.
-pub(super) fn has_timed_out(fields: &Fields) -> bool {
+/// Whether the type, the status or the error of a completion says that no response has come. `is_lost` judges an error.
+pub(super) fn has_timed_out(fields: &Fields, is_lost: impl Fn(&str) -> bool) -> bool {
     let is_open = |said: Raw<'_>| {
         Kind::of(said) == Some(Kind::Info) && !matches!(&*plain(said.0), "error" | "false" | "null")
     };
@@ -173,7 +173,7 @@ pub(super) fn has_timed_out(fields: &Fields) -> bool {
         (has(Column::Type, &is_open)
             || has(Column::Status, &is_open)
             || has(Column::TimedOut, &|flag| flag.0 == "true")
-            || has(Column::Error, &|error| is_of_transport(error.0)))
+            || has(Column::Error, &|error| is_lost(error.0)))
         .then_some(())
     };
     said_within(fields, says_so).is_some()
