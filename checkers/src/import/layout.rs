@@ -130,14 +130,10 @@ impl<'e> Event<'e> {
         };
         let has_failed = || outcome::said_within(self.given, failure).is_some();
         // An error may quote a key such as `connections`. A write whose connection was refused has had no effect.
-        let key = self
-            .key
-            .map(Raw::as_name)
-            .filter(|key| outcome::is_of_transport(key));
         let is_lost = |error: &str| {
-            let error = key
-                .as_deref()
-                .map_or(error.to_owned(), |key| error.replacen(key, "", 1));
+            let key = self.key.map(Raw::as_name);
+            let key = key.filter(|key| outcome::is_of_transport(key));
+            let error = key.map_or(error.to_owned(), |key| error.replacen(&*key, "", 1));
             outcome::is_of_transport(&error)
                 && (self.is_read || !word.is_rejection() || !error.contains("refused"))
         };
