@@ -13,7 +13,7 @@ use super::{
     access::{Access, suggested_absence},
     columns::{Column, Fields},
     event::Function,
-    outcome::{Kind, is_error, is_false, said_within},
+    outcome::{Kind, has_flag_as_status, is_error, is_false, said_within},
     pairing::Operations,
 };
 use crate::outside::Outside;
@@ -40,7 +40,7 @@ fn false_flag(fields: &Fields) -> Option<OutcomeWord> {
     said_within(fields, |fields| {
         let flag = fields.get(Column::Status).filter(|flag| is_false(*flag))?;
         let name = fields.spelling(Column::Status)?;
-        (!matches!(name, "status" | "outcome")).then(|| OutcomeWord::absence(name, &flag.as_name()))
+        has_flag_as_status(fields).then(|| OutcomeWord::absence(name, &flag.as_name()))
     })
 }
 

@@ -184,6 +184,11 @@ pub(crate) fn names_timeout(name: &str) -> bool {
     matches!(Column::named(name), Some((Column::TimedOut, _)))
 }
 
+/// Whether the name of the status is that of a flag, such as `ok`, in which 0 is false.
+pub(super) fn has_flag_as_status(fields: &Fields) -> bool {
+    !matches!(fields.spelling(Column::Status), Some("status" | "outcome"))
+}
+
 /// Whether an error is one: some recorders always have the field.
 pub(super) fn is_error(error: Raw<'_>) -> bool {
     let none = [
@@ -260,9 +265,9 @@ pub(super) fn ending(kind: Kind, fields: &Fields, source: Source) -> Ending {
     {
         return ending;
     }
-    let is_flag = || !matches!(fields.spelling(Column::Status), Some("status" | "outcome"));
-    let is_declined =
-        status.is_some_and(|status| status.0 == "false" || is_false(status) && is_flag());
+    let is_declined = status.is_some_and(|status| {
+        status.0 == "false" || is_false(status) && has_flag_as_status(fields)
+    });
     let has_timed_out = fields.get(Column::TimedOut) == Some(Raw("true"));
     match status.and_then(Kind::of) {
         _ if kind == Kind::Fail => Ending::Failed,

@@ -151,10 +151,8 @@ pub(super) fn events(
 
 /// How the operation of a record has ended, unless its status is not understood.
 pub(super) fn ending(fields: &Fields, end: Option<Moment>) -> Result<Ending, String> {
-    let is_flag = |said: Raw<'_>| {
-        (is_false(said) || said.0 == "1")
-            && !matches!(fields.spelling(Column::Status), Some("status" | "outcome"))
-    };
+    let is_flag =
+        |said: Raw<'_>| (is_false(said) || said.0 == "1") && outcome::has_flag_as_status(fields);
     match end.and(fields.get(Column::Status)) {
         Some(said)
             if Kind::of(said).is_none_or(|kind| kind == Kind::Invoke)
