@@ -658,7 +658,7 @@ fn null_may_be_the_text_of_a_condition() {
 }
 
 #[test]
-fn a_declared_version_has_an_order_whatever_its_name() {
+fn an_etag_that_is_declared_as_the_version_may_be_a_hash() {
     let history = |tags: &[u32]| {
         let puts = tags
             .iter()
@@ -666,23 +666,27 @@ fn a_declared_version_has_an_order_whatever_its_name() {
             .map(|(tag, value)| format!("1 put :value {value} > :ok :etag {tag}"));
         edn(&puts.collect::<Vec<_>>().join("; "))
     };
-    for (tags, code) in [
-        (&[1, 2, 3][..], 0),
-        (&[1, 2, 1], 1),
-        (&[4, 5, 6, 1, 2, 3], 1),
-        (&[9012, 7145, 8563, 1290, 4071, 3358], 3),
+    for (tags, open, ordered) in [
+        (&[1, 2, 3][..], 0, 0),
+        (&[1, 2, 1], 3, 1),
+        (&[4, 5, 6, 1, 2, 3], 3, 1),
+        (&[9012, 7145], 3, 1),
+        (&[7, 7], 1, 1),
     ] {
-        verify(
-            "version",
-            &history(tags),
-            "--model revisioned --field version=etag",
-        )
-        .expect(code, &[]);
+        let declared = "--model revisioned --field version=etag";
+        verify("version", &history(tags), declared).expect(open, &[]);
+        for flags in [declared, "--model revisioned"] {
+            let flags = format!("{flags} --convention etags-increase");
+            verify("ordered", &history(tags), &flags).expect(ordered, &[]);
+        }
         verify(
             "tag",
             &history(tags),
             "--model revisioned --field etag=etag",
         )
-        .expect(0, &[]);
+        .expect(i32::from(open == 1), &[]);
     }
+    let same = edn("1 put :value 1 > :ok :etag 1; 1 put :value 1 > :ok :etag 1");
+    let flags = "--model revisioned --field version=etag --convention usual";
+    verify("same", &same, flags).expect(3, &["--convention etags-increase", "--field etag=etag"]);
 }

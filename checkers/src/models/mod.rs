@@ -127,6 +127,9 @@ pub struct Checked {
     /// The field of requests that `versioned` has taken for their condition, unless errors show the store to be that of MIT.
     #[doc(hidden)]
     pub bare_condition: Option<FieldRole>,
+    /// The role that takes the order from an entity tag which was declared as the version.
+    #[doc(hidden)]
+    pub possible_hash: Option<FieldRole>,
     /// Why conditions or owners were not really tested, if they were not.
     #[doc(hidden)]
     pub untested: Option<Untested>,
@@ -296,6 +299,7 @@ impl BuiltIn {
                 .collect(),
             conventions,
             other_roles,
+            possible_hash: readings::possible_hash(&schema),
             untested: model.untested(),
             has_pairs,
             has_owners: schema.paths.iter().any(|path| {

@@ -29,6 +29,8 @@ pub enum Convention {
     VersionsFromZero,
     /// The versions of a key start again after a delete.
     VersionsRestart,
+    /// Entity tags that are numbers increase with each write, as versions do.
+    EtagsIncrease,
     /// A deleted key has the version of its delete.
     DeletesHaveVersions,
     /// The `revision` of a read is that of the whole store.
@@ -141,12 +143,6 @@ struct Usage {
 }
 
 impl Usage {
-    /// Whether writes return unordered numbers that are too great for counts which start again.
-    fn has_hashes(&self) -> bool {
-        let greatest_count = Version::Number(SAMPLE_SIZE as u64);
-        self.is_unordered() && self.written.iter().any(|each| *each > greatest_count)
-    }
-
     /// Whether many of the numbers that writes return are less than those of much earlier ones, as hashes are.
     fn is_unordered(&self) -> bool {
         let (earlier, later) = self.written.split_at(self.written.len() / 2);
@@ -163,6 +159,19 @@ impl Usage {
 pub(super) fn bare_condition<'s>(schema: &'s Schema<'_>) -> Option<&'s Path> {
     let mut paths = schema.paths.iter();
     paths.find(|path| path.role == Some(Role::Version) && path.is_read[REQUEST].get())
+}
+
+/// The role of an entity tag that the user has named as the version, but not said to increase. It may be a hash.
+pub(super) fn possible_hash(schema: &Schema<'_>) -> Option<FieldRole> {
+    if !schema.declares_order() || schema.etags_increase() {
+        return None;
+    }
+    let mut returned = schema
+        .paths
+        .iter()
+        .filter(|path| path.has_role(Role::Version) && path.is_read[RESPONSE].get());
+    let tag = returned.find(|path| path.name.ends_with("etag"))?;
+    Some(FieldRole::new(Role::Etag, &tag.text))
 }
 
 /// The reading in which the `version` of records is what puts have returned, if it was taken for their condition.
@@ -318,17 +327,6 @@ impl Sample {
         let versions =
             || (0..schema.paths.len()).filter(|at| schema.paths[*at].role == Some(Role::Version));
         let returned = versions().find(|at| schema.paths[*at].is_read[RESPONSE].get());
-        // The user may have named a tag as the version.
-        let hash = returned.filter(|at| {
-            schema.declares_order()
-                && schema.paths[*at].name == "etag"
-                && self.usage.get(at).is_some_and(Usage::has_hashes)
-        });
-        all.extend(hash.map(|at| OtherRoles {
-            assumed: vec![field(Role::Version, at)],
-            other: vec![field(Role::Etag, at)],
-            is_stricter: false,
-        }));
         let is_possible = |path: usize| !is_metadata(&schema.paths[path].text);
         let pairs = self
             .pairs()

@@ -7,7 +7,7 @@ use hashbrown::HashTable;
 use rustc_hash::FxBuildHasher;
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::Options;
+use super::{Convention, Options};
 use crate::{
     history::Operation,
     import::{
@@ -110,6 +110,7 @@ pub(super) struct Field<'t> {
 /// All paths of a file, in the order in which they first occur.
 pub(super) struct Schema<'d> {
     declared: &'d [FieldRole],
+    conventions: &'d [Convention],
     start_is_data: bool,
     /// See [`start_argument`].
     start_argument: Option<String>,
@@ -138,6 +139,7 @@ impl<'d> Schema<'d> {
         let mut first = history.operations.iter().take(MAX_NUMBERED);
         Self {
             declared: &options.fields,
+            conventions: &options.conventions,
             start_is_data: options.start_is_data,
             start_argument: first.clone().find_map(start_argument),
             opens_values,
@@ -161,10 +163,14 @@ impl<'d> Schema<'d> {
             .any(|field| field.role == role || field.role == Role::Etag && role == Role::Version)
     }
 
-    /// Whether the user has named a version, and no tag, so that numbers increase whatever their name.
+    pub(super) fn etags_increase(&self) -> bool {
+        self.conventions.contains(&Convention::EtagsIncrease)
+    }
+
+    /// Whether numbers increase whatever their name: the user has said so, or has named a version and no tag.
     pub(super) fn declares_order(&self) -> bool {
         let has = |role| self.declared.iter().any(|field| field.role == role);
-        has(Role::Version) && !has(Role::Etag)
+        self.etags_increase() || has(Role::Version) && !has(Role::Etag)
     }
 
     /// Whether the user has said that a field does not matter, except in the roles that it was given.
@@ -282,7 +288,7 @@ impl<'d> Schema<'d> {
                     || field.needs_model() && field.inner_path() == Some(&text)
             }),
             text,
-            is_tag: roles.iter().any(|(role, _)| *role == Role::Etag)
+            is_tag: roles.iter().any(|(role, _)| *role == Role::Etag) && !self.etags_increase()
                 || matches!(&*name, "etag" | "ifmatch") && !self.declares_order(),
             name,
             role: role(0),

@@ -237,6 +237,10 @@ pub(super) fn of_model(
             Flag::Convention(*convention),
         )
     }));
+    if is_violated && let Some(hash) = &reading.possible_hash {
+        let ordered = Flag::Convention(Convention::EtagsIncrease);
+        all.push(Alternative::new(ordered, Flag::Field(hash.clone())));
+    }
     all.extend(of_roles(reading.other_roles.iter(), is_violated));
     if reading.has_pairs && arguments.keyed.is_none() {
         all.push(Alternative::new(Flag::Keyed(false), Flag::Keyed(true)));
