@@ -270,7 +270,10 @@ fn an_expected_value_is_checked_beside_versions() {
         ))
     };
     let right = history("70", ":version 2");
-    verify("values", &right, "--model revisioned").expect(0, &[]);
+    verify("values", &right, "--model revisioned").expect(3, &["--field expected=expected"]);
+    verify("values", &right, "").expect(0, &[]);
+    let refused = "client,op,start,end,value,expected,version,applied\n1,put,0,1,10,,1,\n1,cas,2,3,20,10,2,\n1,cas,4,5,30,20,,false\n";
+    verify("refused", refused, "").expect(3, &["applied=false"]);
     verify(
         "values",
         &right,

@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::{
     Outcome,
-    import::{FieldRole, Note, Remark, Role, is_result_field},
+    import::{FieldRole, Note, OtherRoles, Remark, Role, is_result_field},
     models::{BuiltIn, Convention},
 };
 
@@ -25,13 +25,16 @@ pub(super) enum Stricter {
     Misreads { condition: Option<String> },
 }
 
+/// Whether some roles would replace that of an expected value.
+fn expects_value(roles: &OtherRoles) -> bool {
+    let mut assumed = roles.assumed.iter();
+    assumed.any(|field| field.path_with(Role::Expected).is_some())
+}
+
 /// The first unused field that a model would take for a condition.
 fn possible_condition(reading: &Reading) -> Option<String> {
     let other_roles = &reading.model.as_ref()?.other_roles;
-    let is_value = |field: &FieldRole| field.path_with(Role::Expected).is_some();
-    let unused = other_roles
-        .iter()
-        .filter(|roles| !roles.assumed.iter().any(is_value));
+    let unused = other_roles.iter().filter(|roles| !expects_value(roles));
     let mut fields = unused.flat_map(|roles| &roles.other);
     let path = fields.find_map(|field| field.path_with(Role::Condition))?;
     Some(path.to_owned())
@@ -103,6 +106,12 @@ pub(super) fn stricter_model(
         let Some(mut stricter) = attempt(&arguments, input)? else {
             break;
         };
+        // What a register expects is a value.
+        if stricter.outcome() == Outcome::Valid
+            && let Some(model) = &mut stricter.model
+        {
+            model.other_roles.retain(|roles| !expects_value(roles));
+        }
         if is_first
             && model == BuiltIn::Revisioned
             && stricter.outcome() != Outcome::Valid

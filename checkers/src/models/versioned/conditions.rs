@@ -243,8 +243,12 @@ impl Versioned {
         Some(OtherRoles {
             assumed: vec![FieldRole::new(assumed, path)],
             other: vec![FieldRole::new(other, path)],
-            // Rejections alone fit nearly any wrong reading.
-            is_stricter: other == Role::Expected && !self.accepts_returned,
+            is_stricter: if other == Role::Expected {
+                // Rejections alone fit nearly any wrong reading.
+                !self.accepts_returned
+            } else {
+                self.returns_versions
+            },
         })
     }
 }
