@@ -575,6 +575,13 @@ fn a_delete_that_can_miss_its_key_has_otherwise_found_it() {
         ));
         verify("twice", &history, "--model revisioned").expect(open, &[]);
         verify("twice", &history, "--model revisioned --convention usual").expect(usual, &[]);
+        let renamed = history.replace(":delete", ":rm");
+        verify(
+            "renamed",
+            &renamed,
+            "--model revisioned --function delete=rm",
+        )
+        .expect(open, &[]);
         let history = history.replacen(":delete", ":pop", 2);
         verify("two", &history, "--model revisioned --function delete=pop").expect(0, &[]);
     }
@@ -692,4 +699,30 @@ fn an_etag_that_is_declared_as_the_version_may_be_a_hash() {
     let same = edn("1 put :value 1 > :ok :etag 1; 1 put :value 1 > :ok :etag 1");
     let flags = "--model revisioned --field version=etag --convention usual";
     verify("same", &same, flags).expect(3, &["--convention etags-increase", "--field etag=etag"]);
+}
+
+#[test]
+fn each_function_shows_by_itself_whether_it_returns_old_values() {
+    let flags = "--model revisioned --function put=Swap --function put=Store --convention returns-old-value";
+    for (last, code) in [(2, 0), (0, 1)] {
+        let table = format!(
+            "client,op,start,end,value,result\n1,Swap,0,1,1,0\n1,Swap,2,3,2,1\n1,Swap,4,5,3,{last}\n1,get,6,7,,3\n"
+        );
+        verify("swap", &table, flags).expect(code, &[]);
+        for other in ["Store", "put"] {
+            verify("both", &format!("{table}1,{other},8,9,4,0\n"), flags).expect(code, &[]);
+        }
+    }
+}
+
+#[test]
+fn a_delete_that_always_returns_true_is_not_compared_with_another() {
+    for (second, code) in [("remove", 0), ("pop", 1)] {
+        let history = edn(&format!(
+            "1 pop > :ok :result false; 1 {second} > :ok :result true; 1 get > :ok :value nil"
+        ));
+        let flags =
+            "--model revisioned --function delete=pop --function delete=remove --convention usual";
+        verify("flags", &history, flags).expect(code, &[]);
+    }
 }

@@ -257,6 +257,8 @@ pub(super) struct Fields {
     pub(super) verbatim: Option<String>,
     /// The columns that are among them under the names that models get.
     pub(super) for_models: Columns,
+    /// The number of the declaration that has renamed the function, from 1; 0 if none has.
+    pub(super) alias: u8,
 }
 
 impl Fields {

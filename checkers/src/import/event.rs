@@ -172,6 +172,8 @@ pub(super) struct Marks {
     pub(super) ending: Ending,
     /// What the result of a completion says of that, if the operation returns nothing else.
     pub(super) said: Option<Ending>,
+    /// See [`Fields::alias`].
+    pub(super) alias: u8,
 }
 
 /// An invocation or a completion.

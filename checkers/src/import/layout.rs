@@ -16,6 +16,7 @@ use super::{
     Fault,
     columns::{Column, Fields},
     event::Function,
+    function_names::FunctionNames,
     members::{DeclaredPaths, is_data},
     micro_ops::first_verb,
     misfits::Misfits,
@@ -182,6 +183,7 @@ pub(super) struct Layout {
     declared: Vec<(FieldRole, AtomicBool)>,
     /// The function that each client has last invoked, as JSON, if [`Self::needs_order`].
     invoked: Mutex<BTreeMap<String, String>>,
+    pub(super) names: FunctionNames,
     misfits: Misfits,
     pub(super) replacing: Replacing,
 }
@@ -204,6 +206,7 @@ impl Layout {
                 .chain(of_all.into_iter().filter(|field| !is_narrowed(field)))
                 .map(|field| (field.clone(), false.into()))
                 .collect(),
+            names: FunctionNames::new(declared),
             ..Self::default()
         }
     }
@@ -235,11 +238,12 @@ impl Layout {
         let invoked = self.track_function(&event);
         let function = event.function.or(invoked.as_deref().map(Raw));
         event.function = function;
-        event.is_read = function.is_some_and(|name| self.is_read(name));
+        event.is_read = function.is_some_and(|name| self.names.is_read(&name.as_name()));
         event
             .found
-            .retain(|(field, _)| self.is_for(field, function));
+            .retain(|(field, _)| self.names.is_for(field, function));
         let (mut fields, mut request) = (Fields::new(true), input.map(|_| Fields::new(true)));
+        fields.alias = function.map_or(0, |name| self.names.alias(name));
         event.add_outcome(&mut fields);
         self.add_rest_of_result(&mut fields, &event);
         if let Some(name) = function.filter(|_| invoked.is_some() && input.is_none()) {
@@ -267,7 +271,7 @@ impl Layout {
         // A response leaves out a nested value that does not exist.
         if self
             .declared()
-            .any(|field| is_nested_value(field) && self.is_for(field, function))
+            .any(|field| is_nested_value(field) && self.names.is_for(field, function))
             && !taken.has(Column::Output)
             && !fields.columns().has(Column::Value)
         {
@@ -295,7 +299,7 @@ impl Layout {
         let is_part = |field: &FieldRole| {
             is_nested_value(field)
                 && is_in_result(&field.path)
-                && self.is_for(field, event.function)
+                && self.names.is_for(field, event.function)
         };
         let is_value = |field: &FieldRole| {
             is_part(field)
@@ -374,7 +378,7 @@ impl Layout {
             let value = outside.or(in_result).or_else(|| {
                 let word = field.outcome().filter(|word| word.is_empty_result())?;
                 // Other events lack a result anyway, or have it as their value.
-                let is_of_reads = |name| Function::is_read(self.meaning(name).unwrap_or(name));
+                let is_of_reads = |name| self.names.is_read(name);
                 let is_left_out = word.function.as_deref().is_some_and(is_of_reads)
                     && !given.columns().has(Column::Value);
                 (is_record || is_left_out).then(|| "null".into())
@@ -424,7 +428,8 @@ impl Layout {
             return;
         }
         if let (Role::ReplacedValue, Some(name)) = (field.role, event.function) {
-            self.replacing.note(name, self.function(name), value);
+            self.replacing
+                .note(name, self.names.meaning(&name.as_name()), value);
         }
         // The result of a record comes before its value, so a part of the result has to replace that.
         let is_output = event.is_record() && field.role == Role::Value && event.is_of_result(field);
@@ -438,17 +443,6 @@ impl Layout {
         }
     }
 
-    /// The function that the user has declared a name to stand for.
-    fn meaning(&self, name: &str) -> Option<&str> {
-        let mut named = self.declared().filter(|field| field.path == name);
-        named.find_map(FieldRole::meant_function)
-    }
-
-    /// The same for a name in an event.
-    fn function(&self, name: Raw<'_>) -> Option<&str> {
-        self.meaning(name.as_name().trim_start_matches(':'))
-    }
-
     /// The value that the user has declared to stand for none.
     pub(super) fn absent(&self) -> Option<&Json> {
         self.declared().find_map(FieldRole::absent)
@@ -460,29 +454,13 @@ impl Layout {
             .declared()
             .filter(|field| field.role == Role::ReplacedValue);
         let mut names = fields.filter_map(|field| field.function.as_deref());
-        names.any(|name| Function::is_swap(self.meaning(name).unwrap_or(name)))
-    }
-
-    /// Whether a function is a read.
-    fn is_read(&self, name: Raw<'_>) -> bool {
-        Function::is_read(self.function(name).unwrap_or(&name.as_name()))
-    }
-
-    /// Whether a declaration applies to an event. It may be for only one function.
-    fn is_for(&self, field: &FieldRole, function: Option<Raw<'_>>) -> bool {
-        field.only_function().is_none_or(|only| {
-            function.is_some_and(|name| {
-                let own = name.as_name();
-                own.trim_start_matches(':') == only
-                    || Function::covers(only, self.function(name).unwrap_or(&own))
-            })
-        })
+        names.any(|name| Function::is_swap(self.names.resolve(name)))
     }
 
     /// Adds a field. A function gets the name that it stands for.
     fn add(&self, fields: &mut Fields, name: &str, value: Raw<'_>) {
         let meaning = matches!(Column::named(name), Some((Column::Function, _)))
-            .then(|| self.function(value))
+            .then(|| self.names.meaning(&value.as_name()))
             .flatten()
             .map(|name| serde_json::json!(name).to_string());
         fields.add(name, meaning.as_deref().map_or(value, Raw));
@@ -515,7 +493,7 @@ impl Layout {
                 _ => {
                     field.is_at(&name)
                         && field.applies(event.is_read)
-                        && self.is_for(field, event.function)
+                        && self.names.is_for(field, event.function)
                         && !says_more(field.role)
                 }
             });
@@ -572,7 +550,7 @@ impl Layout {
     /// The declared paths that apply to an event.
     fn paths(&self, event: &Event<'_>) -> DeclaredPaths<'_> {
         let fields = self.declared();
-        DeclaredPaths::of(fields.filter(|field| self.is_for(field, event.function)))
+        DeclaredPaths::of(fields.filter(|field| self.names.is_for(field, event.function)))
     }
 
     /// Refuses declarations that do not fit the file.

@@ -142,7 +142,10 @@ impl Parts<'_> {
             } else {
                 text
             })),
-            marks: Marks::default(),
+            marks: Marks {
+                alias: fields.alias,
+                ..Marks::default()
+            },
             versions: None,
         }
     }
@@ -305,6 +308,7 @@ pub(super) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
         operation.key = key.map_or(0, |key| keys.number(key.as_str()));
         (operation.action.request, operation.action.response) =
             (request, response.map(|response| unpair(response).1));
+        operation.action.alias = recorded.marks.alias;
         operation.action.ending = Some(recorded.marks.ending);
         let rejection = operation
             .action

@@ -91,6 +91,8 @@ pub(super) struct Event<'a> {
     pub(super) ending: Cell<Ending>,
     /// The number of its key.
     pub(super) key: u32,
+    /// Tells apart the functions to which the user has given one name.
+    pub(super) alias: u8,
     pub(super) invoked: TimeNs,
     pub(super) completed: Option<TimeNs>,
 }

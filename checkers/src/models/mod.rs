@@ -411,6 +411,7 @@ impl<'o> Reader<'o> {
                 possible: &self.possible,
                 ending: ending.into(),
                 key: 0,
+                alias: operation.action.alias,
                 invoked: operation.invoked,
                 completed: operation.completed,
             };

@@ -92,8 +92,6 @@ pub struct Options {
     pub fields: Vec<FieldRole>,
     /// The declared outcomes, which the import has applied.
     pub outcomes: Vec<OutcomeWord>,
-    /// The declared names of functions, which the import has replaced.
-    pub functions: Vec<FieldRole>,
     /// The value that stands for none, as JSON.
     pub absent: Option<String>,
     /// The conventions that the store is known to follow, with [`Convention::Usual`] if it follows no others.
@@ -105,12 +103,6 @@ pub struct Options {
 }
 
 impl Options {
-    /// Whether a function may stand for several of the store, which need not answer alike.
-    pub(super) fn renames(&self, function: &str) -> bool {
-        let mut meanings = self.functions.iter().filter_map(FieldRole::meant_function);
-        meanings.any(|name| Function::covers(function, name))
-    }
-
     /// Whether the user has not said if a convention holds.
     pub fn leaves_open(&self, convention: Convention) -> bool {
         !self.conventions.contains(&convention) && !self.conventions.contains(&Convention::Usual)

@@ -6,6 +6,7 @@
 //!
 //! If a response hides the version, the state keeps what is known of it: a lower bound, and what conditions have ruled out.
 
+mod answers;
 mod conditions;
 mod decode;
 mod results;
@@ -64,12 +65,7 @@ pub(super) struct Versioned {
     reads_unseen_as_absent: bool,
     /// Whether a written or expected value is a hash of zeros.
     has_zeros: bool,
-    /// Whether some delete without a condition has returned false, or is a `del`.
-    deletes_say_absent: bool,
-    /// Whether such a delete has been answered with a 404 or the like.
-    deletes_miss: bool,
-    /// Whether such deletes have returned 0, 1, and anything else.
-    delete_results: [bool; 3],
+    answers: Vec<answers::Answers>,
     /// Whether a condition has a number, and how many have only a text, in which undeclared field.
     expects_numbers: bool,
     expected_texts: usize,
@@ -86,8 +82,6 @@ pub(super) struct Versioned {
     has_own_results: bool,
     has_null_results: bool,
     results: results::Results,
-    /// Whether puts, and whether deletes, have returned an old value other than a filled one.
-    returns_old_values: [bool; 2],
     /// Whether a value was read that no operation writes.
     has_unwritten: bool,
     /// The first such value that is a word for none, and whether reads are known to have another sign for that.
@@ -135,7 +129,6 @@ impl State {
 
 /// What an operation found, and what it wrote.
 #[derive(Default, PartialEq, Eq, Hash)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Request {
     key: u32,
     value: Option<Value>,
@@ -143,12 +136,6 @@ pub(super) struct Request {
     other_than: Option<Version>,
     /// Whether it found some value.
     is_present: bool,
-    /// Whether it is a delete that has returned true, which says the same unless all do.
-    says_present: bool,
-    /// Whether it is a delete that has succeeded, which says the same if others miss their key.
-    has_not_missed: bool,
-    /// Whether it is a delete that has returned 1 or 0, which may be how many keys it has found.
-    has_deleted: Option<bool>,
     /// A number that the version does not exceed.
     at_most: Option<u64>,
     put: Option<(Value, Option<Version>)>,
@@ -156,8 +143,8 @@ pub(super) struct Request {
     may_be_rejected: bool,
     /// Whether it does nothing if it finds the value that it writes.
     may_find_own: bool,
-    /// An old value of 0 or an empty text, until the whole file shows whether its function returns any.
-    filled: Option<Box<Value>>,
+    /// What a write has returned, until the whole file shows what that means.
+    answer: Option<Box<answers::OpenAnswer>>,
     /// A value that it has not found.
     other_value: Option<Value>,
     /// What a condition has that may be a value, and whether that was refused, until the whole file shows if it is a value or a version.
@@ -196,11 +183,6 @@ impl Versioned {
         self.declares_values
             || self.expects_values && !self.returns_versions
             || self.expects_written && (!self.expects_returned || self.never_matches())
-    }
-
-    /// Whether deletes return how many keys they have found, and not a constant or a value.
-    const fn deletes_count(&self) -> bool {
-        matches!(self.delete_results, [true, true, false])
     }
 
     /// Notes that a state has a version, unless it cannot have it.

@@ -188,6 +188,9 @@ pub struct Exchange {
     /// The time and the text of a rejection whose status is not `ok`.
     #[doc(hidden)]
     pub rejection: Option<Box<(TimeNs, Box<str>)>>,
+    /// The number of the declaration that has renamed its function, from 1; 0 if none has.
+    #[doc(hidden)]
+    pub alias: u8,
 }
 
 impl Actions for Exchange {

@@ -4,6 +4,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     ABSENT, Request, UNREAD, Versioned,
+    answers::{Answers, OpenAnswer},
     conditions::{MAX_RETURNED, demand_one_condition},
 };
 use crate::{
@@ -212,23 +213,30 @@ impl Versioned {
             && request.value.is_none();
         let is_inverted = is_count && event.follows(Convention::ZeroIsTrue);
         let is_answer = is_count || matches!(result, Some(Raw("true" | "false")));
-        self.delete_results[2] |= (result.is_some() || has_value && is_plain && has_answered)
-            && request.put.is_some()
-            && !is_count;
+        let function = Answers::position(&mut self.answers, event);
+        let answers = &mut self.answers[function];
+        answers.says_absent |=
+            matches!(&*event.function(), "del" | "deleterange") && event.flag().is_some();
+        let has_deleted = request.put.is_some();
+        answers.results[2] |=
+            (result.is_some() || has_value && is_plain && has_answered) && has_deleted && !is_count;
+        let mut answer = request.answer.take().unwrap_or_default();
+        answer.function = function;
         match result.filter(|_| is_answer && !event.follows(Convention::ReturnsNoValue)) {
-            Some(Raw("true")) => request.says_present = request.put.is_some(),
-            Some(Raw("false")) => (request.value, self.deletes_say_absent) = (Some(NULL), true),
+            Some(Raw("true")) => answer.is_true = true,
+            Some(Raw("false")) => (request.value, answers.says_absent) = (Some(NULL), true),
             Some(count) => {
                 let is_one = count == Raw("1");
-                self.delete_results[usize::from(is_one)] = true;
-                request.has_deleted = Some(is_one != is_inverted);
+                answers.results[usize::from(is_one)] = true;
+                answer.has_deleted = Some(is_one != is_inverted);
             }
             None if is_plain && has_answered && !event.follows(Convention::ReturnsNoValue) => {
-                self.deletes_miss |= event.is_missing() && !event.options.renames("delete");
-                request.has_not_missed = request.put.is_some();
+                answers.misses |= event.is_missing();
+                answer.has_not_missed = true;
             }
             None => {}
         }
+        request.answer = has_deleted.then_some(answer);
         request
     }
 
@@ -240,16 +248,13 @@ impl Versioned {
         if let Some(old) = old.clone().filter(|old| *old != written) {
             self.written.read((event.key, old), event.completed);
         }
-        // Typed languages fill the result of a function that has none.
         let filled = old.take_if(|old| {
             matches!(&**old, "0" | "\"\"") && self.written.of(&(event.key, old.clone())).writes == 0
         });
-        let is_delete = written == NULL;
-        let is_one_function = !if_absent
-            && !event
-                .options
-                .renames(if is_delete { "delete" } else { "put" });
-        self.returns_old_values[usize::from(is_delete)] |= is_one_function && old.is_some();
+        if old.is_some() && !if_absent {
+            let function = Answers::position(&mut self.answers, event);
+            self.answers[function].returns_old_values = true;
+        }
         if let Some(result) = event.result().filter(|_| if_absent) {
             self.has_own_results |= value(result) == written;
             self.has_null_results |= result.is_null() && event.ending.get() == Ending::Succeeded;
@@ -312,9 +317,35 @@ impl Versioned {
             };
         }
         request.value = request.value.or(old);
-        request.filled = filled.filter(|_| is_one_function).map(Box::new);
+        if filled.is_some() && !if_absent && request.put.is_some() {
+            request.answer = Some(Box::new(OpenAnswer {
+                function: Answers::position(&mut self.answers, event),
+                filled,
+                ..OpenAnswer::default()
+            }));
+        }
         request.expected = self.bare_expected(event).map(Box::new);
         request
+    }
+
+    /// Adds what the result of a write says, given the other answers of its function.
+    fn apply_answer(&self, request: &mut Request) {
+        let Some(answer) = request.answer.take() else {
+            return;
+        };
+        let answers = &self.answers[answer.function];
+        let has_found = answer.has_found(answers);
+        if let Some(filled) = answer.filled.filter(|_| answers.returns_old_values) {
+            let is_value = self.written.of(&(request.key, filled.clone())).writes > 0;
+            request
+                .value
+                .get_or_insert(if is_value { filled } else { NULL });
+        }
+        match has_found {
+            Some(true) => request.is_present = true,
+            Some(false) => request.value = Some(NULL),
+            None => {}
+        }
     }
 }
 
@@ -354,7 +385,6 @@ impl Decode for Versioned {
             "delete" => self.delete(event, returned),
             // Redis and etcd return how many keys they have deleted, and some clients whether they have.
             "del" | "deleterange" => {
-                self.deletes_say_absent |= event.flag().is_some();
                 let mut request = self.delete(event, returned);
                 match event
                     .result()
@@ -394,21 +424,7 @@ impl Decode for Versioned {
             }
         }
         if let Some((request, _)) = call {
-            if let Some((filled, (written, _))) = request.filled.take().zip(request.put.as_ref())
-                && self.returns_old_values[usize::from(*written == NULL)]
-            {
-                let is_value = self.written.of(&(request.key, (*filled).clone())).writes > 0;
-                request
-                    .value
-                    .get_or_insert(if is_value { *filled } else { NULL });
-            }
-            request.is_present |= request.says_present && self.deletes_say_absent
-                || request.has_not_missed && self.deletes_miss;
-            match request.has_deleted.take().filter(|_| self.deletes_count()) {
-                Some(true) => request.is_present = true,
-                Some(false) => request.value = Some(NULL),
-                None => {}
-            }
+            self.apply_answer(request);
             for condition in [&mut request.version, &mut request.other_than]
                 .into_iter()
                 .flatten()
@@ -462,12 +478,9 @@ impl Decode for Versioned {
             Convention::StoreRevision => self.has_keys,
             Convention::UnseenTagIsAbsent => self.returns_tags || self.has_zeros,
             Convention::ReturnsNoValue => {
-                self.deletes_say_absent
-                    || self.deletes_miss
-                    || self.deletes_count()
-                    || self.results.are_empty()
+                self.answers.iter().any(Answers::show_existence) || self.results.are_empty()
             }
-            Convention::ZeroIsTrue => self.deletes_count(),
+            Convention::ZeroIsTrue => self.answers.iter().any(Answers::are_counts),
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
             Convention::Preloaded => self.has_unwritten && !self.counts,

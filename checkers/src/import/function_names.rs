@@ -1,0 +1,58 @@
+//! The names that functions have in a file, and the options that are for only one of them.
+
+use sibcheck_checkers_core::raw_json::Raw;
+
+use super::{event::Function, roles::FieldRole};
+
+/// The names that the user has declared.
+#[derive(Debug, Default)]
+pub(super) struct FunctionNames {
+    /// Each name in the file, with the function that it stands for.
+    declared: Vec<(String, String)>,
+}
+
+impl FunctionNames {
+    pub(super) fn new(declared: &[FieldRole]) -> Self {
+        let pair = |field: &FieldRole| Some((field.path.clone(), field.meant_function()?.into()));
+        Self {
+            declared: declared.iter().filter_map(pair).collect(),
+        }
+    }
+
+    fn position(&self, name: &str) -> Option<usize> {
+        let name = name.trim_start_matches(':');
+        self.declared.iter().position(|(own, _)| own == name)
+    }
+
+    /// The function that a name was declared to stand for.
+    pub(super) fn meaning(&self, name: &str) -> Option<&str> {
+        Some(&self.declared[self.position(name)?].1)
+    }
+
+    /// The same, or else the name itself.
+    pub(super) fn resolve<'n>(&'n self, name: &'n str) -> &'n str {
+        self.meaning(name).unwrap_or(name)
+    }
+
+    /// The number of the declaration of a name, from 1; 0 if it has none.
+    pub(super) fn alias(&self, name: Raw<'_>) -> u8 {
+        let position = self.position(&name.as_name());
+        position.map_or(0, |at| u8::try_from(at + 1).unwrap_or(u8::MAX))
+    }
+
+    /// Whether a name is that of a read.
+    pub(super) fn is_read(&self, name: &str) -> bool {
+        Function::is_read(self.resolve(name))
+    }
+
+    /// Whether a declaration applies to the events of a function. It may be for only one.
+    pub(super) fn is_for(&self, field: &FieldRole, function: Option<Raw<'_>>) -> bool {
+        field
+            .only_function()
+            .is_none_or(|only| function.is_some_and(|name| self.includes(only, &name.as_name())))
+    }
+
+    fn includes(&self, only: &str, name: &str) -> bool {
+        name.trim_start_matches(':') == only || Function::covers(only, self.resolve(name))
+    }
+}

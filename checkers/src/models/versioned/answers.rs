@@ -1,0 +1,70 @@
+//! Works out what the results of a function say about the key, which only all its operations together show.
+
+use compact_str::CompactString;
+
+use crate::models::event::{Event, Value};
+
+/// What the operations of one function have returned. Another function with the same meaning need not answer alike.
+#[derive(Default)]
+pub(super) struct Answers {
+    /// Its name and [`Event::alias`].
+    function: (CompactString, u8),
+    /// Whether a delete without a condition has returned false, or is a `del` with a flag.
+    pub(super) says_absent: bool,
+    /// Whether such a delete has been answered with a 404 or the like.
+    pub(super) misses: bool,
+    /// Whether such deletes have returned 0, 1, and anything else.
+    pub(super) results: [bool; 3],
+    /// Whether it has returned an old value other than a filled one.
+    pub(super) returns_old_values: bool,
+}
+
+impl Answers {
+    /// The position of those for the function of an event, which are added if they are new.
+    pub(super) fn position(all: &mut Vec<Self>, event: &Event<'_>) -> usize {
+        let function = (event.function(), event.alias);
+        let known = all.iter().position(|each| each.function == function);
+        known.unwrap_or_else(|| {
+            all.push(Self {
+                function,
+                ..Self::default()
+            });
+            all.len() - 1
+        })
+    }
+
+    /// Whether they are how many keys a delete has found, and not a constant or a value.
+    pub(super) const fn are_counts(&self) -> bool {
+        matches!(self.results, [true, true, false])
+    }
+
+    /// Whether they say if a delete has found its key.
+    pub(super) const fn show_existence(&self) -> bool {
+        self.says_absent || self.misses || self.are_counts()
+    }
+}
+
+/// A result whose meaning depends on the other answers of its function.
+#[derive(Default, PartialEq, Eq, Hash)]
+pub(super) struct OpenAnswer {
+    /// The position of its [`Answers`].
+    pub(super) function: usize,
+    /// Whether a delete has returned true, which says that it has found its key unless all do.
+    pub(super) is_true: bool,
+    /// Whether a delete has succeeded, which says the same if others miss their key.
+    pub(super) has_not_missed: bool,
+    /// Whether a delete has returned 1 or 0, which may be how many keys it has found.
+    pub(super) has_deleted: Option<bool>,
+    /// An old value of 0 or an empty text, with which typed languages fill the result of a function that has none.
+    pub(super) filled: Option<Value>,
+}
+
+impl OpenAnswer {
+    /// Whether its operation has found the key, if it says that.
+    pub(super) fn has_found(&self, answers: &Answers) -> Option<bool> {
+        let is_present =
+            self.is_true && answers.says_absent || self.has_not_missed && answers.misses;
+        let count = self.has_deleted.filter(|_| answers.are_counts());
+        is_present.then_some(true).or(count)
+    }
+}
