@@ -855,3 +855,19 @@ fn a_false_flag_counts_if_no_response_was_lost() {
     )
     .expect(1, &[]);
 }
+
+#[test]
+fn a_synonym_beside_the_named_function_may_be_another() {
+    for (read, alone, both) in [("b", 0, 1), ("a", 1, 0)] {
+        let table = format!(
+            "client,op,start,end,value,result\n1,put,0,1,a,\n1,put,2,3,c,no\n1,set,4,5,b,no\n1,get,6,7,,{read}\n"
+        );
+        for model in ["", "--model revisioned"] {
+            let flags = |more| format!("--outcome put:rejected=result=no {model} {more}");
+            let options = ["--function put=put", "--outcome set:rejected=result=no"];
+            verify("open", &table, &flags("")).expect(3, &[options[0], "set:rejected"]);
+            verify("alone", &table, &flags(options[0])).expect(alone, &[]);
+            verify("both", &table, &flags(options[1])).expect(both, &[]);
+        }
+    }
+}

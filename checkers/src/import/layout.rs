@@ -243,7 +243,10 @@ impl Layout {
             .found
             .retain(|(field, _)| self.names.is_for(field, function));
         let (mut fields, mut request) = (Fields::new(true), input.map(|_| Fields::new(true)));
-        fields.alias = function.map_or(0, |name| self.names.alias(name));
+        if let Some(name) = function {
+            fields.alias = self.names.alias(name);
+            self.names.note(name);
+        }
         event.add_outcome(&mut fields);
         self.add_rest_of_result(&mut fields, &event);
         if let Some(name) = function.filter(|_| invoked.is_some() && input.is_none()) {

@@ -283,6 +283,7 @@ pub(super) fn read(
     let mut notes = order(operations, format)?;
     let mut remarks = Vec::from_iter(records::no_read_values(operations));
     remarks.extend(paired.extras.errors.remarks(operations));
+    remarks.extend(layout.names.remarks(declared));
     let (history, is_empty) = match object {
         Object::Registers => {
             let expects_absent = choices.expects_absent;
@@ -356,7 +357,8 @@ pub(super) fn read_verbatim(
         ..
     } = paired;
     let mut notes = order(&mut operations, format)?;
-    let remarks = extras.errors.remarks(&operations);
+    let mut remarks = extras.errors.remarks(&operations);
+    remarks.extend(layout.names.remarks(declared));
     let are_pairs = known.options.keyed.unwrap_or(extras.tuples);
     let history = verbatim::interpret(&mut operations, are_pairs);
     notes.extend(are_pairs.then_some(Note::Keyed));

@@ -150,6 +150,9 @@ impl FieldRole {
     #[doc(hidden)]
     #[must_use]
     pub fn only_for(self, function: &str) -> Self {
+        if let Some(word) = self.outcome() {
+            return word.clone().only_for(function).into();
+        }
         Self {
             function: Some(function.to_owned()),
             ..self
@@ -179,7 +182,8 @@ impl FieldRole {
     }
 
     /// The function that its name stands for, if it declares one.
-    pub(crate) fn meant_function(&self) -> Option<&str> {
+    #[doc(hidden)]
+    pub fn meant_function(&self) -> Option<&str> {
         match &self.meaning {
             Some(Meaning::Function(meant)) => Some(meant),
             _ => None,
@@ -220,10 +224,15 @@ impl FieldRole {
         let (meaning, name) = text
             .split_once('=')
             .ok_or("expected FUNCTION=NAME, such as put=PutObject")?;
-        Ok(Self {
-            meaning: Some(Meaning::Function(meaning.to_owned())),
+        Ok(Self::of_name(meaning, name))
+    }
+
+    /// Declares that a name stands for a function.
+    pub(super) fn of_name(function: &str, name: &str) -> Self {
+        Self {
+            meaning: Some(Meaning::Function(function.to_owned())),
             ..Self::new(Role::Function, name)
-        })
+        }
     }
 
     /// The path of the field, if that is given this role.
@@ -316,6 +325,9 @@ impl FromStr for FieldRole {
 
 impl fmt::Display for FieldRole {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(function) = self.meant_function() {
+            return write!(f, "{function}={}", self.path);
+        }
         if let Some(function) = &self.function {
             write!(f, "{function}:")?;
         }

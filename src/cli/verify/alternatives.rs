@@ -72,10 +72,11 @@ impl fmt::Display for Flag {
                 Outside(shell_words::quote(&word.to_string()))
             ),
             Self::Field(field) => {
+                let flag = field.meant_function().map_or("field", |_| "function");
                 let text = field.to_string();
                 let (role, path) = text.split_once('=').unwrap_or_default();
                 let [role, path] = [role, path].map(|part| Outside(shell_words::quote(part)));
-                write!(f, "--field {role}={path}")
+                write!(f, "--{flag} {role}={path}")
             }
         }
     }
@@ -99,6 +100,7 @@ impl Arguments {
                 Flag::Object(name) => all.object = name.parse().ok(),
                 Flag::Model(model) => all.model = Some(Choice::BuiltIn(model)),
                 Flag::Convention(convention) => all.conventions.push(convention),
+                Flag::Field(name) if name.meant_function().is_some() => all.functions.push(name),
                 Flag::Field(field) => all.fields.push(field),
                 Flag::Outcome(word) => all.outcomes.push(word),
             }
