@@ -726,3 +726,14 @@ fn a_delete_that_always_returns_true_is_not_compared_with_another() {
         verify("flags", &history, flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_delete_that_requires_its_key_is_not_compared_with_others() {
+    for (strict, code) in [(false, 0), (true, 1)] {
+        let history = edn(&format!(
+            "1 delete :strict true > :ok :status 404; 1 delete :strict {strict} > :ok :status 204"
+        ));
+        let flags = "--model revisioned --field if-present=strict --convention usual";
+        verify("strict", &history, flags).expect(code, &[]);
+    }
+}

@@ -2,13 +2,16 @@
 
 use compact_str::CompactString;
 
-use crate::models::event::{Event, Value};
+use crate::models::{
+    conditions::{existence, is_forced},
+    event::{Event, Value},
+};
 
 /// What the operations of one function have returned. Another function with the same meaning need not answer alike.
 #[derive(Default)]
 pub(super) struct Answers {
-    /// Its name and [`Event::alias`].
-    function: (CompactString, u8),
+    /// Its name, its [`Event::alias`], and the flags that change what it does.
+    function: (CompactString, u8, [bool; 3]),
     /// Whether a delete without a condition has returned false, or is a `del` with a flag.
     pub(super) says_absent: bool,
     /// Whether such a delete has been answered with a 404 or the like.
@@ -22,7 +25,9 @@ pub(super) struct Answers {
 impl Answers {
     /// The position of those for the function of an event, which are added if they are new.
     pub(super) fn position(all: &mut Vec<Self>, event: &Event<'_>) -> usize {
-        let function = (event.function(), event.alias);
+        let (if_absent, if_present) = existence(event);
+        let flags = [if_absent, if_present, is_forced(event)];
+        let function = (event.function(), event.alias, flags);
         let known = all.iter().position(|each| each.function == function);
         known.unwrap_or_else(|| {
             all.push(Self {
