@@ -611,12 +611,8 @@ fn a_filled_result_is_no_old_value() {
         let history = edn(&format!(
             r#"1 put :value "a" > :ok :result ""; 1 put :value "b" > :ok :result ""; 1 delete > :ok :result "{deleted}""#
         ));
-        verify(
-            "filled",
-            &history,
-            "--model revisioned --convention returns-old-value",
-        )
-        .expect(code, &[]);
+        let flags = "--model revisioned --convention returns-old-value";
+        verify("filled", &history, &format!("{flags},fills-results")).expect(code, &[]);
     }
 }
 
@@ -710,7 +706,8 @@ fn each_function_shows_by_itself_whether_it_returns_old_values() {
         );
         verify("swap", &table, flags).expect(code, &[]);
         for other in ["Store", "put"] {
-            verify("both", &format!("{table}1,{other},8,9,4,0\n"), flags).expect(code, &[]);
+            let table = format!("{table}1,{other},8,9,4,0\n");
+            verify("both", &table, &format!("{flags},fills-results")).expect(code, &[]);
         }
     }
 }
@@ -735,5 +732,29 @@ fn a_delete_that_requires_its_key_is_not_compared_with_others() {
         ));
         let flags = "--model revisioned --field if-present=strict --convention usual";
         verify("strict", &history, flags).expect(code, &[]);
+    }
+}
+
+#[test]
+fn a_function_without_old_values_may_have_lost_them() {
+    let flags = "--model revisioned --convention returns-old-value";
+    for none in ["nil", "0"] {
+        let history = edn(&format!(
+            "1 put :value 1 > :ok :result {none}; 1 put :value 2 > :ok :result {none}; 1 delete > :ok :result 2"
+        ));
+        verify("open", &history, flags).expect(3, &["--convention fills-results"]);
+        verify("lost", &history, &format!("{flags},usual")).expect(1, &[]);
+        verify("filled", &history, &format!("{flags},fills-results")).expect(0, &[]);
+    }
+}
+
+#[test]
+fn an_old_value_of_zero_may_have_been_preloaded() {
+    for (first, code) in [(0, 0), (5, 1)] {
+        let history = edn(&format!(
+            "1 get > :ok :value {first}; 1 put :value 1 > :ok :result 0; 1 put :value 2 > :ok :result 1"
+        ));
+        let flags = "--model revisioned --convention returns-old-value,preloaded";
+        verify("zero", &history, flags).expect(code, &[]);
     }
 }

@@ -39,6 +39,8 @@ pub enum Convention {
     OmitsFalse,
     /// An addition or a write returns the value before it.
     ReturnsOldValue,
+    /// A write whose function only returns null, 0 or an empty text has no old value, although others do.
+    FillsResults,
     /// A put if absent returns the value that its key has afterwards, as Go's `LoadOrStore` does.
     ReturnsStoredValue,
     /// The result of an addition is not the counter's value; that of a change does not say whether a set or a key has changed.

@@ -66,6 +66,9 @@ pub(super) struct Versioned {
     /// Whether a written or expected value is a hash of zeros.
     has_zeros: bool,
     answers: Vec<answers::Answers>,
+    fills_results: bool,
+    /// The keys from which a get has returned 0 or an empty text, with that value.
+    zeros_read: BTreeSet<(u32, Value)>,
     /// Whether a condition has a number, and how many have only a text, in which undeclared field.
     expects_numbers: bool,
     expected_texts: usize,
@@ -160,6 +163,7 @@ impl Versioned {
             shift: follows(Convention::VersionsFromZero).into(),
             restarts: counts && !keeps_tombstones || follows(Convention::VersionsRestart),
             keeps_tombstones,
+            fills_results: follows(Convention::FillsResults),
             is_preloaded: !counts && follows(Convention::Preloaded),
             ..Self::default()
         }

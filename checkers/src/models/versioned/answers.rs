@@ -9,6 +9,7 @@ use crate::models::{
 
 /// What the operations of one function have returned. Another function with the same meaning need not answer alike.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Answers {
     /// Its name, its [`Event::alias`], and the flags that change what it does.
     function: (CompactString, u8, [bool; 3]),
@@ -18,7 +19,8 @@ pub(super) struct Answers {
     pub(super) misses: bool,
     /// Whether such deletes have returned 0, 1, and anything else.
     pub(super) results: [bool; 3],
-    /// Whether it has returned an old value other than a filled one.
+    /// Whether it has returned an [`OpenAnswer::filled`] as its old value, and whether any other.
+    pub(super) has_filled: bool,
     pub(super) returns_old_values: bool,
 }
 
@@ -43,6 +45,11 @@ impl Answers {
         matches!(self.results, [true, true, false])
     }
 
+    /// Whether they may all be filled, and not old values.
+    pub(super) const fn are_filled(&self) -> bool {
+        self.has_filled && !self.returns_old_values
+    }
+
     /// Whether they say if a delete has found its key.
     pub(super) const fn show_existence(&self) -> bool {
         self.says_absent || self.misses || self.are_counts()
@@ -60,7 +67,7 @@ pub(super) struct OpenAnswer {
     pub(super) has_not_missed: bool,
     /// Whether a delete has returned 1 or 0, which may be how many keys it has found.
     pub(super) has_deleted: Option<bool>,
-    /// An old value of 0 or an empty text, with which typed languages fill the result of a function that has none.
+    /// An old value of null, 0 or an empty text, with which recorders also fill the result of a function that has none.
     pub(super) filled: Option<Value>,
 }
 

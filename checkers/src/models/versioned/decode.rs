@@ -31,6 +31,11 @@ fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
         .is_some_and(|(_, tag)| tag.0.starts_with("\"W/"))
 }
 
+/// Whether a value is one that typed languages have in the place of none.
+fn is_zero(value: &str) -> bool {
+    matches!(value, "0" | "\"\"")
+}
+
 /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
 fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
     let is_data =
@@ -124,6 +129,9 @@ impl Versioned {
         }
         self.written
             .read((event.key, found.clone()), event.completed);
+        if is_zero(&found) {
+            self.zeros_read.insert((event.key, found.clone()));
+        }
         request.value = Some(found);
         Ok(request)
     }
@@ -240,21 +248,43 @@ impl Versioned {
         request
     }
 
+    /// The old value that a write has returned, or else the result that may be one.
+    fn found_by_write(
+        &mut self,
+        event: &Event<'_>,
+        written: &Value,
+        if_absent: bool,
+    ) -> (Option<Value>, Option<Box<OpenAnswer>>) {
+        let Some(old) = old_value(event, if_absent) else {
+            return (None, None);
+        };
+        if old != *written {
+            self.written.read((event.key, old.clone()), event.completed);
+        }
+        let is_zero = is_zero(&old) && self.written.of(&(event.key, old.clone())).writes == 0;
+        if if_absent {
+            return (Some(old).filter(|_| !is_zero), None);
+        }
+        let function = Answers::position(&mut self.answers, event);
+        if !is_zero && old != NULL {
+            self.answers[function].returns_old_values = true;
+            return (Some(old), None);
+        }
+        self.answers[function].has_filled = true;
+        event.follows(Convention::FillsResults);
+        let answer = OpenAnswer {
+            function,
+            filled: Some(old),
+            ..OpenAnswer::default()
+        };
+        (None, Some(Box::new(answer)))
+    }
+
     fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
         let (expected, returned) = self.versions_of_put(event, returned);
         let (if_absent, if_present) = existence(event);
         self.returns_weak_tags |= has_weak_tag(event, RESPONSE, Role::Version);
-        let mut old = old_value(event, if_absent);
-        if let Some(old) = old.clone().filter(|old| *old != written) {
-            self.written.read((event.key, old), event.completed);
-        }
-        let filled = old.take_if(|old| {
-            matches!(&**old, "0" | "\"\"") && self.written.of(&(event.key, old.clone())).writes == 0
-        });
-        if old.is_some() && !if_absent {
-            let function = Answers::position(&mut self.answers, event);
-            self.answers[function].returns_old_values = true;
-        }
+        let (old, answer) = self.found_by_write(event, &written, if_absent);
         if let Some(result) = event.result().filter(|_| if_absent) {
             self.has_own_results |= value(result) == written;
             self.has_null_results |= result.is_null() && event.ending.get() == Ending::Succeeded;
@@ -317,13 +347,7 @@ impl Versioned {
             };
         }
         request.value = request.value.or(old);
-        if filled.is_some() && !if_absent && request.put.is_some() {
-            request.answer = Some(Box::new(OpenAnswer {
-                function: Answers::position(&mut self.answers, event),
-                filled,
-                ..OpenAnswer::default()
-            }));
-        }
+        request.answer = answer.filter(|_| request.put.is_some());
         request.expected = self.bare_expected(event).map(Box::new);
         request
     }
@@ -335,8 +359,10 @@ impl Versioned {
         };
         let answers = &self.answers[answer.function];
         let has_found = answer.has_found(answers);
-        if let Some(filled) = answer.filled.filter(|_| answers.returns_old_values) {
-            let is_value = self.written.of(&(request.key, filled.clone())).writes > 0;
+        let is_old_value = !(self.fills_results && answers.are_filled());
+        if let Some(filled) = answer.filled.filter(|_| is_old_value) {
+            let held = (request.key, filled.clone());
+            let is_value = self.written.of(&held).writes > 0 || self.zeros_read.contains(&held);
             request
                 .value
                 .get_or_insert(if is_value { filled } else { NULL });
@@ -481,6 +507,7 @@ impl Decode for Versioned {
                 self.answers.iter().any(Answers::show_existence) || self.results.are_empty()
             }
             Convention::ZeroIsTrue => self.answers.iter().any(Answers::are_counts),
+            Convention::FillsResults => self.answers.iter().any(Answers::are_filled),
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
             Convention::Preloaded => self.has_unwritten && !self.counts,
