@@ -673,3 +673,18 @@ fn a_status_of_200_is_no_declared_success() {
     )
     .expect(0, &[]);
 }
+
+#[test]
+fn one_function_may_return_old_values_beside_the_flags_of_another() {
+    for (last, open, declared) in [("", 0, 0), ("a", 3, 1)] {
+        let table = format!(
+            "client,op,start,end,value,result\n1,set,0,1,a,true\n1,get,2,3,,a\n1,take,4,5,,a\n1,take,6,7,,{last}\n1,del,8,9,,0\n"
+        );
+        let (flags, role) = (
+            "--function delete=take",
+            "--field take:replaced-value=result",
+        );
+        verify("take", &table, flags).expect(open, &[]);
+        verify("take", &table, &format!("{flags} {role}")).expect(declared, &[]);
+    }
+}

@@ -1,6 +1,9 @@
 //! Detects writes that return the value which they have replaced. A plain register would leave that unchecked.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use sibcheck_checkers_core::raw_json::Raw;
 
@@ -20,13 +23,24 @@ const MIN_NUMBERS: usize = 12;
 /// How many values must fit for each that does not, which may be the violation.
 const FITTING_PER_EXCEPTION: usize = 8;
 
+/// The name that the function of a write has in its file.
+fn own_name<'h>(write: &'h Exchange, declared: &'h [FieldRole]) -> Option<Cow<'h, str>> {
+    let at = usize::from(write.alias).checked_sub(1);
+    match at.and_then(|at| declared.get(at)) {
+        Some(name) => Some(name.path.as_str().into()),
+        None => Some(Raw(write_function(write)?).as_name()),
+    }
+}
+
 /// The first unused field in which writes return values of other writes that may have come before, with few exceptions.
-/// In a file that the user has described, two different numbers are enough.
+/// In a file that the user has described, two different numbers are enough. It gets its role for all functions, or else for
+/// those that return such values. `declared` has the names of functions in the order of their declaration.
 pub fn previous_values(
     history: &History,
+    declared: &[FieldRole],
     is_described: bool,
     is_unused: impl Fn(&str) -> bool,
-) -> Option<String> {
+) -> Option<Vec<FieldRole>> {
     let writes = || {
         history.operations.iter().filter_map(|operation| {
             write_function(&operation.action)?;
@@ -38,7 +52,7 @@ pub fn previous_values(
     for (write, value) in writes() {
         first_invoked.entry(value.0).or_insert(write.invoked);
     }
-    // For each field, the values that fit, and the number of others.
+    // For each field, and for each function in it: the values that fit, and the number of others.
     let mut fields = BTreeMap::new();
     // A compare-and-set fills the field in stores whose puts do not.
     for (write, own) in writes().filter(|(write, _)| !is_swap(&write.action)) {
@@ -50,11 +64,14 @@ pub fn previous_values(
             let is_earlier = first_invoked
                 .get(value.0)
                 .is_some_and(|at| Some(*at) <= write.completed);
-            let (fitting, others): &mut (Vec<_>, usize) = fields.entry(name).or_default();
-            if is_earlier {
-                fitting.push(value);
-            } else {
-                *others += 1;
+            for function in [None, own_name(&write.action, declared)] {
+                let (fitting, others): &mut (Vec<_>, usize) =
+                    fields.entry((function, name.clone())).or_default();
+                if is_earlier {
+                    fitting.push(value);
+                } else {
+                    *others += 1;
+                }
             }
         }
     }
@@ -68,10 +85,27 @@ pub fn previous_values(
             || is_described && distinct.len() > 1
             || values.len() >= MIN_NUMBERS && distinct.len() >= MIN_NUMBERS.min(first_invoked.len())
     };
-    let (name, _) = fields.into_iter().find(|(name, (fitting, others))| {
-        fitting.len() > others * FITTING_PER_EXCEPTION && has_evidence(name, fitting)
-    })?;
-    Some(name.into())
+    // A function that only returns 0 and 1 rather counts keys.
+    let are_counts = |values: &[Raw<'_>]| values.iter().all(|value| matches!(value.0, "0" | "1"));
+    let mut found = fields
+        .iter()
+        .filter(|((function, name), (fitting, others))| {
+            fitting.len() > others * FITTING_PER_EXCEPTION
+                && has_evidence(name, fitting)
+                && !(function.is_some() && are_counts(fitting))
+        });
+    let ((first, name), _) = found.next()?;
+    let role = FieldRole::new(Role::ReplacedValue, name);
+    if first.is_none() {
+        return Some(vec![role]);
+    }
+    let others = found.filter_map(|((function, own), _)| function.as_ref().filter(|_| own == name));
+    let functions = first.iter().chain(others);
+    Some(
+        functions
+            .map(|function| role.clone().only_for(function))
+            .collect(),
+    )
 }
 
 /// Whether a request has something in its field `expected`.

@@ -3,10 +3,9 @@
 use sibcheck_checkers::{
     Outcome,
     import::{
-        Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role,
-        absence_by_value, doubtful_rejections, found_values, is_result_field, missing_containers,
-        names_field, other_outcomes, other_read_outcomes, previous_values, swaps_return_versions,
-        unused_paths,
+        Doubted, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role, absence_by_value,
+        doubtful_rejections, found_values, is_result_field, missing_containers, names_field,
+        other_outcomes, other_read_outcomes, previous_values, swaps_return_versions, unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -159,8 +158,14 @@ fn of_previous_values(
             && arguments
                 .model_options()
                 .leaves_open(Convention::ReturnsOldValue);
-        is_open
-            .then(|| previous_values(history, arguments.describes_file(), is_result_field))??;
+        is_open.then(|| {
+            previous_values(
+                history,
+                &arguments.functions,
+                arguments.describes_file(),
+                is_result_field,
+            )
+        })??;
         let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
         return Some(Alternative::new(usual, other));
     }
@@ -170,10 +175,12 @@ fn of_previous_values(
     let unused = unused_fields(&reading.remarks);
     let is_unused = |name: &str| unused.iter().any(|word| names_field(word, name));
     let replaced = match reading.outcome() {
-        Outcome::Valid => {
-            let path = previous_values(history, arguments.describes_file(), is_unused)?;
-            vec![FieldRole::new(Role::ReplacedValue, &path)]
-        }
+        Outcome::Valid => previous_values(
+            history,
+            &arguments.functions,
+            arguments.describes_file(),
+            is_unused,
+        )?,
         Outcome::Violated => found_values(history, is_unused)?,
         Outcome::Unknown => return None,
     };
