@@ -688,3 +688,19 @@ fn one_function_may_return_old_values_beside_the_flags_of_another() {
         verify("take", &table, &format!("{flags} {role}")).expect(declared, &[]);
     }
 }
+
+#[test]
+fn a_read_without_its_declared_output_has_not_found_its_argument() {
+    let flags = "--field value=Name --field output=Obj.Name --field ignore=Obj --absent null";
+    for empty in [r#"{"Obj":null}"#, r#"{"Err":""}"#] {
+        for (second, code) in [("delete", 0), ("put", 1)] {
+            let history = format!(
+                r#"[{{"ClientId":0,"Input":{{"Op":"put","Name":"a"}},"Call":1,"Output":{empty},"Return":2}},
+{{"ClientId":0,"Input":{{"Op":"get","Name":""}},"Call":3,"Output":{{"Obj":{{"Name":"a"}}}},"Return":4}},
+{{"ClientId":0,"Input":{{"Op":"{second}","Name":"b"}},"Call":5,"Output":{empty},"Return":6}},
+{{"ClientId":0,"Input":{{"Op":"get","Name":""}},"Call":7,"Output":{empty},"Return":8}}]"#
+            );
+            verify("object", &history, flags).expect(code, &[]);
+        }
+    }
+}

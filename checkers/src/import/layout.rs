@@ -299,9 +299,19 @@ impl Layout {
         let Some(result) = result.filter(|result| result.is_object() || result.is_array()) else {
             return;
         };
+        // Only Porcupine's output is known to have outcomes beside a value, and not the user's data.
+        let is_porcupine = input_of(event.given).is_some();
+        let members = Fields::of(result);
+        // The path of an output may leave out the name of the result.
+        let leads_in = |field: &FieldRole| {
+            let first = field.path.split('.').next().unwrap_or_default();
+            field.role == Role::Output
+                && (result.field(first).is_some()
+                    || is_porcupine && !members.columns().has(Column::Value))
+        };
         let is_part = |field: &FieldRole| {
             is_nested_value(field)
-                && is_in_result(&field.path)
+                && (is_in_result(&field.path) || leads_in(field))
                 && self.names.is_for(field, event.function)
         };
         let is_value = |field: &FieldRole| {
@@ -311,8 +321,6 @@ impl Layout {
         };
         let has_value = event.found.iter().any(|(field, _)| is_value(field));
         let lacks_part = event.is_read && !has_value && self.declared().any(is_part);
-        // Only Porcupine's output is known to have outcomes beside a value, and not the user's data.
-        let is_porcupine = input_of(event.given).is_some();
         if !(lacks_part || is_porcupine && has_value) {
             return;
         }
@@ -322,7 +330,6 @@ impl Layout {
             Ending::Failed => Some(Raw("\"fail\"")),
             _ => None,
         };
-        let members = Fields::of(result);
         // Porcupine's output may in turn have a result. In a result, a false flag may say that nothing was found.
         let status = if is_porcupine {
             let inner = members.get(Column::Output).filter(|_| lacks_part);
