@@ -871,3 +871,14 @@ fn a_synonym_beside_the_named_function_may_be_another() {
         }
     }
 }
+
+#[test]
+fn an_empty_result_beside_created_is_no_refusal() {
+    let flags = "--model revisioned --convention usual";
+    for (status, code) in [(201, 0), (204, 0), (200, 1)] {
+        let history = edn(&format!(
+            "1 setnx :value 1 > :ok :status {status} :result nil; 1 get > :ok :status 200 :result 1"
+        ));
+        verify("created", &history, flags).expect(code, &[]);
+    }
+}

@@ -20,8 +20,15 @@ pub(super) struct Results {
     found: Option<(String, String)>,
 }
 
-/// Whether the user has said that null at a path is a success, or that the result is only a part of that field.
+/// Whether null at a path is a success: the status or the user says so, or the result is only a part of that field.
 fn is_empty_body(event: &Event<'_>, path: &str) -> bool {
+    // A 200 may also carry a refusal.
+    if matches!(
+        event.peek(RESPONSE, Role::Status),
+        Some((_, Raw("201" | "204")))
+    ) {
+        return true;
+    }
     let (fields, outcomes) = (&event.options.fields, &event.options.outcomes);
     let mut outputs = fields
         .iter()
