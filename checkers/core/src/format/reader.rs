@@ -228,7 +228,7 @@ pub(super) fn read_header(line: &Line<'_>) -> Result<HeaderLine, FormatError> {
                 Json::Object(fields) if fields.contains_key("sibcheck_plan") => {
                     ("a plan", "run it with sibcheck replay")
                 }
-                Json::Object(fields) if fields.contains_key("op") => (
+                Json::Object(fields) if fields.get("op").is_some_and(Json::is_number) => (
                     "an operation",
                     "the header was cut off: copy the file again",
                 ),
