@@ -691,7 +691,7 @@ fn one_function_may_return_old_values_beside_the_flags_of_another() {
 
 #[test]
 fn a_read_without_its_declared_output_has_not_found_its_argument() {
-    let flags = "--field value=Name --field output=Obj.Name --field ignore=Obj --absent null";
+    let flags = "--field value=Name --field output=Obj.Name --field ignore=Obj --field ignore=Output.Err --absent null";
     for empty in [r#"{"Obj":null}"#, r#"{"Err":""}"#] {
         for (second, code) in [("delete", 0), ("put", 1)] {
             let history = format!(
@@ -702,5 +702,22 @@ fn a_read_without_its_declared_output_has_not_found_its_argument() {
             );
             verify("object", &history, flags).expect(code, &[]);
         }
+    }
+}
+
+#[test]
+fn an_error_that_is_not_understood_needs_an_outcome() {
+    let table = |error| {
+        format!(
+            "client,op,start,end,value,error\n1,rm,0,1,,{error}\n2,put,2,3,a,\n2,get,4,5,a,\n2,get,6,7,,\n"
+        )
+    };
+    let (flags, error) = ("--function delete=rm", "nothing to remove at 7");
+    verify("timeout", &table("timed out"), flags).expect(0, &[]);
+    verify("open", &table(error), flags).expect(3, &["'unknown=error=nothing to remove at'"]);
+    verify("line", &table("\"Gone\n\""), flags).expect(3, &["'unknown=error=Gone'"]);
+    for (outcome, code) in [("unknown", 0), ("missing", 1)] {
+        let flags = format!("{flags} --outcome {outcome}=error=nothing");
+        verify("declared", &table(error), &flags).expect(code, &[]);
     }
 }

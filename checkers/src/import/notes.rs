@@ -51,6 +51,9 @@ impl Remark {
     /// The kind of the remark on a flag of success that is false without an error.
     #[doc(hidden)]
     pub const FALSE_FLAG: &str = "false_flag";
+    /// The kind of the remark on an error whose meaning is not known.
+    #[doc(hidden)]
+    pub const UNEXPLAINED_ERROR: &str = "unexplained_error";
 
     /// How the list of ignored fields names the numbers that the additions of a counter return.
     #[doc(hidden)]

@@ -14,9 +14,11 @@ use super::{
     columns::{Column, Fields},
     containers::container_word,
     false_flags::FalseFlags,
-    outcome::{is_error, is_of_transport, plain},
+    outcome::{has_timed_out, is_error, is_of_transport, plain, said_within},
     pairing::Operations,
+    sign_words::stem,
 };
+use crate::shown;
 
 /// The most errors that are kept. Keys are absent at the beginning of a history.
 const MAX_ERRORS: usize = 64;
@@ -36,6 +38,8 @@ pub(super) struct OpenErrors {
     lacks_container: bool,
     /// The first others, by their lines.
     others: BTreeMap<u64, OutcomeWord>,
+    /// The first that has left its outcome open, without speaking of a timeout.
+    unexplained: Option<OutcomeWord>,
     flags: FalseFlags,
 }
 
@@ -53,7 +57,13 @@ fn word_of_refusal(error: &str) -> Option<&str> {
 
 /// The words of an error that speak of absence.
 fn words_of_absence(error: &str) -> Option<&str> {
-    let phrases = ["not found", "Not Found", "not exist", "no such"];
+    let phrases = [
+        "not found",
+        "Not Found",
+        "not be found",
+        "not exist",
+        "no such",
+    ];
     let is_name = |word: &&str| {
         let word = plain(word);
         matches!(&*word, "miss" | "absent")
@@ -63,6 +73,18 @@ fn words_of_absence(error: &str) -> Option<&str> {
     };
     let phrase = phrases.into_iter().find(|phrase| error.contains(phrase));
     phrase.or_else(|| words(error).find(is_name))
+}
+
+/// The error of a completion as a sign of an unknown outcome, unless a status or its own words show that.
+fn unexplained(fields: &Fields) -> Option<OutcomeWord> {
+    if has_timed_out(fields, is_of_transport) {
+        return None;
+    }
+    said_within(fields, |fields| {
+        let error = fields.get(Column::Error).filter(|error| is_error(*error))?;
+        let word = OutcomeWord::rejection(fields.spelling(Column::Error)?, &stem(error));
+        (error.is_string() && !word.text.is_empty()).then(|| word.as_unknown())
+    })
 }
 
 impl OpenErrors {
@@ -75,6 +97,9 @@ impl OpenErrors {
         let is_declared = [Column::Type, Column::Status]
             .iter()
             .any(|column| matches!(fields.get(*column), Some(Raw("\"info\""))));
+        if ending == Ending::Unknown && !is_declared && self.unexplained.is_none() {
+            self.unexplained = unexplained(fields);
+        }
         let error = fields.get(Column::Error);
         let error = error.filter(|error| !is_declared && is_error(*error));
         // Some stores answer so for a key that does not exist.
@@ -114,6 +139,10 @@ impl OpenErrors {
     /// Adds those of a later part of the file.
     pub(super) fn add(&mut self, later: &Self) {
         self.worded = self.worded.take().or_else(|| later.worded.clone());
+        self.unexplained = self
+            .unexplained
+            .take()
+            .or_else(|| later.unexplained.clone());
         self.lacks_container |= later.lacks_container;
         for word in &later.refusals {
             self.add_refusal(Some(word.clone()));
@@ -135,6 +164,18 @@ impl OpenErrors {
             let text = "a 404 about a bucket or the like shows an absent key".to_owned();
             Remark::new(Remark::MISSING_CONTAINER, "assumed", text)
         });
+        let unexplained = self.unexplained.as_ref().map(|word| {
+            let text = format!(
+                "errors such as {} leave the outcome open",
+                shown::value(&serde_json::json!(word.text).to_string())
+            );
+            let roles = OtherRoles {
+                assumed: vec![word.clone().into()],
+                other: Vec::new(),
+                is_stricter: false,
+            };
+            Remark::assumption(Remark::UNEXPLAINED_ERROR, text, roles)
+        });
         refusals
             .into_iter()
             .chain(absence)
@@ -143,6 +184,7 @@ impl OpenErrors {
                 &self.flags.other_outcomes(operations),
             ))
             .chain(self.flags.remark(operations))
+            .chain(unexplained)
             .chain(container)
             .collect()
     }

@@ -171,7 +171,16 @@ pub(super) fn acknowledges(word: &str, function: &str) -> bool {
 
 /// The text by which a sign is declared. Of a message, these are the words before its first number or quotation.
 pub(super) fn stem(value: Raw<'_>) -> Cow<'_, str> {
-    let text = value.as_name();
+    let mut text = value.as_name();
+    // Reports escape a line break, which would then not match.
+    if text.contains(char::is_control) {
+        let mut lines = text.split(char::is_control);
+        text = lines
+            .find(|line| !line.trim().is_empty())
+            .unwrap_or_default()
+            .to_owned()
+            .into();
+    }
     let Some((first, rest)) = text.split_once(' ') else {
         return text;
     };

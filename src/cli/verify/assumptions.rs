@@ -216,6 +216,22 @@ fn hidden_outcome(
     }))
 }
 
+/// A flag or an error that was read as a timeout, although it may show a violation.
+fn undeclared_outcome(reading: &Reading) -> Option<String> {
+    if reading.has(Remark::FALSE_FLAG) {
+        return Some(
+            "valid if a false flag is a timeout; declare its outcome as shown below".to_owned(),
+        );
+    }
+    let mut remarks = reading.remarks.iter();
+    let remark = remarks.find(|remark| remark.kind == Remark::UNEXPLAINED_ERROR)?;
+    let word = remark.other_roles.as_ref()?.assumed.first()?.outcome()?;
+    Some(format!(
+        "valid with {}; give that option, or another outcome for that error (missing, rejected, failed)",
+        Flag::Outcome(word.clone())
+    ))
+}
+
 /// Why the user's description of a file is incomplete. Where the usual names do not hold, any other field may matter too.
 fn undeclared_fields(arguments: &Arguments, reading: &Reading) -> Option<String> {
     if !arguments.describes_file() || reading.outcome() == Outcome::Unknown {
@@ -237,11 +253,8 @@ fn undeclared_fields(arguments: &Arguments, reading: &Reading) -> Option<String>
         Some(violation) => format!("violated ({violation})"),
         None => "valid".to_owned(),
     };
-    if ignored.is_empty() && reading.outcome() == Outcome::Valid && reading.has(Remark::FALSE_FLAG)
-    {
-        return Some(
-            "valid if a false flag is a timeout; declare its outcome as shown below".to_owned(),
-        );
+    if ignored.is_empty() && reading.outcome() == Outcome::Valid {
+        return undeclared_outcome(reading);
     }
     (!ignored.is_empty()).then(|| {
         format!(
