@@ -33,6 +33,7 @@ mod calls;
 mod columns;
 mod conditions;
 mod containers;
+mod declared_event;
 mod described;
 mod edn;
 mod encoding;
