@@ -882,3 +882,33 @@ fn an_empty_result_beside_created_is_no_refusal() {
         verify("created", &history, flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_failure_within_an_output_is_doubted_however_that_is_read() {
+    let history = |last: &str| {
+        format!(
+            r#"[{{"ClientId":0,"Input":{{"Op":"put","Value":"a"}},"Call":1,"Output":{{}},"Return":2}},
+{{"ClientId":0,"Input":{{"Op":"get"}},"Call":3,"Output":{{"Value":"a"}},"Return":4}},
+{{"ClientId":0,"Input":{{"Op":"get"}},"Call":5,"Output":{last},"Return":6}}]"#
+        )
+    };
+    let (lost, late) = (
+        r#"{"Err":"key not found in database"}"#,
+        r#"{"Err":"timeout"}"#,
+    );
+    for model in ["", "--model revisioned"] {
+        for roles in ["", "--field output=Output.Value --field error=Output.Err"] {
+            let flags = format!("{model} {roles}");
+            verify("late", &history(late), &flags).expect(0, &[]);
+            verify("lost", &history(lost), &flags).expect(3, &["=not found'"]);
+            let declared = format!("{flags} --outcome missing=err=found");
+            verify("lost", &history(lost), &declared).expect(1, &[]);
+        }
+        let flags = format!(
+            "{model} --field output=Output.Value --field error=Output.Code --field ignore=Output.Err"
+        );
+        verify("own", &history(r#"{"Code":"NotFound","Err":{}}"#), &flags).expect(1, &[]);
+        let flags = format!("{model} --field output=Output.Value");
+        verify("flag", &history(r#"{"Ok":false}"#), &flags).expect(3, &[]);
+    }
+}

@@ -118,8 +118,48 @@ impl<'e> Event<'e> {
         }
     }
 
+    /// Gives a completion the failure that the members of its result report, and returns whether they do. Their error or
+    /// flag is kept, since it may mean more than a timeout.
+    pub(super) fn add_failure(
+        &self,
+        fields: &mut Fields,
+        members: &Fields,
+        source: Source,
+    ) -> bool {
+        let ending = outcome::ending(Kind::Ok, members, source);
+        if !matches!(ending, Ending::Failed | Ending::Unknown) {
+            return false;
+        }
+        if fields.columns().has(Column::Status) {
+            return true;
+        }
+        let error = members
+            .get(Column::Error)
+            .filter(|error| outcome::is_error(*error));
+        let flag = members
+            .spelling(Column::Status)
+            .zip(members.get(Column::Status));
+        match (error, flag) {
+            _ if ending == Ending::Failed => self.add_status(fields, Raw("\"fail\"")),
+            _ if outcome::has_timed_out(members, |_| false) => {
+                self.add_status(fields, Raw("\"info\""));
+            }
+            (None, Some((name, flag))) if self.is_record() => _ = fields.add(name, flag),
+            _ => self.add_status(fields, Raw("\"error\"")),
+        }
+        let own = self
+            .declared_as(Role::Error)
+            .or(self.given.get(Column::Error));
+        if let Some((name, error)) = members.spelling(Column::Error).zip(error)
+            && !own.is_some_and(outcome::is_error)
+        {
+            fields.add(name, error);
+        }
+        true
+    }
+
     /// Gives a completion a status, which counts before its type.
-    pub(super) fn add_status(&self, fields: &mut Fields, status: Raw<'_>) {
+    fn add_status(&self, fields: &mut Fields, status: Raw<'_>) {
         let kind = self.kind();
         if kind != Some(Kind::Invoke) && !fields.columns().has(Column::Status) {
             fields.add("status", status);

@@ -10,7 +10,7 @@ use std::{
 };
 
 use serde_json::Value as Json;
-use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+use sibcheck_checkers_core::raw_json::Raw;
 
 use super::{
     Fault,
@@ -21,8 +21,8 @@ use super::{
     members::{DeclaredPaths, is_data},
     micro_ops::first_verb,
     misfits::Misfits,
-    outcome::{self, Kind, Source, plain},
-    outcome_words::{is_in_result, is_result_field},
+    outcome::{Kind, Source, plain},
+    outcome_words::{OutcomeWord, is_in_result, is_result_field},
     replaced::Replacing,
     roles::{FieldRole, Meaning, Role, find},
 };
@@ -178,13 +178,12 @@ impl Layout {
         };
         // Only Porcupine's output is known to have outcomes beside a value, and not the user's data.
         let is_porcupine = input_of(event.given).is_some();
-        let members = Fields::of(result);
         // The path of an output may leave out the name of the result.
         let leads_in = |field: &FieldRole| {
             let first = field.path.split('.').next().unwrap_or_default();
             field.role == Role::Output
                 && (result.field(first).is_some()
-                    || is_porcupine && !members.columns().has(Column::Value))
+                    || is_porcupine && !Fields::of(result).columns().has(Column::Value))
         };
         let is_part = |field: &FieldRole| {
             is_nested_value(field)
@@ -201,23 +200,18 @@ impl Layout {
         if !(lacks_part || is_porcupine && has_value) {
             return;
         }
-        let status_of = |members: &Fields, source| match outcome::ending(Kind::Ok, members, source)
-        {
-            Ending::Unknown => Some(Raw("\"info\"")),
-            Ending::Failed => Some(Raw("\"fail\"")),
-            _ => None,
-        };
+        let members = Fields::of(result);
         // Porcupine's output may in turn have a result. In a result, a false flag may say that nothing was found.
-        let status = if is_porcupine {
+        let has_failed = if is_porcupine {
             let inner = members.get(Column::Output).filter(|_| lacks_part);
-            status_of(&members, Source::Record)
-                .or_else(|| status_of(&Fields::of(inner?), Source::Event))
+            event.add_failure(fields, &members, Source::Record)
+                || inner.is_some_and(|inner| {
+                    event.add_failure(fields, &Fields::of(inner), Source::Event)
+                })
         } else {
-            status_of(&members, Source::Event)
+            event.add_failure(fields, &members, Source::Event)
         };
-        if let Some(status) = status {
-            event.add_status(fields, status);
-        } else if lacks_part {
+        if lacks_part && !has_failed {
             let beside = members
                 .get(Column::Value)
                 .filter(|value| is_porcupine && !value.is_object() && !value.is_array());
@@ -262,7 +256,8 @@ impl Layout {
                 }
                 return None;
             }
-            let value = outside.or(in_result).or_else(|| {
+            let by_role = || self.error(field.outcome()?, given, object);
+            let value = outside.or(in_result).or_else(by_role).or_else(|| {
                 let word = field.outcome().filter(|word| word.is_empty_result())?;
                 // Other events lack a result anyway, or have it as their value.
                 let is_of_reads = |name| self.names.is_read(name);
@@ -276,6 +271,27 @@ impl Layout {
             Some((field, value))
         });
         values.collect()
+    }
+
+    /// The error that an outcome is about, if reports name it otherwise than by its path: a declared one as `error`, and one
+    /// in a result within Porcupine's output by its own name.
+    fn error<'t>(
+        &self,
+        word: &OutcomeWord,
+        given: &'t Fields,
+        object: Raw<'t>,
+    ) -> Option<Cow<'t, str>> {
+        Column::named(&word.path).filter(|(column, _)| *column == Column::Error)?;
+        let output = given.get(Column::Output);
+        let mut paths = self
+            .declared()
+            .filter_map(|field| field.path_with(Role::Error));
+        let declared = paths.find_map(|path| find(object, path).or_else(|| find(output?, path)));
+        declared.or_else(|| {
+            let mut members = input_of(given).and(output)?.fields();
+            let (_, result) = members.find(|(name, _)| is_result_field(name))?;
+            find(result, &word.path)
+        })
     }
 
     /// Whether events must be read in their order, because a completion need not repeat the function that decides its roles.

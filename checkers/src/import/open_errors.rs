@@ -100,12 +100,16 @@ impl OpenErrors {
         if ending == Ending::Unknown && !is_declared && self.unexplained.is_none() {
             self.unexplained = unexplained(fields);
         }
-        let error = fields.get(Column::Error);
-        let error = error.filter(|error| !is_declared && is_error(*error));
+        // A model gets Porcupine's output whole.
+        let error = said_within(fields, |fields| {
+            let error = fields.get(Column::Error).filter(|error| is_error(*error))?;
+            Some((fields.spelling(Column::Error)?, error.0.to_owned()))
+        });
+        let error = error.as_ref().filter(|_| !is_declared);
         // Some stores answer so for a key that does not exist.
         let code = fields.get(Column::Status);
         let code = code.filter(|code| matches!(code.as_u64(), Some(400 | 403)));
-        let error = fields.spelling(Column::Error).zip(error);
+        let error = error.map(|(name, text)| (*name, Raw(text)));
         let Some((name, error)) = error.or(fields.spelling(Column::Status).zip(code)) else {
             return;
         };
@@ -116,7 +120,7 @@ impl OpenErrors {
             self.worded
                 .get_or_insert_with(|| OutcomeWord::absence(name, words));
         } else if self.others.len() < MAX_ERRORS && !is_of_transport(error.0) {
-            let word = OutcomeWord::absence(name, &error.as_name());
+            let word = OutcomeWord::absence(name, &stem(error));
             self.others.insert(line, word);
         }
     }

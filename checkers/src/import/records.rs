@@ -302,7 +302,7 @@ fn unpack_output(fields: &mut Fields) {
     let mut others = Vec::new();
     for (name, value) in Raw(&output).fields().filter(|_| !may_be_value) {
         match (&*name.to_lowercase(), value.0) {
-            ("error" | "err", _) => _ = fields.add("error", value),
+            ("error" | "err", _) => _ = fields.add(&name, value),
             ("found" | "exists", "false") => answer = Some(Raw::NULL),
             ("unknown" | "timeout", "true") => _ = fields.add("status", Raw("\"info\"")),
             ("found" | "exists" | "ok" | "success" | "succeeded", "true")
