@@ -912,3 +912,27 @@ fn a_failure_within_an_output_is_doubted_however_that_is_read() {
         verify("flag", &history(r#"{"Ok":false}"#), &flags).expect(3, &[]);
     }
 }
+
+#[test]
+fn a_flag_that_no_read_sets_may_be_that_of_another_function() {
+    let history = |read: &str| {
+        format!(
+            r#"[{{"ClientId":0,"Input":{{"Op":"put","Value":"a"}},"Call":1,"Output":{{"Value":"","Exists":false}},"Return":2}},
+{{"ClientId":0,"Input":{{"Op":"get"}},"Call":3,"Output":{{"Value":"{read}","Exists":false}},"Return":4}}]"#
+        )
+    };
+    verify("lost", &history(""), "").expect(1, &[]);
+    verify("unset", &history("a"), "").expect(3, &["--field output=Output.Value"]);
+    verify(
+        "unset",
+        &history("a"),
+        "--field output=Output.Value --field ignore=Output.Exists",
+    )
+    .expect(0, &[]);
+    verify(
+        "absent",
+        &history("a"),
+        "--outcome get:missing=Exists=false",
+    )
+    .expect(1, &[]);
+}

@@ -100,8 +100,8 @@ pub use encoding::open;
 pub use field_shapes::{FieldShape, unused_paths};
 #[doc(hidden)]
 pub use nested_values::{
-    expects_no_value, reads_list_values, reads_share_parts, reads_wrap_values,
-    result_beside_values, values_elsewhere, writes_wrap_values,
+    expects_no_value, field_with_written_value, reads_list_values, reads_share_parts,
+    reads_wrap_values, result_beside_values, values_elsewhere, writes_wrap_values,
 };
 pub use notes::{Note, Remark};
 #[doc(hidden)]

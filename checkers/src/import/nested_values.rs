@@ -225,6 +225,24 @@ pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
     })
 }
 
+/// The path of the value within a result, if a successful read has a written one there, whatever else its result says.
+pub fn field_with_written_value(history: &History) -> Option<String> {
+    let (reads, writes) = reads_and_writes(history);
+    let written = written_values(&writes);
+    let succeeded = reads
+        .iter()
+        .filter(|read| read.ending == Some(Ending::Succeeded));
+    let responses = succeeded.filter_map(|read| read.response.as_deref());
+    let fields = responses.flat_map(|response| Raw(response).fields());
+    let mut results = fields.filter(|(name, _)| is_result_field(name));
+    results.find_map(|(name, result)| {
+        let (member, _) = result.fields().find(|(member, value)| {
+            member.eq_ignore_ascii_case("value") && written.contains(&canonical(*value))
+        })?;
+        Some(format!("{name}.{member}"))
+    })
+}
+
 /// Whether successful writes expect values, but none that is written or read.
 pub fn expects_no_value(history: &History) -> bool {
     let (reads, writes) = reads_and_writes(history);

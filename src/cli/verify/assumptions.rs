@@ -4,8 +4,9 @@ use sibcheck_checkers::{
     AnyJudged, Outcome,
     import::{
         FieldRole, FieldShape, Format, Note, OutcomeWord, Remark, Role, expects_no_value,
-        found_values, is_result_field, reads_list_values, reads_share_parts, reads_wrap_values,
-        result_beside_values, unused_paths, values_elsewhere, writes_wrap_values,
+        field_with_written_value, found_values, is_result_field, reads_list_values,
+        reads_share_parts, reads_wrap_values, result_beside_values, unused_paths, values_elsewhere,
+        writes_wrap_values,
     },
     judged::Conditional,
     models::{BuiltIn, Untested},
@@ -154,16 +155,30 @@ fn unread_values(
     {
         return Ok(Some("no read returns what was written, but responses have a part of it; name that in writes and in reads, with --field value=PATH for each".to_owned()));
     }
+    if !reading.has(Remark::NO_READ_VALUES) {
+        return Ok(None);
+    }
+    // A flag of absence may be that of another function.
+    let history = reading.all_fields(arguments, input);
+    let beside_flag = history.and_then(field_with_written_value);
     // What a counter returns was never written.
-    let unused = unused
-        .iter()
-        .filter(|_| reading.has(Remark::NO_READ_VALUES));
-    for flag in unused.map(|name| Flag::field(Role::Output, name)) {
+    for path in beside_flag.as_deref().into_iter().chain(unused) {
+        let flag = Flag::field(Role::Output, path);
         let changed = attempt(&arguments.with(std::slice::from_ref(&flag)), input)?;
-        if changed.is_some_and(|changed| changed.outcome() == Outcome::Valid) {
-            return Ok(Some(format!(
-                "no read has a value, but the history is valid with {flag}; give that option, or the role ignore"
-            )));
+        let is_beside_flag = beside_flag.as_deref() == Some(path);
+        let is_better = |changed: Reading| {
+            changed.outcome() == Outcome::Valid || is_beside_flag && reading.is_refuted_by(&changed)
+        };
+        if changed.is_some_and(is_better) {
+            return Ok(Some(if is_beside_flag {
+                format!(
+                    "a flag says that no read has found a value, but some have a written one; give {flag}, or confirm the flag with --outcome get:missing=PATH=false"
+                )
+            } else {
+                format!(
+                    "no read has a value, but the history is valid with {flag}; give that option, or the role ignore"
+                )
+            }));
         }
     }
     Ok(None)
