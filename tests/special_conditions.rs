@@ -758,3 +758,15 @@ fn an_old_value_of_zero_may_have_been_preloaded() {
         verify("zero", &history, flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_stored_value_may_be_within_ok() {
+    for (second, open, declared) in [(4, 3, 0), (5, 1, 1)] {
+        let history = edn(&format!(
+            r#"1 setnx :value 4 > :ok :result {{"Ok" 4}}; 1 setnx :value 5 > :ok :result {{"Ok" {second}}}; 1 get > :ok :value 4"#
+        ));
+        verify("open", &history, "--model revisioned").expect(open, &[]);
+        let flags = "--model revisioned --convention returns-stored-value";
+        verify("stored", &history, flags).expect(declared, &[]);
+    }
+}

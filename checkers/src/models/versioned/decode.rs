@@ -36,11 +36,22 @@ fn is_zero(value: &str) -> bool {
     matches!(value, "0" | "\"\"")
 }
 
+/// The value within a result such as `{"Ok":4}`, as Rust's serde writes it, unless values have that form themselves.
+fn unwrapped<'r>(result: Raw<'r>, event: &Event<'_>) -> Raw<'r> {
+    let within = |raw: Raw<'r>| raw.field("Ok").filter(|_| raw.fields().count() == 1);
+    let own = event.peek(REQUEST, Role::Value);
+    let is_value = || own.is_some_and(|(_, own)| own.field("Ok").is_some());
+    within(result).filter(|_| !is_value()).unwrap_or(result)
+}
+
 /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
 fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
     let is_data =
         |result: &Raw<'_>| !matches!(result.0, "true" | "false") && of_result(*result).is_none();
-    let result = event.result().filter(is_data)?;
+    let result = event
+        .result()
+        .map(|result| unwrapped(result, event))
+        .filter(is_data)?;
     // Porcupine's output only has the result.
     let is_wrapper = result.is_object()
         && event
@@ -286,7 +297,7 @@ impl Versioned {
         self.returns_weak_tags |= has_weak_tag(event, RESPONSE, Role::Version);
         let (old, answer) = self.found_by_write(event, &written, if_absent);
         if let Some(result) = event.result().filter(|_| if_absent) {
-            self.has_own_results |= value(result) == written;
+            self.has_own_results |= value(unwrapped(result, event)) == written;
             self.has_null_results |= result.is_null() && event.ending.get() == Ending::Succeeded;
         }
         let may_find_own = if_absent
