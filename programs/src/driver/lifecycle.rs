@@ -35,6 +35,15 @@ impl<W: Workload> External<'_, W> {
         for process in &mut processes {
             process.close_input();
         }
+        // Traced nodes only run while they are awaited, which on a busy machine may take all of the grace period.
+        for process in processes
+            .iter_mut()
+            .filter(|process| graceful && process.is_traced())
+        {
+            if matches!(process.settle(&mut Vec::new()), Ok(Idle::Never(_))) {
+                break;
+            }
+        }
         let deadline = now() + GRACE;
         for mut process in processes {
             let grace = if graceful {
