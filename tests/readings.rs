@@ -545,3 +545,23 @@ fn a_users_model_gets_no_response_after_a_timeout() {
         }
     }
 }
+
+#[test]
+fn a_users_model_sees_a_missing_key_without_a_repeated_function() {
+    if !have("python3") {
+        return;
+    }
+    let folder = empty_folder("readings-user-missing");
+    let model = "initial = None\ndef step(state, request, response):\n    if request['f'] == 'put':\n        return [request['value']]\n    return [state] if response['value'] == state else 'another value'\n";
+    fs::write(folder.join("m.py"), model).unwrap();
+    for (written, code) in [("null", 0), ("1", 1)] {
+        let history = format!(
+            r#"{{"type":"invoke","client":1,"f":"put","value":{written}}}
+{{"type":"ok","client":1}}
+{{"type":"invoke","client":1,"f":"get"}}
+{{"type":"ok","client":1,"status":404}}"#
+        );
+        fs::write(folder.join("history"), history).unwrap();
+        run_line(&folder, "verify history --model m.py").expect(code, &[]);
+    }
+}

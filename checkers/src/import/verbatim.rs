@@ -3,7 +3,7 @@
 use std::{borrow::Cow, collections::BTreeSet};
 
 use sibcheck_checkers_core::{
-    ending::Ending,
+    ending::{Ending, Rejection},
     interned::NameTable,
     raw_json::{Raw, push_string},
 };
@@ -310,12 +310,20 @@ pub(super) fn interpret(operations: &mut Operations, are_pairs: bool) -> History
             (request, response.map(|response| unpair(response).1));
         operation.action.alias = recorded.marks.alias;
         operation.action.ending = Some(recorded.marks.ending);
-        let rejection = operation
-            .action
-            .response
-            .take_if(|_| recorded.status != Status::Ok);
-        operation.action.rejection =
-            rejection.map(|text| Box::new((all.time(recorded.completed), text)));
+        let completed = all.time(recorded.completed);
+        let action = &mut operation.action;
+        match action.response.take_if(|_| recorded.status != Status::Ok) {
+            // Its completion has not repeated the function.
+            Some(text)
+                if recorded.marks.ending == Ending::Rejected(Rejection::Missing)
+                    && is_read(action) =>
+            {
+                let found = merged(&[("value", Some(Raw::NULL))], None, Raw(&text));
+                action.response = Some(found.into());
+                (operation.status, operation.completed) = (Status::Ok, Some(completed));
+            }
+            rejection => action.rejection = rejection.map(|text| Box::new((completed, text))),
+        }
         operation.action.line = Some(all.line(recorded.invoked));
         list.push(operation);
         Ok(())
