@@ -770,3 +770,16 @@ fn a_stored_value_may_be_within_ok() {
         verify("stored", &history, flags).expect(declared, &[]);
     }
 }
+
+#[test]
+fn an_old_value_within_a_pair_needs_its_path() {
+    let flags = "--model revisioned --convention returns-old-value";
+    for (old, code) in [(8, 0), (7, 1)] {
+        let history = edn(&format!(
+            "1 put :value 7 > :ok; 1 put :value 8 > :ok; 1 delete > :ok :result [:k {old}]"
+        ));
+        verify("pair", &history, flags).expect(3, &["delete:output=result.1"]);
+        let flags = format!("{flags} --field delete:output=result.1 --field ignore=result.0");
+        verify("path", &history, &flags).expect(code, &[]);
+    }
+}

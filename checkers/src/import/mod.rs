@@ -101,7 +101,8 @@ pub use field_shapes::{FieldShape, unused_paths};
 #[doc(hidden)]
 pub use nested_values::{
     expects_no_value, field_with_written_value, reads_list_values, reads_share_parts,
-    reads_wrap_values, result_beside_values, values_elsewhere, writes_wrap_values,
+    reads_wrap_values, result_beside_values, results_wrap_values, values_elsewhere,
+    writes_wrap_values,
 };
 pub use notes::{Note, Remark};
 #[doc(hidden)]

@@ -192,6 +192,29 @@ pub fn writes_wrap_values(history: &History) -> bool {
     }
 }
 
+/// Whether a write returns a written value within a list or an object other than serde's `Ok`, although none is written.
+pub fn results_wrap_values(history: &History) -> bool {
+    let (_, writes) = reads_and_writes(history);
+    let has_parts = |value: &Raw<'_>| value.is_array() || value.is_object();
+    let mut asked = writes.iter().filter(|write| !is_swap(write));
+    if asked.any(|write| {
+        Raw(&write.request)
+            .field("value")
+            .as_ref()
+            .is_some_and(has_parts)
+    }) {
+        return false;
+    }
+    let written = written_values(&writes);
+    let succeeded = writes
+        .iter()
+        .filter(|write| write.ending == Some(Ending::Succeeded));
+    let results = succeeded.filter_map(|write| Raw(write.response.as_deref()?).field("value"));
+    results
+        .filter(|result| has_parts(result) && result.field("Ok").is_none())
+        .any(|result| path_of_written(result, &written, MAX_DEPTH).is_some())
+}
+
 /// The path of an unused field in which reads have written values, if they return nothing but their arguments, or flags that nobody wrote.
 pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
     let (reads, writes) = reads_and_writes(history);

@@ -5,11 +5,11 @@ use sibcheck_checkers::{
     import::{
         FieldRole, FieldShape, Format, Note, OutcomeWord, Remark, Role, expects_no_value,
         field_with_written_value, found_values, is_result_field, reads_list_values,
-        reads_share_parts, reads_wrap_values, result_beside_values, unused_paths, values_elsewhere,
-        writes_wrap_values,
+        reads_share_parts, reads_wrap_values, result_beside_values, results_wrap_values,
+        unused_paths, values_elsewhere, writes_wrap_values,
     },
     judged::Conditional,
-    models::{BuiltIn, Untested},
+    models::{BuiltIn, Convention, Untested},
     outside::Outside,
     sequential::History,
 };
@@ -82,11 +82,16 @@ fn unread_values(
     }
     let model = reading.model.as_ref().map(|reading| reading.model);
     let has_one_value = matches!(model, Some(BuiltIn::Versioned | BuiltIn::Revisioned));
+    let has_old_values = [Convention::ReturnsOldValue, Convention::ReturnsStoredValue]
+        .iter()
+        .any(|each| arguments.conventions.contains(each));
     let find = |history: &History| {
         if has_one_value && reads_list_values(history) {
             return Some("reads return what was written within a list; name its place, as in --field output=result.0".to_owned());
         } else if (has_one_value || model.is_none()) && writes_wrap_values(history) {
             return Some("writes have what is read within a list or an object; name its place, as in --field put:value=args.0".to_owned());
+        } else if has_one_value && has_old_values && results_wrap_values(history) {
+            return Some("writes return old values within a list or an object; name their place, as in --field delete:output=result.1".to_owned());
         } else if reads_wrap_values(history, model.is_some()) {
             return Some("reads return what was written within other fields; name it, as in --field value=records.*.body".to_owned());
         }
