@@ -721,3 +721,25 @@ fn an_error_that_is_not_understood_needs_an_outcome() {
         verify("declared", &table(error), &flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_declared_output_counts_before_the_data_that_has_it() {
+    for (second, data, code) in [
+        ("put :value 5", "{:item {:stock 5}}", 0),
+        ("put :value 5", "{:item {:stock 6}}", 1),
+        ("put :value 5", "{:item nil}", 1),
+        ("put :value 5", r#"{:error "timeout"}"#, 0),
+        ("delete", "{:item nil}", 0),
+        ("delete", "{}", 0),
+    ] {
+        let history = edn(&format!(
+            "1 put :value 6 > :ok; 1 get > :ok :data {{:item {{:stock 6}}}}; 1 {second} > :ok; 1 get > :ok :data {data}"
+        ));
+        for model in ["", "--model revisioned"] {
+            let flags = format!(
+                "{model} --field output=data.item.stock --field ignore=data.item --field ignore=data.error"
+            );
+            verify("data", &history, &flags).expect(code, &[]);
+        }
+    }
+}

@@ -24,7 +24,7 @@ use super::{
     outcome::{Kind, Source, plain},
     outcome_words::{OutcomeWord, is_in_result, is_result_field},
     replaced::Replacing,
-    roles::{FieldRole, Meaning, Role, find},
+    roles::{FieldRole, Meaning, Role, find, names_field},
 };
 
 /// All fields as a JSON object, unless there are none.
@@ -170,9 +170,25 @@ impl Layout {
         }
     }
 
+    /// The field of a read that has a name for values, such as `data`, if the path of a declared output begins there.
+    fn container_of_output<'e>(&self, event: &Event<'e>) -> Option<Raw<'e>> {
+        let name = event.given.spelling(Column::Value)?;
+        let begins_there = |field: &FieldRole| {
+            let path = field
+                .path_with(Role::Output)
+                .and_then(|path| path.split_once('.'));
+            path.is_some_and(|(first, _)| names_field(name, first))
+                && self.names.is_for(field, event.function)
+        };
+        let has_result = event.is_read && event.kind() != Some(Kind::Invoke);
+        let container = event.given.get(Column::Value);
+        container.filter(|_| has_result && self.declared().any(begins_there))
+    }
+
     /// Adds what a result says besides its declared part: that it reports an error, or that a read has found nothing.
     fn add_rest_of_result(&self, fields: &mut Fields, event: &Event<'_>) {
-        let result = event.given.get(Column::Output);
+        let container = self.container_of_output(event);
+        let result = event.given.get(Column::Output).or(container);
         let Some(result) = result.filter(|result| result.is_object() || result.is_array()) else {
             return;
         };
@@ -182,7 +198,8 @@ impl Layout {
         let leads_in = |field: &FieldRole| {
             let first = field.path.split('.').next().unwrap_or_default();
             field.role == Role::Output
-                && (result.field(first).is_some()
+                && (container.is_some()
+                    || result.field(first).is_some()
                     || is_porcupine && !Fields::of(result).columns().has(Column::Value))
         };
         let is_part = |field: &FieldRole| {
@@ -433,7 +450,9 @@ impl Layout {
                 // A read has no value of its own, only arguments.
                 _ if event.is_read
                     && value.is_object()
-                    && (event.kind() == Some(Kind::Invoke) && is_data(column)
+                    && ((event.kind() == Some(Kind::Invoke)
+                        || self.container_of_output(event).is_some())
+                        && is_data(column)
                         || event.is_record() && is_arguments(&name) && input != Some(value))
                     && paths.lead_into(&name) =>
                 {
