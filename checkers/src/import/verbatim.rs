@@ -203,7 +203,7 @@ pub(super) fn events(
         let kind = kind.ok_or_else(|| {
             malformed(
                 line,
-                "expected a \"client\", and a \"type\" of invoke, ok, fail or info",
+                "expected a \"client\", and a \"type\" of invoke, ok, fail or info (--outcome declares another)",
             )
         })?;
         let time = fields.get(Column::Time).and_then(Moment::of);
