@@ -10,6 +10,7 @@ mod of_fields;
 mod prefix;
 mod reversal;
 mod stricter;
+mod unread_values;
 mod user_model;
 
 use std::{
