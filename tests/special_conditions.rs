@@ -783,3 +783,22 @@ fn an_old_value_within_a_pair_needs_its_path() {
         verify("path", &history, &flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_zero_that_nobody_wrote_may_stand_for_no_value() {
+    for (second, open, declared) in [("delete", 3, 0), ("put :value 6", 1, 1)] {
+        let history = edn(&format!(
+            "1 put :value 5 > :ok; 1 {second} > :ok; 1 get > :ok :value 0"
+        ));
+        verify("zero", &history, "--model revisioned").expect(open, &[]);
+        verify("zero", &history, "--model revisioned --absent 0").expect(declared, &[]);
+    }
+}
+
+#[test]
+fn a_preloaded_zero_does_not_hide_a_word_for_none() {
+    let history = edn(
+        r#"1 get :key 1 > :ok :value 0; 1 put :key 2 :value 5 > :ok; 1 delete :key 2 > :ok; 1 get :key 2 > :ok :value "nil""#,
+    );
+    verify("both", &history, "--model revisioned").expect(3, &["--convention preloaded", "nil"]);
+}

@@ -27,11 +27,11 @@ pub(crate) fn is_word_for_none(value: Raw<'_>) -> bool {
 }
 
 impl OtherRoles {
-    /// The reading in which a text stands for no value.
-    pub(crate) fn of_absent(text: Raw<'_>) -> Self {
+    /// The reading in which a value stands for none.
+    pub(crate) fn of_absent(value: Raw<'_>) -> Self {
         Self {
             assumed: vec![FieldRole::of_absent(Json::Null)],
-            other: vec![FieldRole::of_absent(text.as_name().into())],
+            other: vec![FieldRole::of_absent(value.to_json())],
             is_stricter: false,
         }
     }

@@ -87,7 +87,7 @@ pub(super) struct Versioned {
     results: results::Results,
     /// Whether a value was read that no operation writes.
     has_unwritten: bool,
-    /// The first such value that is a word for none, and whether reads are known to have another sign for that.
+    /// The first such value that is 0 or a word for none, and whether reads are known to have another sign for that.
     word_for_none: Option<Value>,
     has_read_null: bool,
     /// Whether a condition is a tag, unless it is a value.

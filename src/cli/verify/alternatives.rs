@@ -157,6 +157,12 @@ impl Alternative {
             .any(|flag| matches!(flag, Flag::Preloaded))
     }
 
+    /// Whether it takes 0 for the absence of a value.
+    pub(super) fn takes_zero_for_none(&self) -> bool {
+        let mut flags = self.other.iter();
+        flags.any(|flag| matches!(flag, Flag::Absent(value) if value == "0"))
+    }
+
     /// Whether it does nothing but leave the results of changes unchecked.
     pub(super) fn ignores_results(&self) -> bool {
         matches!(

@@ -53,7 +53,13 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
     all.extend(of_import.into_iter().chain(pairs));
     all.extend(of_containers(arguments, input, reading));
     all.extend(of_fields(arguments, input, reading));
-    if is_violated { with_keys(all) } else { all }
+    if !is_violated {
+        return all;
+    }
+    let mut all = with_keys(all);
+    // A flag beside a 0 shows absence more surely.
+    all.sort_by_key(Alternative::takes_zero_for_none);
+    all
 }
 
 /// Adds the combinations of a key with another alternative: if keys are mixed up, no other helps by itself. Outcomes that

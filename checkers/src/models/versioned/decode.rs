@@ -456,7 +456,9 @@ impl Decode for Versioned {
             .and_then(|(request, _)| self.unwritten(request))
         {
             self.has_unwritten = true;
-            if self.word_for_none.is_none() && is_word_for_none(Raw(found)) {
+            // Beside a word, a 0 was rather preloaded.
+            let is_open = self.word_for_none.as_ref().is_none_or(|word| word == "0");
+            if is_open && (is_zero(found) || is_word_for_none(Raw(found))) {
                 self.word_for_none = Some(found.clone());
             }
         }
@@ -490,10 +492,7 @@ impl Decode for Versioned {
     }
 
     fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
-        let word = self
-            .word_for_none
-            .as_ref()
-            .filter(|_| !self.has_read_null && !self.is_preloaded);
+        let word = self.word_for_none.as_ref().filter(|_| !self.has_read_null);
         word.map(|word| OtherRoles::of_absent(Raw(word)))
             .or_else(|| self.other_conditions(schema))
             .or_else(|| self.results.other_outcomes())
