@@ -743,3 +743,16 @@ fn a_declared_output_counts_before_the_data_that_has_it() {
         }
     }
 }
+
+#[test]
+fn an_outcome_explains_a_field_only_for_its_function() {
+    let flags = "--function setnx=add --function delete=take --outcome add:rejected=loaded=true";
+    for (loaded, code) in [(true, 0), (false, 1)] {
+        let history = edn(&format!(
+            "1 add :value 1 > :ok :loaded false; 1 take > :ok :loaded {loaded}; 1 get > :ok :value nil"
+        ));
+        verify("open", &history, flags).expect(3, &["without reading loaded"]);
+        let flags = format!("{flags} --outcome take:missing=loaded=false");
+        verify("declared", &history, &flags).expect(code, &[]);
+    }
+}

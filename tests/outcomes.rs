@@ -362,6 +362,8 @@ fn a_value_may_be_a_refusal_of_one_function() {
     verify("one", &right, names).expect(3, &["--outcome 'setnx:rejected=loaded=true'"]);
     for function in ["setnx", "LoadOrStore"] {
         let flags = format!("{names} --outcome {function}:rejected=loaded=true");
+        verify("one", &right, &flags).expect(3, &["--field ignore=loaded"]);
+        let flags = format!("{flags} --field ignore=loaded");
         verify("one", &right, &flags).expect(0, &[]);
         verify("one", &history.replace('X', "1"), &flags).expect(1, &[]);
         let nameless = right.replace(":f :put :type  :ok", ":type :ok");

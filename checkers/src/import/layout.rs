@@ -401,7 +401,10 @@ impl Layout {
             let is_declared = self.declared.iter().any(|(field, _)| match &field.meaning {
                 // A model gets all fields.
                 Some(Meaning::Outcome(word)) => {
-                    word.explains(&name, value) && column.is_none() && !self.is_verbatim
+                    word.explains(&name, value)
+                        && column.is_none()
+                        && !self.is_verbatim
+                        && self.names.is_for(field, event.function)
                 }
                 // A table has its columns in all rows.
                 _ if value.is_null()

@@ -25,9 +25,8 @@ const FITTING_PER_EXCEPTION: usize = 8;
 
 /// The name that the function of a write has in its file.
 fn own_name<'h>(write: &'h Exchange, declared: &'h [FieldRole]) -> Option<Cow<'h, str>> {
-    let at = usize::from(write.alias).checked_sub(1);
-    match at.and_then(|at| declared.get(at)) {
-        Some(name) => Some(name.path.as_str().into()),
+    match FieldRole::name_with_alias(declared, write.alias) {
+        Some(name) => Some(name.into()),
         None => Some(Raw(write_function(write)?).as_name()),
     }
 }

@@ -190,6 +190,12 @@ impl FieldRole {
         }
     }
 
+    /// The name that a function has in its file, given the declared `functions` and the alias of an operation.
+    pub(crate) fn name_with_alias(functions: &[Self], alias: u8) -> Option<&str> {
+        let declared = functions.get(usize::from(alias).checked_sub(1)?)?;
+        Some(&declared.path)
+    }
+
     /// Gives a role to one text of a field.
     pub(crate) fn of_text(role: Role, path: &str, text: &str) -> Self {
         Self {

@@ -17,7 +17,10 @@ use super::{
 };
 use crate::{
     history::TimeNs,
-    import::{event::Function, outcome::plain, outcome_words::DECLARED_SUCCESS, roles::Role},
+    import::{
+        FieldRole, OutcomeWord, event::Function, outcome::plain, outcome_words::DECLARED_SUCCESS,
+        roles::Role,
+    },
     shown,
 };
 
@@ -167,6 +170,16 @@ impl<'a> Event<'a> {
             .unwrap_or_default()
     }
 
+    /// The declared outcomes that are for its function.
+    pub(super) fn outcomes(&self) -> impl Iterator<Item = &'a OutcomeWord> {
+        self.options.outcomes.iter().filter(|word| {
+            let name = self.peek(REQUEST, Role::Function);
+            let own = FieldRole::name_with_alias(&self.options.functions, self.alias);
+            name.is_some_and(|(_, name)| word.is_for(&name.as_name()))
+                || own.is_some_and(|own| word.is_for(own))
+        })
+    }
+
     /// What it has returned, unless that only repeats the request's value.
     pub(super) fn result(&self) -> Option<Raw<'a>> {
         let [asked, returned] =
@@ -260,11 +273,7 @@ impl<'a> Event<'a> {
                     )
                     || matches!(value.0, "null" | "\"\"" | "\"ok\"" | "\"OK\"" | "[]")
                     || path.name == "input"
-                    || self
-                        .options
-                        .outcomes
-                        .iter()
-                        .any(|word| word.explains(&path.text, value));
+                    || self.outcomes().any(|word| word.explains(&path.text, value));
                 let repeats = |side| {
                     self.fields(side).any(|(other, its)| {
                         other.is_read[side].get() && other.role == path.role && its == value

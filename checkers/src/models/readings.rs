@@ -94,6 +94,8 @@ pub struct Options {
     pub fields: Vec<FieldRole>,
     /// The declared outcomes, which the import has applied.
     pub outcomes: Vec<OutcomeWord>,
+    /// The declared names of functions, which the import has replaced.
+    pub functions: Vec<FieldRole>,
     /// The value that stands for none, as JSON.
     pub absent: Option<String>,
     /// The conventions that the store is known to follow, with [`Convention::Usual`] if it follows no others.

@@ -252,6 +252,7 @@ impl Arguments {
         let mut options = models::Options::default();
         options.fields = self.field_roles();
         options.outcomes = self.outcomes().cloned().collect();
+        options.functions.clone_from(&self.functions);
         options.absent = self.absent.as_deref().map(|text| value(text).to_string());
         options.conventions.clone_from(&self.conventions);
         options.explains = self.explain;

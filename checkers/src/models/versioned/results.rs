@@ -101,12 +101,8 @@ impl Results {
             return needs_key && is_empty && counts();
         }
         let function = event.function();
-        let mut declared = event
-            .options
-            .outcomes
-            .iter()
-            .filter(|word| word.is_for(&function));
-        if declared
+        if event
+            .outcomes()
             .any(|word| word.is_at(&path.text) && (word.is_rejection() || word.matches(result)))
         {
             return false;
