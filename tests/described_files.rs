@@ -756,3 +756,21 @@ fn an_outcome_explains_a_field_only_for_its_function() {
         verify("declared", &history, &flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn an_old_value_may_be_beside_the_new_one() {
+    for (old, open, declared) in [(3, 0, 0), (2, 3, 1)] {
+        let history = edn(&format!(
+            "1 assoc :value 1 > :ok :result [nil 1]; 1 assoc :value 2 > :ok :result [1 2]; 1 assoc :value 3 > :ok :result [2 3]; 1 assoc :value 4 > :ok :result [{old} 4]; 1 read > :ok :value 4"
+        ));
+        verify("open", &history, "--function write=assoc").expect(open, &[]);
+        verify(
+            "model",
+            &history,
+            "--function write=assoc --model revisioned",
+        )
+        .expect(open, &[]);
+        let flags = "--function write=assoc --field replaced-value=result.0";
+        verify("declared", &history, flags).expect(declared, &[]);
+    }
+}

@@ -32,7 +32,7 @@ fn own_name<'h>(write: &'h Exchange, declared: &'h [FieldRole]) -> Option<Cow<'h
 }
 
 /// The first unused field in which writes return values of other writes that may have come before, with few exceptions.
-/// In a file that the user has described, two different numbers are enough. It gets its role for all functions, or else for
+/// In a file that the user has described, two numbers are enough, unless both are 0 or both 1. It gets its role for all functions, or else for
 /// those that return such values. `declared` has the names of functions in the order of their declaration.
 pub fn previous_values(
     history: &History,
@@ -56,10 +56,19 @@ pub fn previous_values(
     // A compare-and-set fills the field in stores whose puts do not.
     for (write, own) in writes().filter(|(write, _)| !is_swap(&write.action)) {
         let returned = Raw(write.action.response.as_deref().unwrap_or("{}")).fields();
-        for (name, value) in returned.filter(|(_, value)| !value.is_null() && *value != own) {
-            if name == "value" || !is_unused(&name) {
-                continue;
-            }
+        let unused = returned.filter(|(name, _)| name != "value" && is_unused(name));
+        // A list may have the old value beside the new one. Other lists fit too often to doubt a file that has the usual names.
+        let parts = unused.flat_map(|(name, value)| {
+            let items = value
+                .items()
+                .take(if is_described { 2 } else { 0 })
+                .enumerate();
+            let items: Vec<_> = items
+                .map(|(at, item)| (format!("{name}.{at}").into(), item))
+                .collect();
+            [(name, value)].into_iter().chain(items)
+        });
+        for (name, value) in parts.filter(|(_, value)| !value.is_null() && *value != own) {
             let is_earlier = first_invoked
                 .get(value.0)
                 .is_some_and(|at| Some(*at) <= write.completed);
@@ -74,18 +83,19 @@ pub fn previous_values(
             }
         }
     }
+    // A function that only returns 0 and 1 rather counts keys.
+    let are_counts = |values: &[Raw<'_>]| values.iter().all(|value| matches!(value.0, "0" | "1"));
     let has_evidence = |name: &str, values: &[Raw<'_>]| {
+        let is_count = are_counts(values) && !name.contains('.');
         let name = plain(name);
         let distinct: BTreeSet<_> = values.iter().map(|value| value.0).collect();
         name.starts_with("prev")
             || name.starts_with("old")
             || name.starts_with("replaced")
             || values.iter().any(|value| value.is_string())
-            || is_described && distinct.len() > 1
+            || is_described && (distinct.len() > 1 || values.len() > 1 && !is_count)
             || values.len() >= MIN_NUMBERS && distinct.len() >= MIN_NUMBERS.min(first_invoked.len())
     };
-    // A function that only returns 0 and 1 rather counts keys.
-    let are_counts = |values: &[Raw<'_>]| values.iter().all(|value| matches!(value.0, "0" | "1"));
     let mut found = fields
         .iter()
         .filter(|((function, name), (fitting, others))| {

@@ -3,9 +3,10 @@
 use sibcheck_checkers::{
     Outcome,
     import::{
-        Doubted, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role, absence_by_value,
-        doubtful_rejections, found_values, is_result_field, missing_containers, names_field,
-        other_outcomes, other_read_outcomes, previous_values, swaps_return_versions, unused_paths,
+        Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role,
+        absence_by_value, doubtful_rejections, found_values, is_result_field, missing_containers,
+        names_field, other_outcomes, other_read_outcomes, previous_values, swaps_return_versions,
+        unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -158,16 +159,19 @@ fn of_previous_values(
             && arguments
                 .model_options()
                 .leaves_open(Convention::ReturnsOldValue);
-        is_open.then(|| {
-            previous_values(
-                history,
-                &arguments.functions,
-                arguments.describes_file(),
-                is_result_field,
-            )
-        })??;
+        let is_described = arguments.describes_file();
+        let find = || previous_values(history, &arguments.functions, is_described, is_result_field);
+        let roles = is_open.then(find)??;
         let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
-        return Some(Alternative::new(usual, other));
+        let mut alternative = Alternative::new(usual, other);
+        // The convention is about a whole result.
+        let path = roles.first()?.path_with(Role::ReplacedValue)?;
+        if !is_result_field(path) {
+            let of_writes =
+                ["put", "delete"].map(|name| FieldRole::new(Role::Output, path).only_for(name));
+            alternative.other.extend(of_writes.map(Flag::Field));
+        }
+        return Some(alternative);
     }
     if arguments.object.is_some() || reading.judged()?.object() != "register" {
         return None;
