@@ -774,3 +774,16 @@ fn an_old_value_may_be_beside_the_new_one() {
         verify("declared", &history, flags).expect(declared, &[]);
     }
 }
+
+#[test]
+fn an_invocation_may_be_a_start() {
+    for (read, code) in [(1, 0), (2, 1)] {
+        let history = format!(
+            r#"{{"event":"start","client":1,"f":"write","value":1}}
+{{"event":"ok","client":1}}
+{{"event":"start","client":1,"f":"read"}}
+{{"event":"ok","client":1,"value":{read}}}"#
+        );
+        verify("start", &history, "--field type=event").expect(code, &[]);
+    }
+}
