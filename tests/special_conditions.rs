@@ -802,3 +802,15 @@ fn a_preloaded_zero_does_not_hide_a_word_for_none() {
     );
     verify("both", &history, "--model revisioned").expect(3, &["--convention preloaded", "nil"]);
 }
+
+#[test]
+fn a_returned_version_is_no_condition_of_its_record() {
+    let roles = "--model versioned --field value=request.text --field version=response.version --field condition=request.version";
+    for (expected, code) in [(1, 0), (0, 1)] {
+        let history = format!(
+            r#"{{"op":"put","start":1,"end":2,"request":{{"text":"a"}},"response":{{"version":1}}}}
+{{"op":"put","start":3,"end":4,"request":{{"text":"b","version":{expected}}},"response":{{"version":2}}}}"#
+        );
+        verify("returned", &history, roles).expect(code, &[]);
+    }
+}

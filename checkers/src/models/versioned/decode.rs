@@ -8,7 +8,10 @@ use super::{
     conditions::{MAX_RETURNED, demand_one_condition},
 };
 use crate::{
-    import::{OtherRoles, absent::is_word_for_none, outcome::of_result, roles::Role},
+    import::{
+        OtherRoles, absent::is_word_for_none, outcome::of_result, outcome_words::is_in_result,
+        roles::Role,
+    },
     models::{
         Convention, Decode, Untested,
         conditions::{existence, is_declared_text, is_forced, number_within},
@@ -18,11 +21,14 @@ use crate::{
     sequential::Call,
 };
 
-/// Whether the user has said that the `version` of a record is the returned one.
-fn is_only_returned(event: &Event<'_>) -> bool {
-    let mut fields = event.options.fields.iter();
-    fields.any(|field| field.path_with(Role::Version) == Some("version"))
-        && event.peek(REQUEST, Role::Start).is_some()
+/// Whether the user has said that the `version` of a request is no condition: another field is that, or it is what a record
+/// has returned.
+fn is_only_returned(event: &Event<'_>, version: &Path) -> bool {
+    let is_returned = version.text == "version" || is_in_result(&version.text);
+    event.schema.declares(Role::Condition) && !version.has_role(Role::Condition)
+        || event.schema.declares(Role::Version)
+            && is_returned
+            && event.peek(REQUEST, Role::Start).is_some()
 }
 
 fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
@@ -167,10 +173,9 @@ impl Versioned {
             });
         let is_bare = self.counts
             && named.is_none()
-            && !is_only_returned(event)
             && event
                 .peek(REQUEST, Role::Version)
-                .is_some_and(|(path, _)| path.name == "version");
+                .is_some_and(|(path, _)| path.name == "version" && !is_only_returned(event, path));
         let bare = is_bare
             .then(|| self.version(event, REQUEST, Role::Version))
             .flatten();
