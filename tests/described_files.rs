@@ -787,3 +787,13 @@ fn an_invocation_may_be_a_start() {
         verify("start", &history, "--field type=event").expect(code, &[]);
     }
 }
+
+#[test]
+fn a_result_that_is_null_at_first_is_no_count() {
+    for (first, last, code) in [("nil", 2, 0), ("nil", 1, 3), ("1", 1, 0)] {
+        let history = edn(&format!(
+            "1 insert :value 1 > :ok :result {first}; 1 insert :value 2 > :ok :result 1; 1 insert :value 3 > :ok :result {last}; 1 get > :ok :value 3"
+        ));
+        verify("insert", &history, "--function put=insert").expect(code, &[]);
+    }
+}

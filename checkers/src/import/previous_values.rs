@@ -32,7 +32,7 @@ fn own_name<'h>(write: &'h Exchange, declared: &'h [FieldRole]) -> Option<Cow<'h
 }
 
 /// The first unused field in which writes return values of other writes that may have come before, with few exceptions.
-/// In a file that the user has described, two numbers are enough, unless both are 0 or both 1. It gets its role for all functions, or else for
+/// In a file that the user has described, two numbers are enough, unless they may be one count. It gets its role for all functions, or else for
 /// those that return such values. `declared` has the names of functions in the order of their declaration.
 pub fn previous_values(
     history: &History,
@@ -53,6 +53,8 @@ pub fn previous_values(
     }
     // For each field, and for each function in it: the values that fit, and the number of others.
     let mut fields = BTreeMap::new();
+    // The fields that were null for a put, which a count is not.
+    let mut optional = BTreeSet::new();
     // A compare-and-set fills the field in stores whose puts do not.
     for (write, own) in writes().filter(|(write, _)| !is_swap(&write.action)) {
         let returned = Raw(write.action.response.as_deref().unwrap_or("{}")).fields();
@@ -68,7 +70,11 @@ pub fn previous_values(
                 .collect();
             [(name, value)].into_iter().chain(items)
         });
-        for (name, value) in parts.filter(|(_, value)| !value.is_null() && *value != own) {
+        for (name, value) in parts.filter(|(_, value)| *value != own) {
+            if value.is_null() {
+                optional.insert(name);
+                continue;
+            }
             let is_earlier = first_invoked
                 .get(value.0)
                 .is_some_and(|at| Some(*at) <= write.completed);
@@ -86,7 +92,7 @@ pub fn previous_values(
     // A function that only returns 0 and 1 rather counts keys.
     let are_counts = |values: &[Raw<'_>]| values.iter().all(|value| matches!(value.0, "0" | "1"));
     let has_evidence = |name: &str, values: &[Raw<'_>]| {
-        let is_count = are_counts(values) && !name.contains('.');
+        let is_count = are_counts(values) && !optional.contains(name);
         let name = plain(name);
         let distinct: BTreeSet<_> = values.iter().map(|value| value.0).collect();
         name.starts_with("prev")
