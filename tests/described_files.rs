@@ -797,3 +797,13 @@ fn a_result_that_is_null_at_first_is_no_count() {
         verify("insert", &history, "--function put=insert").expect(code, &[]);
     }
 }
+
+#[test]
+fn a_result_that_is_left_out_at_first_is_no_count() {
+    for (last, code) in [(2, 0), (1, 3)] {
+        let history = edn(&format!(
+            "1 insert :value 1 > :ok; 1 insert :value 2 > :ok :result 1; 1 insert :value 3 > :ok :result {last}; 1 get > :ok :value 3"
+        ));
+        verify("left-out", &history, "--function put=insert").expect(code, &[]);
+    }
+}

@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use sibcheck_checkers_core::raw_json::Raw;
+use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     FieldRole, Role,
@@ -31,9 +31,49 @@ fn own_name<'h>(write: &'h Exchange, declared: &'h [FieldRole]) -> Option<Cow<'h
     }
 }
 
+/// What writes have returned in one field.
+#[derive(Default)]
+struct Returned<'h> {
+    /// The values of other writes that may have come before.
+    fitting: Vec<Raw<'h>>,
+    /// The number of other values, without each write's own.
+    others: usize,
+    /// The number of successful writes that have a value there.
+    successes: usize,
+}
+
+impl Returned<'_> {
+    /// Whether the values may rather be numbers of keys.
+    fn may_be_counts(&self) -> bool {
+        let mut values = self.fitting.iter();
+        values.all(|value| matches!(value.0, "0" | "1"))
+    }
+}
+
+/// The unused fields of a write's response that are not null. If `opens_lists`, also the first two items of each list.
+fn results(
+    write: &Exchange,
+    opens_lists: bool,
+    is_unused: impl Fn(&str) -> bool,
+) -> Vec<(Cow<'_, str>, Raw<'_>)> {
+    let returned = Raw(write.response.as_deref().unwrap_or("{}")).fields();
+    let mut results = Vec::new();
+    for (name, value) in returned.filter(|(name, _)| name != "value" && is_unused(name)) {
+        let items = value.items().take(if opens_lists { 2 } else { 0 });
+        for (at, item) in items.enumerate() {
+            results.push((format!("{name}.{at}").into(), item));
+        }
+        results.push((name, value));
+    }
+    results.retain(|(_, value)| !value.is_null());
+    results
+}
+
 /// The first unused field in which writes return values of other writes that may have come before, with few exceptions.
-/// In a file that the user has described, two numbers are enough, unless they may be one count. It gets its role for all functions, or else for
-/// those that return such values. `declared` has the names of functions in the order of their declaration.
+/// It gets its role for all functions, or else for those that return such values.
+///
+/// Unless it may be a count, one number is enough in a result, and two are in a file that the user has described.
+/// `declared` has the names of functions in the order of their declaration.
 pub fn previous_values(
     history: &History,
     declared: &[FieldRole],
@@ -51,64 +91,58 @@ pub fn previous_values(
     for (write, value) in writes() {
         first_invoked.entry(value.0).or_insert(write.invoked);
     }
-    // For each field, and for each function in it: the values that fit, and the number of others.
-    let mut fields = BTreeMap::new();
-    // The fields that were null for a put, which a count is not.
-    let mut optional = BTreeSet::new();
+    // By function and field. `None` stands for all functions.
+    let mut fields = BTreeMap::<_, Returned<'_>>::new();
+    let mut successes = BTreeMap::<_, usize>::new();
     // A compare-and-set fills the field in stores whose puts do not.
     for (write, own) in writes().filter(|(write, _)| !is_swap(&write.action)) {
-        let returned = Raw(write.action.response.as_deref().unwrap_or("{}")).fields();
-        let unused = returned.filter(|(name, _)| name != "value" && is_unused(name));
+        let function = own_name(&write.action, declared);
+        let has_succeeded = write.action.ending == Some(Ending::Succeeded);
+        *successes.entry(function.clone()).or_default() += usize::from(has_succeeded);
         // A list may have the old value beside the new one. Other lists fit too often to doubt a file that has the usual names.
-        let parts = unused.flat_map(|(name, value)| {
-            let items = value
-                .items()
-                .take(if is_described { 2 } else { 0 })
-                .enumerate();
-            let items: Vec<_> = items
-                .map(|(at, item)| (format!("{name}.{at}").into(), item))
-                .collect();
-            [(name, value)].into_iter().chain(items)
-        });
-        for (name, value) in parts.filter(|(_, value)| *value != own) {
-            if value.is_null() {
-                optional.insert(name);
-                continue;
-            }
+        for (name, value) in results(&write.action, is_described, &is_unused) {
             let is_earlier = first_invoked
                 .get(value.0)
                 .is_some_and(|at| Some(*at) <= write.completed);
-            for function in [None, own_name(&write.action, declared)] {
-                let (fitting, others): &mut (Vec<_>, usize) =
-                    fields.entry((function, name.clone())).or_default();
-                if is_earlier {
-                    fitting.push(value);
-                } else {
-                    *others += 1;
+            for function in [None, function.clone()] {
+                let returned = fields.entry((function, name.clone())).or_default();
+                returned.successes += usize::from(has_succeeded);
+                if value != own && is_earlier {
+                    returned.fitting.push(value);
+                } else if value != own {
+                    returned.others += 1;
                 }
             }
         }
     }
-    // A function that only returns 0 and 1 rather counts keys.
-    let are_counts = |values: &[Raw<'_>]| values.iter().all(|value| matches!(value.0, "0" | "1"));
-    let has_evidence = |name: &str, values: &[Raw<'_>]| {
-        let is_count = are_counts(values) && !optional.contains(name);
-        let name = plain(name);
+    // A function that counts keys always returns a number.
+    let optional: BTreeSet<&str> = fields
+        .iter()
+        .filter(|((function, _), returned)| {
+            successes
+                .get(function)
+                .is_some_and(|all| returned.successes < *all)
+        })
+        .map(|((_, name), _)| &**name)
+        .collect();
+    let has_evidence = |name: &str, returned: &Returned<'_>| {
+        let is_count = returned.may_be_counts() && !optional.contains(name);
+        let is_result = is_result_field(name);
+        let (name, values) = (plain(name), &returned.fitting);
         let distinct: BTreeSet<_> = values.iter().map(|value| value.0).collect();
         name.starts_with("prev")
             || name.starts_with("old")
             || name.starts_with("replaced")
             || values.iter().any(|value| value.is_string())
+            || is_result && !is_count
             || is_described && (distinct.len() > 1 || values.len() > 1 && !is_count)
             || values.len() >= MIN_NUMBERS && distinct.len() >= MIN_NUMBERS.min(first_invoked.len())
     };
-    let mut found = fields
-        .iter()
-        .filter(|((function, name), (fitting, others))| {
-            fitting.len() > others * FITTING_PER_EXCEPTION
-                && has_evidence(name, fitting)
-                && !(function.is_some() && are_counts(fitting))
-        });
+    let mut found = fields.iter().filter(|((function, name), returned)| {
+        returned.fitting.len() > returned.others * FITTING_PER_EXCEPTION
+            && has_evidence(name, returned)
+            && !(function.is_some() && returned.may_be_counts())
+    });
     let ((first, name), _) = found.next()?;
     let role = FieldRole::new(Role::ReplacedValue, name);
     if first.is_none() {
