@@ -807,3 +807,15 @@ fn a_result_that_is_left_out_at_first_is_no_count() {
         verify("left-out", &history, "--function put=insert").expect(code, &[]);
     }
 }
+
+#[test]
+fn the_results_of_deletes_count_beside_those_of_reads() {
+    for (name, yes, no) in [("result", "true", "false"), ("output", "1", "0")] {
+        for (second, code) in [(no, 0), (yes, 3)] {
+            let table = format!(
+                "client,op,start,end,value,{name}\n1,put,0,1,a,\n1,delete,2,3,,{yes}\n1,delete,4,5,,{second}\n1,delete,6,7,,{no}\n1,put,8,9,b,\n1,get,10,11,,b\n"
+            );
+            verify("beside", &table, "").expect(code, &[]);
+        }
+    }
+}

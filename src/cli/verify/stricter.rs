@@ -86,16 +86,17 @@ pub(super) fn stricter_model(
     // Without these fields the model has to agree, or it has misread something else.
     // Reads may need their results, though.
     let agrees_without = |keeps_results: bool| -> Result<bool, Failure> {
-        let ignored = unused
-            .iter()
-            .filter(|name| !(keeps_results && is_result_field(name)));
-        let ignored: Vec<_> = ignored
-            .map(|name| Flag::field(Role::Ignore, name))
-            // A delete may have its result in the place of a value.
-            .chain([Flag::Field(
-                FieldRole::new(Role::Ignore, "value").only_for("delete"),
-            )])
-            .collect();
+        let ignore = |name: &str| FieldRole::new(Role::Ignore, name);
+        // A delete may have its result in the place of a value.
+        let mut ignored = vec![ignore("value").only_for("delete")];
+        for name in &unused {
+            if keeps_results && is_result_field(name) {
+                ignored.push(ignore(name).only_for("delete"));
+            } else {
+                ignored.push(ignore(name));
+            }
+        }
+        let ignored: Vec<_> = ignored.into_iter().map(Flag::Field).collect();
         let reading = attempt(&plain.with(&ignored), input)?;
         Ok(reading.is_some_and(|reading| reading.outcome() == Outcome::Valid))
     };
