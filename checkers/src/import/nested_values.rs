@@ -36,6 +36,10 @@ pub(super) fn written_values(writes: &[&Exchange]) -> BTreeSet<String> {
         .collect()
 }
 
+fn has_parts(value: Raw<'_>) -> bool {
+    value.is_array() || value.is_object()
+}
+
 fn canonical(value: Raw<'_>) -> String {
     value.to_json().to_string()
 }
@@ -106,7 +110,7 @@ pub fn reads_wrap_values(history: &History, is_model: bool) -> bool {
 
 /// Adds the texts and numbers within a value.
 fn add_leaves(leaves: &mut BTreeSet<String>, value: Raw<'_>, depth: usize) {
-    if !value.is_object() && !value.is_array() {
+    if !has_parts(value) {
         leaves.extend((!matches!(value.0, "null" | "true" | "false")).then(|| canonical(value)));
     } else if let Some(depth) = depth.checked_sub(1) {
         for inner in value
@@ -184,7 +188,6 @@ pub fn writes_wrap_values(history: &History) -> bool {
     let found = reads
         .iter()
         .filter_map(|read| given(read.response.as_deref()?));
-    let has_parts = |value: Raw<'_>| value.is_array() || value.is_object();
     written().next().is_some() && written().all(has_parts) && !found.clone().any(has_parts) && {
         let found = found.map(canonical).collect();
         let mut all = writes.iter().filter_map(|write| given(&write.request));
@@ -195,14 +198,8 @@ pub fn writes_wrap_values(history: &History) -> bool {
 /// Whether a write returns a written value within a list or an object other than serde's `Ok`, although none is written.
 pub fn results_wrap_values(history: &History) -> bool {
     let (_, writes) = reads_and_writes(history);
-    let has_parts = |value: &Raw<'_>| value.is_array() || value.is_object();
     let mut asked = writes.iter().filter(|write| !is_swap(write));
-    if asked.any(|write| {
-        Raw(&write.request)
-            .field("value")
-            .as_ref()
-            .is_some_and(has_parts)
-    }) {
+    if asked.any(|write| Raw(&write.request).field("value").is_some_and(has_parts)) {
         return false;
     }
     let written = written_values(&writes);
@@ -211,7 +208,7 @@ pub fn results_wrap_values(history: &History) -> bool {
         .filter(|write| write.ending == Some(Ending::Succeeded));
     let results = succeeded.filter_map(|write| Raw(write.response.as_deref()?).field("value"));
     results
-        .filter(|result| has_parts(result) && result.field("Ok").is_none())
+        .filter(|result| has_parts(*result) && result.field("Ok").is_none())
         .any(|result| path_of_written(result, &written, MAX_DEPTH).is_some())
 }
 
