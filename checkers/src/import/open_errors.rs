@@ -75,16 +75,18 @@ fn words_of_absence(error: &str) -> Option<&str> {
     phrase.or_else(|| words(error).find(is_name))
 }
 
-/// The error of a completion as a sign of an unknown outcome, unless a status or its own words show that.
-fn unexplained(fields: &Fields) -> Option<OutcomeWord> {
-    if has_timed_out(fields, is_of_transport) {
-        return None;
-    }
+/// The name and the text of the error of a completion. A model gets Porcupine's output whole, so it may be in there.
+fn error_within(fields: &Fields) -> Option<(&'static str, String)> {
     said_within(fields, |fields| {
         let error = fields.get(Column::Error).filter(|error| is_error(*error))?;
-        let word = OutcomeWord::rejection(fields.spelling(Column::Error)?, &stem(error));
-        (error.is_string() && !word.text.is_empty()).then(|| word.as_unknown())
+        Some((fields.spelling(Column::Error)?, error.0.to_owned()))
     })
+}
+
+/// An error as a sign of an unknown outcome, if it has words.
+fn unexplained((name, error): (&str, Raw<'_>)) -> Option<OutcomeWord> {
+    let word = OutcomeWord::rejection(name, &stem(error));
+    (error.is_string() && !word.text.is_empty()).then(|| word.as_unknown())
 }
 
 impl OpenErrors {
@@ -97,19 +99,17 @@ impl OpenErrors {
         let is_declared = [Column::Type, Column::Status]
             .iter()
             .any(|column| matches!(fields.get(*column), Some(Raw("\"info\""))));
-        if ending == Ending::Unknown && !is_declared && self.unexplained.is_none() {
-            self.unexplained = unexplained(fields);
+        let error = error_within(fields).filter(|_| !is_declared);
+        let error = error.as_ref().map(|(name, text)| (*name, Raw(text)));
+        if ending == Ending::Unknown
+            && self.unexplained.is_none()
+            && !has_timed_out(fields, is_of_transport)
+        {
+            self.unexplained = error.and_then(unexplained);
         }
-        // A model gets Porcupine's output whole.
-        let error = said_within(fields, |fields| {
-            let error = fields.get(Column::Error).filter(|error| is_error(*error))?;
-            Some((fields.spelling(Column::Error)?, error.0.to_owned()))
-        });
-        let error = error.as_ref().filter(|_| !is_declared);
         // Some stores answer so for a key that does not exist.
         let code = fields.get(Column::Status);
         let code = code.filter(|code| matches!(code.as_u64(), Some(400 | 403)));
-        let error = error.map(|(name, text)| (*name, Raw(text)));
         let Some((name, error)) = error.or(fields.spelling(Column::Status).zip(code)) else {
             return;
         };
