@@ -819,3 +819,11 @@ fn the_results_of_deletes_count_beside_those_of_reads() {
         }
     }
 }
+
+#[test]
+fn an_outcome_for_one_name_explains_no_field_of_its_synonym() {
+    let table = "client,op,start,end,value,state\n1,put,0,1,a,no\n1,set,2,3,b,no\n1,put,4,5,c,\n1,get,6,7,c,\n";
+    let flags = "--model revisioned --function put=put --outcome put:rejected=state=no";
+    verify("synonym", table, flags).expect(3, &["without reading state"]);
+    verify("synonym", &table.replace("b,no", "b,"), flags).expect(0, &[]);
+}

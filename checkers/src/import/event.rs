@@ -108,7 +108,7 @@ impl Function {
     }
 
     /// Whether an option for one function applies to a name. The usual names stand for their synonyms too.
-    pub(crate) fn covers(only: &str, name: &str) -> bool {
+    pub(super) fn covers(only: &str, name: &str) -> bool {
         let function = |name| Self::named(name).map(|(function, _)| function);
         only.eq_ignore_ascii_case(name.trim_start_matches(':'))
             || matches!(only, "get" | "put" | "delete" | "cas") && function(only) == function(name)

@@ -13,7 +13,7 @@ use crate::outside::Outside;
 
 /// The names that the user has declared, and those that events have.
 #[derive(Debug, Default)]
-pub(super) struct FunctionNames {
+pub(crate) struct FunctionNames {
     /// Each declared name, with the function that it stands for.
     declared: Vec<(String, String)>,
     /// The functions that have options of their own.
@@ -23,7 +23,7 @@ pub(super) struct FunctionNames {
 }
 
 impl FunctionNames {
-    pub(super) fn new(declared: &[FieldRole]) -> Self {
+    pub(crate) fn new(declared: &[FieldRole]) -> Self {
         let pair = |field: &FieldRole| Some((field.path.clone(), field.meant_function()?.into()));
         let with_options = declared.iter().filter_map(FieldRole::only_function);
         Self {
@@ -67,7 +67,7 @@ impl FunctionNames {
     }
 
     /// Whether the options for a function apply to a name. One that is declared under its own name has no synonyms.
-    fn includes(&self, only: &str, name: &str) -> bool {
+    pub(crate) fn includes(&self, only: &str, name: &str) -> bool {
         let name = name.trim_start_matches(':');
         let meaning = self.resolve(name);
         name == only

@@ -41,7 +41,7 @@ pub(crate) mod event;
 mod false_flags;
 pub(crate) mod field_shapes;
 mod finals;
-mod function_names;
+pub(crate) mod function_names;
 #[doc(hidden)]
 pub mod initial;
 mod json;

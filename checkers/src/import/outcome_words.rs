@@ -6,10 +6,7 @@ use std::{fmt, str::FromStr};
 
 use sibcheck_checkers_core::raw_json::Raw;
 
-use super::{
-    columns::{Column, without_colons},
-    event::Function,
-};
+use super::columns::{Column, without_colons};
 
 /// The status of a declared success. No store sends it, so that later steps can tell the two apart.
 pub(crate) const DECLARED_SUCCESS: Raw<'static> = Raw("299");
@@ -95,10 +92,9 @@ impl OutcomeWord {
         self.status(field, false).is_some()
     }
 
-    /// Whether it applies to the function with a name.
-    pub(crate) fn is_for(&self, function: &str) -> bool {
-        let only = self.function.as_deref();
-        only.is_none_or(|only| Function::covers(only, function))
+    /// The function that it is for, unless it is for all.
+    pub(crate) fn only_function(&self) -> Option<&str> {
+        self.function.as_deref()
     }
 
     pub(crate) fn is_rejection(&self) -> bool {

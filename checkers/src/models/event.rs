@@ -172,12 +172,16 @@ impl<'a> Event<'a> {
 
     /// The declared outcomes that are for its function.
     pub(super) fn outcomes(&self) -> impl Iterator<Item = &'a OutcomeWord> {
-        self.options.outcomes.iter().filter(|word| {
-            let name = self.peek(REQUEST, Role::Function);
+        let includes = |only| {
             let own = FieldRole::name_with_alias(&self.options.functions, self.alias);
-            name.is_some_and(|(_, name)| word.is_for(&name.as_name()))
-                || own.is_some_and(|own| word.is_for(own))
-        })
+            let name = || Some(self.peek(REQUEST, Role::Function)?.1.as_name());
+            let name = own.map(Into::into).or_else(name);
+            name.is_some_and(|name| self.schema.functions.includes(only, &name))
+        };
+        self.options
+            .outcomes
+            .iter()
+            .filter(move |word| word.only_function().is_none_or(includes))
     }
 
     /// What it has returned, unless that only repeats the request's value.

@@ -12,6 +12,7 @@ use crate::{
     history::Operation,
     import::{
         FieldRole,
+        function_names::FunctionNames,
         numbering::{INDEX, Numbering},
         outcome::plain,
         outcome_words::is_in_result,
@@ -111,6 +112,7 @@ pub(super) struct Field<'t> {
 pub(super) struct Schema<'d> {
     declared: &'d [FieldRole],
     conventions: &'d [Convention],
+    pub(super) functions: FunctionNames,
     start_is_data: bool,
     /// See [`start_argument`].
     start_argument: Option<String>,
@@ -140,6 +142,7 @@ impl<'d> Schema<'d> {
         Self {
             declared: &options.fields,
             conventions: &options.conventions,
+            functions: FunctionNames::new(&options.functions),
             start_is_data: options.start_is_data,
             start_argument: first.clone().find_map(start_argument),
             opens_values,
