@@ -216,7 +216,7 @@ fn a_delete_may_say_whether_its_key_existed() {
     );
     let history = |second, third| flags.replace('X', second).replace('Y', third);
     verify("delete", &history("false", "false"), "--model revisioned").expect(0, &[]);
-    verify("delete", &history("true", "true"), "--model revisioned").expect(0, &[]);
+    verify("delete", &history("true", "true"), "--model revisioned").expect(3, &[]);
     let names = "--model revisioned --function del=delete --convention usual";
     verify("delete", &history("true", "true"), names).expect(1, &[]);
     let twice = history("true", "false");
@@ -812,5 +812,56 @@ fn a_returned_version_is_no_condition_of_its_record() {
 {{"op":"put","start":3,"end":4,"request":{{"text":"b","version":{expected}}},"response":{{"version":2}}}}"#
         );
         verify("returned", &history, roles).expect(code, &[]);
+    }
+}
+
+#[test]
+fn an_old_value_that_is_left_out_may_be_null() {
+    let flags = "--model revisioned --convention returns-old-value";
+    for (second, third, code) in [("a", "b", 0), ("a", "", 1), ("", "", 1)] {
+        let table = format!(
+            "client,op,start,end,value,result\n1,put,0,1,a,\n1,put,2,3,b,{second}\n1,put,4,5,c,{third}\n1,delete,6,7,,\n1,put,8,9,d,\n1,get,10,11,,d\n"
+        );
+        verify("left-out", &table, flags).expect(code * 3, &[]);
+        verify("left-out", &table, &format!("{flags},usual")).expect(code, &[]);
+        verify("left-out", &table, &format!("{flags},fills-results")).expect(0, &[]);
+    }
+    let beside = "client,op,start,end,value,result\n1,put,0,1,a,\n1,put,2,3,b,\n1,setnx,4,5,c,b\n1,get,6,7,,b\n";
+    verify("beside", beside, flags).expect(0, &[]);
+}
+
+#[test]
+fn few_deletes_that_all_confirm_may_have_found_their_keys() {
+    for result in ["true", "1"] {
+        let delete = format!("1 delete > :ok :result {result}; ");
+        let history = |deletes| {
+            let deletes = delete.repeat(deletes);
+            edn(&format!(
+                "1 put :value 5 > :ok; {deletes}1 put :value 6 > :ok; 1 get > :ok :value 6"
+            ))
+        };
+        for flags in ["", "--model revisioned"] {
+            verify("once", &history(1), flags).expect(0, &[]);
+            verify("twice", &history(2), flags).expect(3, &["deletes-report-existence"]);
+            verify("constant", &history(12), flags).expect(0, &[]);
+        }
+        for (convention, code) in [("usual", 0), ("deletes-report-existence", 1)] {
+            let flags = format!("--model revisioned --convention {convention}");
+            verify("twice", &history(2), &flags).expect(code, &[]);
+            verify("constant", &history(12), &flags).expect(code, &[]);
+        }
+    }
+}
+
+#[test]
+fn deletes_may_return_counts_beside_old_values() {
+    let flags = "--model revisioned --convention returns-old-value";
+    for (second, code) in [(0, 0), (1, 1)] {
+        let history = edn(&format!(
+            "1 put :value 1 > :ok :result nil; 1 put :value 2 > :ok :result 1; 1 delete > :ok :result 1; 1 delete > :ok :result {second}; 1 put :value 3 > :ok :result nil; 1 get > :ok :value 3"
+        ));
+        verify("open", &history, flags).expect(3 - 2 * code, &[]);
+        let declared = format!("{flags},deletes-report-existence");
+        verify("declared", &history, &declared).expect(code, &[]);
     }
 }

@@ -280,8 +280,9 @@ impl Event {
         // Jepsen's clients decide themselves what an error has shown.
         event.marks.is_missing =
             (!is_edn || kind == Kind::Ok) && outcome::found_nothing(ending, fields);
+        let is_delete = event.function == Some(Function::Delete);
         let is_ignored = event.function.is_some_and(Function::returns_nothing)
-            && output.is_some_and(|result| outcome::is_ignored(result, fields));
+            && output.is_some_and(|result| outcome::is_ignored(result, fields, is_delete));
         let may_be_refusal = output == Some(Raw("false"))
             && ending == Ending::Succeeded
             && matches!(event.function, None | Some(Function::CompareAndSet))

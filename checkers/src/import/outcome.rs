@@ -313,8 +313,10 @@ pub(super) fn is_unknown_word(result: Raw<'_>) -> bool {
 }
 
 /// Whether the result of a write says something that is not read: no known outcome, nor the value that was written.
-pub(super) fn is_ignored(result: Raw<'_>, fields: &Fields) -> bool {
-    !matches!(result.0, "null" | "true" | "\"\"")
+/// The true of a delete may say that its key existed.
+pub(super) fn is_ignored(result: Raw<'_>, fields: &Fields, is_delete: bool) -> bool {
+    !matches!(result.0, "null" | "\"\"")
+        && (result.0 != "true" || is_delete)
         && of_result(result).is_none()
         && Some(result) != fields.get(Column::Value)
 }

@@ -316,7 +316,7 @@ impl Operations {
             self.has_other_values |= operation.function == Function::Delete
                 && matches!(
                     event.value.as_deref().or(operation.asked.as_deref()),
-                    Some("false" | "1")
+                    Some("false" | "true" | "1")
                 );
             operation.answered = event
                 .value

@@ -120,7 +120,10 @@ pub(super) fn events(
     }
     completion.marks.ending = ending;
     completion.marks.is_missing = is_missing;
-    let is_ignored = writes && result.is_some_and(|result| outcome::is_ignored(result, fields));
+    let is_ignored = writes
+        && result.is_some_and(|result| {
+            outcome::is_ignored(result, fields, function == Function::Delete)
+        });
     let (value, output) = (
         asked(fields, Some(function)),
         output.map(|output| output.0.into()),

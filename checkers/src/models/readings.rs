@@ -33,13 +33,15 @@ pub enum Convention {
     EtagsIncrease,
     /// A deleted key has the version of its delete.
     DeletesHaveVersions,
+    /// A delete that returns true or 1 has found its key, even if none returns false or 0, or puts return old values.
+    DeletesReportExistence,
     /// The `revision` of a read is that of the whole store.
     StoreRevision,
     /// The response to a conditional write leaves out a flag that is false.
     OmitsFalse,
     /// An addition or a write returns the value before it.
     ReturnsOldValue,
-    /// A write whose function only returns null, 0 or an empty text has no old value, although others do.
+    /// A write has no old value if it has no result, or if its function only returns null, 0 or an empty text.
     FillsResults,
     /// A put if absent returns the value that its key has afterwards, as Go's `LoadOrStore` does.
     ReturnsStoredValue,

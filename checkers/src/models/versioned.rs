@@ -67,6 +67,7 @@ pub(super) struct Versioned {
     has_zeros: bool,
     answers: Vec<answers::Answers>,
     fills_results: bool,
+    deletes_report_existence: bool,
     /// The keys from which a get has returned 0 or an empty text, with that value.
     zeros_read: BTreeSet<(u32, Value)>,
     /// Whether a condition has a number, and how many have only a text, in which undeclared field.
@@ -99,6 +100,9 @@ pub(super) struct Versioned {
     has_deletes: bool,
     has_flags: bool,
     has_keys: bool,
+    /// Whether some results are in a field of their own.
+    has_outputs: bool,
+    has_puts_if_absent: bool,
     written: Written<(u32, Value)>,
     /// The first two tags that reads have returned without a value. If there is only one, it means absent.
     tags_of_absence: Vec<Version>,
@@ -164,6 +168,7 @@ impl Versioned {
             restarts: counts && !keeps_tombstones || follows(Convention::VersionsRestart),
             keeps_tombstones,
             fills_results: follows(Convention::FillsResults),
+            deletes_report_existence: follows(Convention::DeletesReportExistence),
             is_preloaded: !counts && follows(Convention::Preloaded),
             ..Self::default()
         }

@@ -233,11 +233,14 @@ pub(super) fn of_model(
     let is_reentry =
         |each: &Convention| matches!(each, Convention::Reentrant | Convention::Renewable);
     let may_reenter = is_guess || arguments.conventions.iter().any(is_reentry);
+    let has_old_values = arguments.conventions.contains(&Convention::ReturnsOldValue);
     let conventions = reading.conventions.iter().filter(|convention| {
         // One that only adds a demand explains no violation.
-        is_violated
-            && **convention != Convention::FailsOnlyIfHeld
-            && (may_reenter || !is_reentry(convention))
+        match convention {
+            Convention::FailsOnlyIfHeld => false,
+            Convention::DeletesReportExistence => !is_violated || has_old_values,
+            _ => is_violated && (may_reenter || !is_reentry(convention)),
+        }
     });
     all.extend(conventions.map(|convention| {
         Alternative::new(

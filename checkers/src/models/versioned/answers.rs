@@ -7,6 +7,9 @@ use crate::models::{
     event::{Event, Value},
 };
 
+/// How many deletes must return true or 1, and none anything else, to show that their result is a constant.
+const MIN_FOR_CONSTANT: usize = 12;
+
 /// What the operations of one function have returned. Another function with the same meaning need not answer alike.
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
@@ -19,9 +22,13 @@ pub(super) struct Answers {
     pub(super) misses: bool,
     /// Whether such deletes have returned 0, 1, and anything else.
     pub(super) results: [bool; 3],
+    /// How many of them have returned true or 1.
+    pub(super) confirmations: usize,
     /// Whether it has returned an [`OpenAnswer::filled`] as its old value, and whether any other.
     pub(super) has_filled: bool,
     pub(super) returns_old_values: bool,
+    /// Whether it has succeeded without a result, in a store that returns old values.
+    pub(super) has_omitted: bool,
 }
 
 impl Answers {
@@ -54,10 +61,17 @@ impl Answers {
     pub(super) const fn show_existence(&self) -> bool {
         self.says_absent || self.misses || self.are_counts()
     }
+
+    /// Whether they may say that, although no delete has missed its key, or they were taken for old values.
+    pub(super) const fn may_show_existence(&self) -> bool {
+        let are_few = self.confirmations < MIN_FOR_CONSTANT && !self.show_existence();
+        self.confirmations > 0 && !self.results[2] && (are_few || self.returns_old_values)
+    }
 }
 
 /// A result whose meaning depends on the other answers of its function.
 #[derive(Default, PartialEq, Eq, Hash)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct OpenAnswer {
     /// The position of its [`Answers`].
     pub(super) function: usize,
@@ -69,14 +83,20 @@ pub(super) struct OpenAnswer {
     pub(super) has_deleted: Option<bool>,
     /// An old value of null, 0 or an empty text, with which recorders also fill the result of a function that has none.
     pub(super) filled: Option<Value>,
+    /// Whether it has no result, which may stand for null.
+    pub(super) is_omitted: bool,
+    /// Whether its response repeats the written value.
+    pub(super) has_own_value: bool,
 }
 
 impl OpenAnswer {
-    /// Whether its operation has found the key, if it says that.
-    pub(super) fn has_found(&self, answers: &Answers) -> Option<bool> {
-        let is_present =
-            self.is_true && answers.says_absent || self.has_not_missed && answers.misses;
-        let count = self.has_deleted.filter(|_| answers.are_counts());
+    /// Whether its operation has found the key, if it says that, or if the user has declared that all such results do.
+    pub(super) fn has_found(&self, answers: &Answers, is_declared: bool) -> Option<bool> {
+        let is_present = self.is_true && (answers.says_absent || is_declared)
+            || self.has_not_missed && answers.misses;
+        let count = self
+            .has_deleted
+            .filter(|_| answers.are_counts() || is_declared && !answers.results[2]);
         is_present.then_some(true).or(count)
     }
 }

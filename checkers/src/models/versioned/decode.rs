@@ -84,6 +84,16 @@ fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
     Some(event.unless_absent(result))
 }
 
+/// Whether a write has succeeded without a result, as in an empty cell, although the store returns old values.
+fn omits_old_value(event: &Event<'_>) -> bool {
+    event
+        .options
+        .conventions
+        .contains(&Convention::ReturnsOldValue)
+        && event.ending.get() == Ending::Succeeded
+        && event.result().is_none()
+}
+
 impl Versioned {
     /// The version with a role, unless it stands for any.
     fn version(&mut self, event: &Event<'_>, side: usize, role: Role) -> Option<Version> {
@@ -232,9 +242,8 @@ impl Versioned {
             .or(own)
             .or(result);
         let result = result.filter(|_| is_plain && has_answered && !has_version);
-        let is_count = matches!(result, Some(Raw("0" | "1")))
-            && request.put.is_some()
-            && request.value.is_none();
+        let may_be_count = matches!(result, Some(Raw("0" | "1")));
+        let is_count = may_be_count && request.put.is_some() && request.value.is_none();
         let is_inverted = is_count && event.follows(Convention::ZeroIsTrue);
         let is_answer = is_count || matches!(result, Some(Raw("true" | "false")));
         let function = Answers::position(&mut self.answers, event);
@@ -242,8 +251,10 @@ impl Versioned {
         answers.says_absent |=
             matches!(&*event.function(), "del" | "deleterange") && event.flag().is_some();
         let has_deleted = request.put.is_some();
-        answers.results[2] |=
-            (result.is_some() || has_value && is_plain && has_answered) && has_deleted && !is_count;
+        answers.results[2] |= (result.is_some() || has_value && is_plain && has_answered)
+            && has_deleted
+            && !may_be_count
+            && !is_answer;
         let mut answer = request.answer.take().unwrap_or_default();
         answer.function = function;
         match result.filter(|_| is_answer && !event.follows(Convention::ReturnsNoValue)) {
@@ -260,6 +271,10 @@ impl Versioned {
             }
             None => {}
         }
+        if has_deleted && matches!(result, Some(Raw("true" | "1"))) {
+            answers.confirmations += 1;
+            event.follows(Convention::DeletesReportExistence);
+        }
         request.answer = has_deleted.then_some(answer);
         request
     }
@@ -271,9 +286,17 @@ impl Versioned {
         written: &Value,
         if_absent: bool,
     ) -> (Option<Value>, Option<Box<OpenAnswer>>) {
+        self.has_puts_if_absent |= if_absent;
         let Some(old) = old_value(event, if_absent) else {
-            return (None, None);
+            let is_omitted = !if_absent && omits_old_value(event);
+            return (
+                None,
+                is_omitted.then(|| Box::new(self.empty_answer(event, None))),
+            );
         };
+        if self.deletes_report_existence && *written == NULL && matches!(&*old, "0" | "1") {
+            return (None, None);
+        }
         if old != *written {
             self.written.read((event.key, old.clone()), event.completed);
         }
@@ -281,19 +304,29 @@ impl Versioned {
         if if_absent {
             return (Some(old).filter(|_| !is_zero), None);
         }
-        let function = Answers::position(&mut self.answers, event);
         if !is_zero && old != NULL {
+            let function = Answers::position(&mut self.answers, event);
             self.answers[function].returns_old_values = true;
             return (Some(old), None);
         }
-        self.answers[function].has_filled = true;
+        (None, Some(Box::new(self.empty_answer(event, Some(old)))))
+    }
+
+    /// The answer of a write whose result is empty, or `None` if that is left out.
+    fn empty_answer(&mut self, event: &Event<'_>, result: Option<Value>) -> OpenAnswer {
+        let function = Answers::position(&mut self.answers, event);
+        self.answers[function].has_filled |= result.is_some();
+        self.answers[function].has_omitted |= result.is_none();
         event.follows(Convention::FillsResults);
-        let answer = OpenAnswer {
+        OpenAnswer {
             function,
-            filled: Some(old),
+            is_omitted: result.is_none(),
+            has_own_value: event
+                .peek(RESPONSE, Role::Value)
+                .is_some_and(|(_, own)| !own.is_null()),
+            filled: result,
             ..OpenAnswer::default()
-        };
-        (None, Some(Box::new(answer)))
+        }
     }
 
     fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
@@ -368,13 +401,25 @@ impl Versioned {
         request
     }
 
+    /// Whether a function leaves out the results that are null. Beside others that may return old values, it may have none.
+    fn omits_null(&self, answers: &Answers) -> bool {
+        let is_silent = |each: &Answers| !each.returns_old_values && !each.has_filled;
+        let are_all_silent = || !self.has_puts_if_absent && self.answers.iter().all(is_silent);
+        answers.has_omitted && (answers.returns_old_values || are_all_silent())
+    }
+
     /// Adds what the result of a write says, given the other answers of its function.
     fn apply_answer(&self, request: &mut Request) {
         let Some(answer) = request.answer.take() else {
             return;
         };
         let answers = &self.answers[answer.function];
-        let has_found = answer.has_found(answers);
+        let has_found = answer.has_found(answers, self.deletes_report_existence);
+        // Without a field for results, its own value may be the old one.
+        let is_omitted = answer.is_omitted && (self.has_outputs || !answer.has_own_value);
+        if is_omitted && !self.fills_results && self.omits_null(answers) {
+            request.value.get_or_insert(NULL);
+        }
         let is_old_value = !(self.fills_results && answers.are_filled());
         if let Some(filled) = answer.filled.filter(|_| is_old_value) {
             let held = (request.key, filled.clone());
@@ -394,6 +439,7 @@ impl Versioned {
 impl Decode for Versioned {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         self.has_keys |= event.key > 0;
+        self.has_outputs |= event.peek(RESPONSE, Role::Output).is_some();
         self.demand_one_mode(event)?;
         demand_one_condition(event)?;
         if event
@@ -522,7 +568,13 @@ impl Decode for Versioned {
                 self.answers.iter().any(Answers::show_existence) || self.results.are_empty()
             }
             Convention::ZeroIsTrue => self.answers.iter().any(Answers::are_counts),
-            Convention::FillsResults => self.answers.iter().any(Answers::are_filled),
+            Convention::FillsResults => self
+                .answers
+                .iter()
+                .any(|each| each.are_filled() || self.omits_null(each)),
+            Convention::DeletesReportExistence => {
+                self.answers.iter().any(Answers::may_show_existence)
+            }
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
             Convention::Preloaded => self.has_unwritten && !self.counts,
