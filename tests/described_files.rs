@@ -827,3 +827,25 @@ fn an_outcome_for_one_name_explains_no_field_of_its_synonym() {
     verify("synonym", table, flags).expect(3, &["without reading state"]);
     verify("synonym", &table.replace("b,no", "b,"), flags).expect(0, &[]);
 }
+
+/// Three puts and a get, whose responses have the old item unless there was none.
+fn items(last: &str) -> String {
+    format!(
+        r#"{{"op":"put","value":"a","start":1,"end":2,"response":{{}}}}
+        {{"op":"put","value":"b","start":3,"end":4,"response":{{"old":{{"text":"a"}}}}}}
+        {{"op":"put","value":"c","start":5,"end":6,"response":{{{last}}}}}
+        {{"op":"get","start":7,"end":8,"response":{{"item":{{"text":"c"}}}}}}"#
+    )
+}
+
+const OLD_ITEM: &str = r#""old":{"text":"b"}"#;
+
+#[test]
+fn a_replaced_value_that_is_left_out_is_null() {
+    let flags = "--field output=response.item.text --field replaced-value=response.old.text";
+    verify("omitted", &items(OLD_ITEM), flags).expect(0, &[]);
+    verify("omitted", &items(""), flags).expect(1, &[]);
+    // A function that writes null has another reason to leave it out.
+    let explicit = items("").replacen("{}", r#"{"old":{"text":null}}"#, 1);
+    verify("omitted", &explicit, flags).expect(0, &[]);
+}

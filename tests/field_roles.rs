@@ -135,7 +135,7 @@ fn the_value_that_a_write_has_replaced_is_checked() {
         ),
         (
             &edn(
-                "1 put :value 1 > :ok; 1 put :value 2 > :ok; 1 put :value 3 > :ok :expected X; 1 get > :ok :value 3",
+                "1 put :value 1 > :ok; 1 put :value 2 > :ok :expected 1; 1 put :value 3 > :ok :expected X; 1 get > :ok :value 3",
             ),
             "--field replaced-value=expected",
         ),

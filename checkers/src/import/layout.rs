@@ -23,7 +23,7 @@ use super::{
     misfits::Misfits,
     outcome::{Kind, Source, plain},
     outcome_words::{OutcomeWord, is_in_result, is_result_field},
-    replaced::Replacing,
+    replaced::{Replacing, omission},
     roles::{FieldRole, Meaning, Role, find, names_field},
 };
 
@@ -157,7 +157,24 @@ impl Layout {
         {
             fields.add("value", Raw::NULL);
         }
+        self.add_omission(&mut fields, &event);
         Some(fields)
+    }
+
+    /// Marks the completion of a write that lacks the declared field for its replaced value.
+    fn add_omission(&self, fields: &mut Fields, event: &Event<'_>) {
+        let applies = |field: &FieldRole| {
+            field.role == Role::ReplacedValue && self.names.is_for(field, event.function)
+        };
+        if !self.is_verbatim
+            && !event.is_read
+            && event.kind() != Some(Kind::Invoke)
+            && !fields.columns().has(Column::Replaced)
+            && self.declared().any(applies)
+            && let Some(function) = event.function
+        {
+            fields.add(Role::ReplacedValue.into(), Raw(&omission(function)));
+        }
     }
 
     /// Notes a declared status of a completion that means nothing. Those of records are refused when they are read.

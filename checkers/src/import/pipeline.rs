@@ -198,7 +198,7 @@ impl Paired {
                 have_flags: extras.columns.has(Column::Swapped),
             };
             remarks.extend(swaps.apply(operations, are_pairs));
-            replaced::apply(operations, are_pairs);
+            replaced::apply(operations, &layout.replacing, are_pairs);
         } else if extras.columns.has(Column::Replaced) {
             extras.unknown.insert(Column::Replaced.name().into());
         }

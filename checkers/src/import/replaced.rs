@@ -19,12 +19,22 @@ use crate::{outside::Outside, shown};
 
 const EMPTY: Raw<'_> = Raw("\"\"");
 
+/// The member of an [`omission`].
+const OMITTED_BY: &str = "(omitted by)";
+
+/// What stands in the place of a replaced value that a function has left out, until the whole file shows what that means.
+pub(super) fn omission(function: Raw<'_>) -> String {
+    serde_json::json!({ OMITTED_BY: function.as_name().trim_start_matches(':') }).to_string()
+}
+
 /// How a function uses the field for replaced values.
 #[derive(Clone, Copy, Debug)]
 struct Usage {
     is_swap: bool,
     /// Whether it ever has a value there.
     has_values: bool,
+    /// Whether it ever has null there.
+    has_null: bool,
 }
 
 /// The functions that have the field for replaced values, by their names in the file.
@@ -39,11 +49,21 @@ impl Replacing {
             is_swap: Function::is_swap(meaning.unwrap_or(&name)),
             has_values: !matches!(field.0, "null" | "\"\"" | "true" | "false")
                 && of_result(field).is_none(),
+            has_null: field.is_null(),
         };
         if let Ok(mut functions) = self.0.lock() {
             let name = name.trim_start_matches(':').to_owned();
-            functions.entry(name).or_insert(usage).has_values |= usage.has_values;
+            let known = functions.entry(name).or_insert(usage);
+            known.has_values |= usage.has_values;
+            known.has_null |= usage.has_null;
         }
+    }
+
+    /// Whether a write has succeeded without the field, which its function leaves out in the place of null.
+    fn has_omitted_null(&self, write: &Operation) -> Option<bool> {
+        let name = write.response_field("replaced")?.field(OMITTED_BY)?;
+        let usage = *self.0.lock().ok()?.get(&*name.as_name())?;
+        Some(usage.has_values && !usage.has_null && write.marks.ending == Ending::Succeeded)
     }
 
     /// If the role is declared for no particular function, puts and deletes have it. These are the other choices.
@@ -103,7 +123,8 @@ fn reads_empty(operations: &[Operation]) -> bool {
 
 /// What a successful operation has found.
 fn found(operation: &Operation, reads_empty: bool) -> Option<Raw<'_>> {
-    let value = operation.response_field("replaced")?;
+    let value = operation.response_field("replaced");
+    let value = value.filter(|value| value.field(OMITTED_BY).is_none())?;
     let is_absent = value == EMPTY && !reads_empty;
     (operation.marks.ending == Ending::Succeeded).then_some(if is_absent {
         Raw::NULL
@@ -113,11 +134,16 @@ fn found(operation: &Operation, reads_empty: bool) -> Option<Raw<'_>> {
 }
 
 /// Lets each put and delete expect the value that it has found.
-pub(super) fn apply(Operations { list, .. }: &mut Operations, are_pairs: bool) {
+pub(super) fn apply(
+    Operations { list, .. }: &mut Operations,
+    replacing: &Replacing,
+    are_pairs: bool,
+) {
     let reads_empty = reads_empty(list);
     for operation in list {
-        let swap =
-            found(operation, reads_empty).and_then(|old| keys::swap_of(operation, old, are_pairs));
+        let old = found(operation, reads_empty)
+            .or_else(|| replacing.has_omitted_null(operation)?.then_some(Raw::NULL));
+        let swap = old.and_then(|old| keys::swap_of(operation, old, are_pairs));
         if swap.is_some() {
             (operation.asked, operation.function) = (swap, Function::CompareAndSet);
         }
