@@ -849,3 +849,10 @@ fn a_replaced_value_that_is_left_out_is_null() {
     let explicit = items("").replacen("{}", r#"{"old":{"text":null}}"#, 1);
     verify("omitted", &explicit, flags).expect(0, &[]);
 }
+
+#[test]
+fn a_response_without_the_declared_output_is_no_old_value() {
+    let flags = "--field output=response.item.text --field output=response.old.text --model revisioned --convention returns-old-value,usual";
+    verify("wrapper", &items(OLD_ITEM), flags).expect(0, &[]);
+    verify("wrapper", &items(""), flags).expect(1, &[]);
+}

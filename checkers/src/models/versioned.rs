@@ -9,6 +9,7 @@
 mod answers;
 mod conditions;
 mod decode;
+mod old_values;
 mod results;
 
 use std::collections::BTreeSet;

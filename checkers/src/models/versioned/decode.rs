@@ -6,12 +6,10 @@ use super::{
     ABSENT, Request, UNREAD, Versioned,
     answers::{Answers, OpenAnswer},
     conditions::{MAX_RETURNED, demand_one_condition},
+    old_values::{is_zero, old_value, omits_old_value, unwrapped},
 };
 use crate::{
-    import::{
-        OtherRoles, absent::is_word_for_none, outcome::of_result, outcome_words::is_in_result,
-        roles::Role,
-    },
+    import::{OtherRoles, absent::is_word_for_none, outcome_words::is_in_result, roles::Role},
     models::{
         Convention, Decode, Untested,
         conditions::{existence, is_declared_text, is_forced, number_within},
@@ -35,63 +33,6 @@ fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
     event
         .peek(side, role)
         .is_some_and(|(_, tag)| tag.0.starts_with("\"W/"))
-}
-
-/// Whether a value is one that typed languages have in the place of none.
-fn is_zero(value: &str) -> bool {
-    matches!(value, "0" | "\"\"")
-}
-
-/// The value within a result such as `{"Ok":4}`, as Rust's serde writes it, unless values have that form themselves.
-fn unwrapped<'r>(result: Raw<'r>, event: &Event<'_>) -> Raw<'r> {
-    let within = |raw: Raw<'r>| raw.field("Ok").filter(|_| raw.fields().count() == 1);
-    let own = event.peek(REQUEST, Role::Value);
-    let is_value = || own.is_some_and(|(_, own)| own.field("Ok").is_some());
-    within(result).filter(|_| !is_value()).unwrap_or(result)
-}
-
-/// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
-fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
-    let is_data =
-        |result: &Raw<'_>| !matches!(result.0, "true" | "false") && of_result(*result).is_none();
-    let result = event
-        .result()
-        .map(|result| unwrapped(result, event))
-        .filter(is_data)?;
-    // Porcupine's output only has the result.
-    let is_wrapper = result.is_object()
-        && event
-            .peek(RESPONSE, Role::Output)
-            .is_some_and(|(path, _)| path.text == "Output");
-    if is_wrapper {
-        return None;
-    }
-    // Only the outcome of a put if absent depends on it.
-    let returns_old = if if_absent {
-        let conventions = [Convention::ReturnsOldValue, Convention::ReturnsStoredValue];
-        conventions.map(|each| event.follows(each)).contains(&true)
-    } else {
-        event
-            .options
-            .conventions
-            .contains(&Convention::ReturnsOldValue)
-    };
-    if !returns_old || event.ending.get() != Ending::Succeeded {
-        return None;
-    }
-    // The import has copied the result there.
-    event.get(RESPONSE, Role::Value);
-    Some(event.unless_absent(result))
-}
-
-/// Whether a write has succeeded without a result, as in an empty cell, although the store returns old values.
-fn omits_old_value(event: &Event<'_>) -> bool {
-    event
-        .options
-        .conventions
-        .contains(&Convention::ReturnsOldValue)
-        && event.ending.get() == Ending::Succeeded
-        && event.result().is_none()
 }
 
 impl Versioned {
