@@ -856,3 +856,32 @@ fn a_response_without_the_declared_output_is_no_old_value() {
     verify("wrapper", &items(OLD_ITEM), flags).expect(0, &[]);
     verify("wrapper", &items(""), flags).expect(1, &[]);
 }
+
+#[test]
+fn the_other_members_of_a_result_need_a_role() {
+    let flags = "--field output=response.item.text";
+    verify("members", &items(""), flags).expect(3, &["without reading response.old.text"]);
+    let confirmed = format!("{flags} --field ignore=response.old");
+    verify("members", &items(""), &confirmed).expect(0, &[]);
+}
+
+#[test]
+fn a_condition_is_doubted_although_the_model_misreads_values() {
+    let records = r#"{"op":"put","start":1,"end":2,"value":"a","cas":0,"result":true}
+        {"op":"put","start":3,"end":4,"value":"b","cas":0,"result":true}
+        {"op":"get","start":5,"end":6,"result":{"Value":"b","ModifyIndex":14}}"#;
+    verify("misread", records, "").expect(3, &["cas may be a condition"]);
+}
+
+#[test]
+fn a_delete_that_succeeds_beside_missed_ones_is_doubted() {
+    let table = "op,value,present,start,end\nput,a,,1,2\nget,a,,3,4\ndelete,,true,5,6\ndelete,,X,7,8\ndelete,,false,9,10\n";
+    for flags in [
+        "--field delete:output=present",
+        "--outcome delete:missing=present=false",
+    ] {
+        for (second, code) in [("false", 0), ("true", 3)] {
+            verify("present", &table.replace('X', second), flags).expect(code, &[]);
+        }
+    }
+}

@@ -51,6 +51,9 @@ impl Remark {
     /// The kind of the remark on a flag of success that is false without an error.
     #[doc(hidden)]
     pub const FALSE_FLAG: &str = "false_flag";
+    /// The kind of the remark that some deletes have found no key.
+    #[doc(hidden)]
+    pub const MISSED_DELETES: &str = "missed_deletes";
     /// The kind of the remark on an error whose meaning is not known.
     #[doc(hidden)]
     pub const UNEXPLAINED_ERROR: &str = "unexplained_error";

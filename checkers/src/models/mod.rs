@@ -127,6 +127,9 @@ pub struct Checked {
     /// The field of requests that `versioned` has taken for their condition, unless errors show the store to be that of MIT.
     #[doc(hidden)]
     pub bare_condition: Option<FieldRole>,
+    /// The first field that it has read as a condition.
+    #[doc(hidden)]
+    pub condition: Option<String>,
     /// The role that takes the order from an entity tag which was declared as the version.
     #[doc(hidden)]
     pub possible_hash: Option<FieldRole>,
@@ -299,6 +302,7 @@ impl BuiltIn {
                 .collect(),
             conventions,
             other_roles,
+            condition: readings::condition(&schema),
             possible_hash: readings::possible_hash(&schema),
             untested: model.untested(),
             has_pairs,

@@ -373,3 +373,15 @@ impl Sample {
         all
     }
 }
+
+/// The first field that a model has read as a condition.
+pub(super) fn condition(schema: &Schema<'_>) -> Option<String> {
+    let mut used = schema.paths.iter().filter(|path| path.is_used());
+    let path = used.find(|path| {
+        matches!(
+            path.role,
+            Some(Role::Condition | Role::IfAbsent | Role::IfPresent)
+        )
+    })?;
+    Some(path.text.clone())
+}

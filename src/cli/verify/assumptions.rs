@@ -137,12 +137,23 @@ fn undeclared_fields(arguments: &Arguments, reading: &Reading) -> Option<String>
     if !arguments.describes_file() || reading.outcome() == Outcome::Unknown {
         return None;
     }
-    let mut names: Vec<&str> = if let Some(model) = &reading.model {
+    let names: Vec<&str> = if let Some(model) = &reading.model {
         model.unread.iter().map(String::as_str).collect()
     } else {
         let remarks = reading.remarks.iter();
         remarks.flat_map(Remark::unknown_fields).collect()
     };
+    let is_valid = reading.outcome() == Outcome::Valid;
+    without_reading(arguments, reading, names)
+        .or_else(|| is_valid.then(|| undeclared_outcome(reading)).flatten())
+}
+
+/// The advice for those of some unread fields that have no role.
+fn without_reading(
+    arguments: &Arguments,
+    reading: &Reading,
+    mut names: Vec<&str>,
+) -> Option<String> {
     names.retain(|name| {
         let mut fields = arguments.fields.iter();
         !fields.any(|field| field.only_function().is_none() && field.covers(name))
@@ -153,9 +164,6 @@ fn undeclared_fields(arguments: &Arguments, reading: &Reading) -> Option<String>
         Some(violation) => format!("violated ({violation})"),
         None => "valid".to_owned(),
     };
-    if ignored.is_empty() && reading.outcome() == Outcome::Valid {
-        return undeclared_outcome(reading);
-    }
     (!ignored.is_empty()).then(|| {
         format!(
             "{verdict} without reading {}; give a role to each field that matters, and confirm the others with {}",
@@ -163,6 +171,26 @@ fn undeclared_fields(arguments: &Arguments, reading: &Reading) -> Option<String>
             typed(&ignored)
         )
     })
+}
+
+/// Why the results of a register's writes may hide a violation, although the model that reads them has shown none.
+fn unchecked_results(
+    arguments: &Arguments,
+    reading: &Reading,
+    stricter: &Stricter,
+) -> Option<String> {
+    if reading.outcome() != Outcome::Valid {
+        return None;
+    }
+    match stricter {
+        Stricter::Skips(names) => {
+            without_reading(arguments, reading, names.iter().map(String::as_str).collect())
+        }
+        Stricter::Misreads { has_answers: true, .. } if !arguments.declares(Role::ReplacedValue) => Some(
+            "the results of writes were not checked; give --model revisioned for that, or --object register to ignore them".to_owned(),
+        ),
+        _ => None,
+    }
 }
 
 /// Why a verdict cannot stand, if it cannot.
@@ -183,13 +211,18 @@ fn doubt(
     if let Some(why) = hidden_outcome(arguments, input, reading)? {
         return Ok(Some(why));
     }
-    let (reversed, unchecked) = match reversal(arguments, input, reading)? {
+    let (reversed, stricter) = match reversal(arguments, input, reading)? {
         None => match stricter_model(arguments, input, reading)? {
-            Stricter::Agrees => (None, None),
-            Stricter::Violated(alternative, violation) => (Some((alternative, violation)), None),
-            Stricter::Misreads { condition } => (None, condition),
+            Stricter::Violated(alternative, violation) => {
+                (Some((alternative, violation)), Stricter::Agrees)
+            }
+            other => (None, other),
         },
-        found => (found, None),
+        found => (found, Stricter::Agrees),
+    };
+    let unchecked = match &stricter {
+        Stricter::Misreads { condition, .. } => condition.clone(),
+        _ => None,
     };
     if let Some((alternative, violation)) = reversed {
         let third = if alternative.guesses_outcome() {
@@ -238,6 +271,9 @@ fn doubt(
         return Ok(Some(format!(
             "{name} may be a condition, and was not checked; name the expected version with --field condition=PATH and the returned one with --field version=PATH, or give --field expected={name} for a value, --field if-absent={name}, --field if-present={name}, or --field ignore={name}"
         )));
+    }
+    if let Some(why) = unchecked_results(arguments, reading, &stricter) {
+        return Ok(Some(why));
     }
     if reading.outcome() == Outcome::Unknown
         && arguments.allows_detection()

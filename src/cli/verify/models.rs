@@ -59,6 +59,8 @@ pub(super) struct ModelReading {
     pub(super) untested: Option<Untested>,
     /// The role of a bare `version`, if the store may choose its versions itself.
     pub(super) bare_condition: Option<import::FieldRole>,
+    /// See [`Checked::condition`].
+    pub(super) condition: Option<String>,
     /// See [`Checked::possible_hash`].
     pub(super) possible_hash: Option<import::FieldRole>,
     /// Whether values may be pairs of a key and a value.
@@ -229,6 +231,7 @@ fn judge(
                 has_results: checked.has_results,
                 bare_condition: checked.bare_condition,
                 possible_hash: checked.possible_hash,
+                condition: checked.condition.clone(),
             });
             remarks.extend(checked.explanation);
             (model.to_string(), checked.judged)

@@ -206,7 +206,7 @@ fn of_versions(arguments: &Arguments, reading: &Reading, history: &History) -> O
 }
 
 /// The paths that the user has named for values and results.
-fn value_paths(arguments: &Arguments) -> Vec<&str> {
+pub(super) fn value_paths(arguments: &Arguments) -> Vec<&str> {
     let fields = arguments.fields.iter();
     fields
         .filter_map(|field| {

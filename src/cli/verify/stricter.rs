@@ -10,6 +10,7 @@ use super::{
     Arguments, Reading,
     alternatives::{Alternative, Flag},
     input::Input,
+    of_fields::value_paths,
     reversal::{attempt, reversal},
     unused_fields,
 };
@@ -21,8 +22,14 @@ pub(super) enum Stricter {
     Agrees,
     /// It finds this violation under these flags.
     Violated(Alternative, String),
-    /// It does not understand the file, in which it may have found a field that repeats what responses have returned.
-    Misreads { condition: Option<String> },
+    /// It does not understand the file, in which it may have found a condition.
+    Misreads {
+        condition: Option<String>,
+        /// Whether results of writes seem to say whether their keys existed.
+        has_answers: bool,
+    },
+    /// It finds none, without reading these parts of results.
+    Skips(Vec<String>),
 }
 
 /// Whether some roles would replace that of an expected value.
@@ -31,13 +38,44 @@ fn expects_value(roles: &OtherRoles) -> bool {
     assumed.any(|field| field.path_with(Role::Expected).is_some())
 }
 
-/// The first unused field that a model would take for a condition.
+/// The first field that a model has taken for a condition, or would.
 fn possible_condition(reading: &Reading) -> Option<String> {
-    let other_roles = &reading.model.as_ref()?.other_roles;
-    let unused = other_roles.iter().filter(|roles| !expects_value(roles));
+    let model = reading.model.as_ref()?;
+    let unused = model
+        .other_roles
+        .iter()
+        .filter(|roles| !expects_value(roles));
     let mut fields = unused.flat_map(|roles| &roles.other);
-    let path = fields.find_map(|field| field.path_with(Role::Condition))?;
-    Some(path.to_owned())
+    let path = fields.find_map(|field| field.path_with(Role::Condition));
+    path.map(str::to_owned).or_else(|| model.condition.clone())
+}
+
+/// What a model has noticed in a file that it does not understand.
+fn misreading(reading: &Reading) -> Stricter {
+    use Convention::{DeletesReportExistence, ReturnsNoValue};
+    let mut conventions = reading.model.iter().flat_map(|model| &model.conventions);
+    Stricter::Misreads {
+        condition: possible_condition(reading),
+        has_answers: conventions
+            .any(|each| matches!(each, ReturnsNoValue | DeletesReportExistence)),
+    }
+}
+
+/// The result field that a path leads into.
+fn result_of(path: &str) -> Option<&str> {
+    let (outer, _) = path.split_once('.')?;
+    is_result_field(outer).then_some(outer)
+}
+
+/// The members that a model has not read beside a declared part of a result. A register takes such a result as a whole.
+fn unread_results(arguments: &Arguments, reading: &Reading) -> Vec<String> {
+    let declared: Vec<_> = value_paths(arguments)
+        .into_iter()
+        .filter_map(result_of)
+        .collect();
+    let unread = reading.model.iter().flat_map(|model| &model.unread);
+    let is_beside = |path: &&String| result_of(path).is_some_and(|outer| declared.contains(&outer));
+    unread.filter(is_beside).cloned().collect()
 }
 
 /// Asks the model that reads more of a file than `reading` has.
@@ -63,7 +101,9 @@ pub(super) fn stricter_model(
         _ if !arguments.allows_detection() || reading.headline().is_some() => {
             return Ok(Stricter::Agrees);
         }
-        "register" if !unused.is_empty() => BuiltIn::Revisioned,
+        "register" if !unused.is_empty() || reading.has(Remark::MISSED_DELETES) => {
+            BuiltIn::Revisioned
+        }
         _ if unused.contains(&Remark::SUMS) => BuiltIn::Counter,
         _ => return Ok(Stricter::Agrees),
     };
@@ -90,17 +130,17 @@ pub(super) fn stricter_model(
         // A delete may have its result in the place of a value.
         let mut ignored = vec![ignore("value").only_for("delete")];
         for name in &unused {
-            if keeps_results && is_result_field(name) {
-                ignored.push(ignore(name).only_for("delete"));
-            } else {
+            if !(keeps_results && is_result_field(name)) {
                 ignored.push(ignore(name));
             }
         }
-        let ignored: Vec<_> = ignored.into_iter().map(Flag::Field).collect();
+        let mut ignored: Vec<_> = ignored.into_iter().map(Flag::Field).collect();
+        ignored.extend(keeps_results.then_some(Flag::Convention(Convention::ReturnsNoValue)));
         let reading = attempt(&plain.with(&ignored), input)?;
         Ok(reading.is_some_and(|reading| reading.outcome() == Outcome::Valid))
     };
-    let has_results = unused.iter().any(|name| is_result_field(name));
+    let has_results =
+        unused.iter().any(|name| is_result_field(name)) || reading.has(Remark::MISSED_DELETES);
     // A convention may remove a violation, and a further field then show another.
     for is_first in [true, false] {
         let arguments = arguments.with(&alternative.other);
@@ -118,14 +158,13 @@ pub(super) fn stricter_model(
             && stricter.outcome() != Outcome::Valid
             && !(agrees_without(false)? || has_results && agrees_without(true)?)
         {
-            let condition = possible_condition(&stricter);
-            return Ok(Stricter::Misreads { condition });
+            return Ok(misreading(&stricter));
         }
         match (
             stricter.headline(),
             reversal(&arguments, input, &mut stricter)?,
         ) {
-            (None, None) => break,
+            (None, None) => return Ok(Stricter::Skips(unread_results(&arguments, &stricter))),
             (Some(violation), None) => return Ok(Stricter::Violated(alternative, violation)),
             (Some(violation), Some((further, _)))
                 if model == BuiltIn::Revisioned
