@@ -865,3 +865,20 @@ fn deletes_may_return_counts_beside_old_values() {
         verify("declared", &history, &declared).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_version_beside_a_returned_one_may_be_a_condition() {
+    let records = r#"{"op":"put","value":"a","start":1,"end":2,"stat":{"version":1}}
+        {"op":"put","value":"b","version":1,"start":3,"end":4,"stat":{"version":2}}
+        {"op":"put","value":"c","version":X,"start":5,"end":6,"stat":{"version":3}}"#;
+    let [right, wrong] = ["2", "1"].map(|version| records.replace('X', version));
+    verify("beside", &right, "--model revisioned").expect(3, &["--field condition=version"]);
+    for (history, code) in [(right, 0), (wrong, 1)] {
+        verify(
+            "beside",
+            &history,
+            "--model revisioned --field condition=version",
+        )
+        .expect(code, &[]);
+    }
+}

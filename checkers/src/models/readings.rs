@@ -184,6 +184,21 @@ fn returned_version(schema: &Schema<'_>) -> Option<OtherRoles> {
     })
 }
 
+/// The reading in which the `version` of records is their condition, since they return another within an object.
+fn expected_version(schema: &Schema<'_>) -> Option<OtherRoles> {
+    let paths = || schema.paths.iter();
+    paths().find(|path| path.role == Some(Role::Start))?;
+    let named =
+        || paths().filter(|path| path.name == "version" && path.role == Some(Role::Version));
+    named().find(|path| path.text.contains('.'))?;
+    let bare = named().find(|path| !path.text.contains('.') && !path.is_read[REQUEST].get())?;
+    (!schema.declares(Role::Version) && !schema.declares(Role::Condition)).then(|| OtherRoles {
+        assumed: vec![FieldRole::new(Role::Version, &bare.text)],
+        other: vec![FieldRole::new(Role::Condition, &bare.text)],
+        is_stricter: true,
+    })
+}
+
 /// The reading in which a false flag leaves the outcome open, as it does in a record without a status.
 pub(super) fn open_outcome(flag: &str) -> OtherRoles {
     let rejection = OutcomeWord::rejection(flag, "false");
@@ -368,6 +383,7 @@ impl Sample {
             }
         }
         if matches!(model, BuiltIn::Versioned | BuiltIn::Revisioned) {
+            all.extend(expected_version(schema));
             all.extend(self.modes(schema));
         }
         all
