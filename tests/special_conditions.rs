@@ -882,3 +882,13 @@ fn a_version_beside_a_returned_one_may_be_a_condition() {
         .expect(code, &[]);
     }
 }
+
+#[test]
+fn a_set_may_return_the_element_zero() {
+    for (second, code) in [("null", 0), ("0", 1)] {
+        let table = format!(
+            "op,value,result,start,end\nadd,2,true,1,2\nremove,2,2,3,4\nadd,0,true,5,6\nremove,0,0,7,8\nremove,0,{second},9,10\nremove,2,null,11,12\n"
+        );
+        verify("zero", &table, "--model set --convention usual").expect(code, &[]);
+    }
+}

@@ -28,6 +28,9 @@ struct Said {
     /// Whether one is a rejection. Then a success without a result is a yes.
     rejects: bool,
     is_ever_false: bool,
+    /// Whether a result is null or an element that is no count, and whether one is anything but null or its element.
+    has_elements: bool,
+    has_others: bool,
 }
 
 /// The responses to each function of a file.
@@ -67,6 +70,9 @@ impl Answers {
             if let Some((_, result)) = result {
                 said.yes |= is_yes(result) == Some(true);
                 said.no |= is_yes(result) == Some(false) || result.0 == "1";
+                let is_own = Some(result) == Raw(&exchange.request).field("value");
+                said.has_elements |= result.is_null() || is_own && !matches!(result.0, "0" | "1");
+                said.has_others |= !result.is_null() && !is_own;
             }
         }
         Self(all)
@@ -116,6 +122,8 @@ impl Answers {
         let answer = match result {
             _ if matches!(&*function, "read" | "get") => return None,
             _ if event.is_rejected() => false,
+            // The element 0 is no answer of no.
+            Some(Raw("0")) if said.has_elements && !said.has_others => true,
             Some(result) if said.yes && (said.no || said.rejects) || is_declared => {
                 says_yes(result)?
             }
