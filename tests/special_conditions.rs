@@ -892,3 +892,18 @@ fn a_set_may_return_the_element_zero() {
         verify("zero", &table, "--model set --convention usual").expect(code, &[]);
     }
 }
+
+#[test]
+fn a_completion_may_have_the_old_value_as_its_value() {
+    let flags = "--model revisioned --function put=swap";
+    let history = |[second, third, last]: [&str; 3]| {
+        edn(&format!(
+            "1 setnx :value 4 > :ok :value true; 1 swap :value 5 > :ok :value {second}; 1 swap :value 6 > :ok :value {third}; 1 swap :value 7 > :ok :value {last}; 1 get > :ok :value 7"
+        ))
+    };
+    verify("own", &history(["4", "5", "6"]), flags).expect(0, &[]);
+    verify("own", &history(["4", "5", "5"]), flags).expect(3, &["returns-old-value"]);
+    let declared = format!("{flags} --convention returns-old-value,usual");
+    verify("own", &history(["4", "5", "6"]), &declared).expect(0, &[]);
+    verify("own", &history(["nil", "nil", "nil"]), &declared).expect(1, &[]);
+}

@@ -58,7 +58,7 @@ fn results(
 ) -> Vec<(Cow<'_, str>, Raw<'_>)> {
     let returned = Raw(write.response.as_deref().unwrap_or("{}")).fields();
     let mut results = Vec::new();
-    for (name, value) in returned.filter(|(name, _)| name != "value" && is_unused(name)) {
+    for (name, value) in returned.filter(|(name, _)| is_unused(name)) {
         let items = value.items().take(if opens_lists { 2 } else { 0 });
         for (at, item) in items.enumerate() {
             results.push((format!("{name}.{at}").into(), item));

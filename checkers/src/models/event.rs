@@ -192,10 +192,12 @@ impl<'a> Event<'a> {
             .or(returned.filter(|value| returned != asked && !value.is_null()))
     }
 
-    /// Whether it is a write that has returned a text other than its value.
-    pub(super) fn is_write_with_word(&self) -> bool {
+    /// Whether it is a write that has returned a text other than its value, or a put that has returned another number.
+    pub(super) fn is_write_with_result(&self) -> bool {
         let value = |side| self.peek(side, Role::Value).map(|(_, value)| value);
-        value(RESPONSE).is_some_and(|word| word.is_string() && Some(word) != value(REQUEST))
+        let is_put = || matches!(&*self.function(), "put" | "set" | "write");
+        let other = value(RESPONSE).filter(|other| Some(*other) != value(REQUEST));
+        other.is_some_and(|other| other.is_string() || other.as_i64().is_some() && is_put())
             && !Function::observes(&self.function())
     }
 

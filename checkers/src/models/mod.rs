@@ -139,7 +139,7 @@ pub struct Checked {
     /// Whether every request's value is a pair, whose first item may be a key.
     #[doc(hidden)]
     pub has_pairs: bool,
-    /// Whether events have a field for their result, or writes return words as their value.
+    /// Whether events have a field for their result, or writes return something else as their value.
     #[doc(hidden)]
     pub has_results: bool,
     /// Whether requests have an owner, which may be their client.
@@ -235,7 +235,7 @@ impl BuiltIn {
         let mut keys = Vec::with_capacity(calls.capacity());
         let mut sample = readings::Sample::default();
         let mut examples = explain::Examples::default();
-        let (mut has_pairs, mut has_words) = (true, false);
+        let (mut has_pairs, mut has_other_values) = (true, false);
         let error = reader.each(&history, |operation, event| {
             keys.push(event.key);
             if event.ending.get() == Ending::Failed {
@@ -249,7 +249,7 @@ impl BuiltIn {
                     event.note_skipped();
                 }
                 sample.add(event);
-                has_words = has_words || event.is_write_with_word();
+                has_other_values = has_other_values || event.is_write_with_result();
                 has_pairs = has_pairs
                     && event
                         .peek(REQUEST, Role::Value)
@@ -309,7 +309,7 @@ impl BuiltIn {
             has_owners: schema.paths.iter().any(|path| {
                 matches!(path.role, Some(Role::Owner | Role::Client)) && path.is_used()
             }),
-            has_results: has_words
+            has_results: has_other_values
                 || schema
                     .paths
                     .iter()

@@ -103,7 +103,8 @@ pub(super) struct Versioned {
     has_keys: bool,
     /// Whether some results are in a field of their own.
     has_outputs: bool,
-    has_puts_if_absent: bool,
+    /// Whether a put if absent has returned something other than a flag.
+    creates_may_return_values: bool,
     written: Written<(u32, Value)>,
     /// The first two tags that reads have returned without a value. If there is only one, it means absent.
     tags_of_absence: Vec<Version>,

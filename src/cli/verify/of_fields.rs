@@ -160,13 +160,15 @@ fn of_previous_values(
                 .model_options()
                 .leaves_open(Convention::ReturnsOldValue);
         let is_described = arguments.describes_file();
-        let find = || previous_values(history, &arguments.functions, is_described, is_result_field);
+        // A completion may have its result as its value.
+        let is_result = |name: &str| name == "value" || is_result_field(name);
+        let find = || previous_values(history, &arguments.functions, is_described, is_result);
         let roles = is_open.then(find)??;
         let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
         let mut alternative = Alternative::new(usual, other);
         // The convention is about a whole result.
         let path = roles.first()?.path_with(Role::ReplacedValue)?;
-        if !is_result_field(path) {
+        if !is_result(path) {
             let of_writes =
                 ["put", "delete"].map(|name| FieldRole::new(Role::Output, path).only_for(name));
             alternative.other.extend(of_writes.map(Flag::Field));
@@ -183,7 +185,7 @@ fn of_previous_values(
             history,
             &arguments.functions,
             arguments.describes_file(),
-            is_unused,
+            |name| name != "value" && is_unused(name),
         )?,
         Outcome::Violated => found_values(history, is_unused)?,
         Outcome::Unknown => return None,

@@ -227,7 +227,7 @@ impl Versioned {
         written: &Value,
         if_absent: bool,
     ) -> (Option<Value>, Option<Box<OpenAnswer>>) {
-        self.has_puts_if_absent |= if_absent;
+        self.creates_may_return_values |= if_absent && event.flag().is_none();
         let Some(old) = old_value(event, if_absent) else {
             let is_omitted = !if_absent && omits_old_value(event);
             return (
@@ -345,7 +345,8 @@ impl Versioned {
     /// Whether a function leaves out the results that are null. Beside others that may return old values, it may have none.
     fn omits_null(&self, answers: &Answers) -> bool {
         let is_silent = |each: &Answers| !each.returns_old_values && !each.has_filled;
-        let are_all_silent = || !self.has_puts_if_absent && self.answers.iter().all(is_silent);
+        let are_all_silent =
+            || !self.creates_may_return_values && self.answers.iter().all(is_silent);
         answers.has_omitted && (answers.returns_old_values || are_all_silent())
     }
 
