@@ -903,6 +903,7 @@ fn a_completion_may_have_the_old_value_as_its_value() {
     };
     verify("own", &history(["4", "5", "6"]), flags).expect(0, &[]);
     verify("own", &history(["4", "5", "5"]), flags).expect(3, &["returns-old-value"]);
+    verify("own", &history(["4", "5", "77"]), flags).expect(3, &["returns-old-value"]);
     let declared = format!("{flags} --convention returns-old-value,usual");
     verify("own", &history(["4", "5", "6"]), &declared).expect(0, &[]);
     verify("own", &history(["nil", "nil", "nil"]), &declared).expect(1, &[]);

@@ -20,7 +20,7 @@ use crate::sequential::{Exchange, History};
 /// values do.
 const MIN_NUMBERS: usize = 12;
 
-/// How many values must fit for each that does not, which may be the violation.
+/// How many values must fit for each that does not, which may be the violation. In a described file, most must.
 const FITTING_PER_EXCEPTION: usize = 8;
 
 /// The name that the function of a write has in its file.
@@ -138,8 +138,13 @@ pub fn previous_values(
             || is_described && (distinct.len() > 1 || values.len() > 1 && !is_count)
             || values.len() >= MIN_NUMBERS && distinct.len() >= MIN_NUMBERS.min(first_invoked.len())
     };
+    let per_exception = if is_described {
+        1
+    } else {
+        FITTING_PER_EXCEPTION
+    };
     let mut found = fields.iter().filter(|((function, name), returned)| {
-        returned.fitting.len() > returned.others * FITTING_PER_EXCEPTION
+        returned.fitting.len() > returned.others * per_exception
             && has_evidence(name, returned)
             && !(function.is_some() && returned.may_be_counts())
     });
