@@ -175,7 +175,8 @@ fn a_first_finding_can_be_kept_and_a_pass_in_real_time_has_a_caveat() {
     }
     let folder = &empty_folder("kept-first");
     let node = |name| format!("--bin 'python3 -B {ROOT}/examples/nodes/python/{name}.py'");
-    let options = "--dialect vc --seed 1 --runs 1 --ops 30 --leave-out all --time real";
+    // In real time, about one run in ten has no concurrent writes that show the bug.
+    let options = "--dialect vc --seed 1 --runs 30 --ops 30 --leave-out all --time real";
     let said = run_line(
         folder,
         &format!("check {} {options} --shrink-for 0s", node("vc_store_lossy")),
@@ -186,7 +187,7 @@ fn a_first_finding_can_be_kept_and_a_pass_in_real_time_has_a_caveat() {
         .lines()
         .find_map(|line| line.strip_prefix("  keep        sibcheck "));
     run_line(folder, keep.unwrap()).expect(0, &["kept "]);
-    let plan = "sibcheck-results/program-seed-1/plan.json";
+    let plan = keep.unwrap().rsplit(' ').next().unwrap();
     run_line(folder, &format!("replay {} {plan}", node("vc_store")))
         .expect(0, &["passed once in real time"]);
 }
