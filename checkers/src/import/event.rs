@@ -102,6 +102,11 @@ impl Function {
         Some((function, marks))
     }
 
+    /// Whether a name is that of a put.
+    pub(crate) fn is_put(name: &str) -> bool {
+        matches!(Self::named(name), Some((Self::Write, _)))
+    }
+
     /// Whether a name is that of a read.
     pub(crate) fn is_read(name: &str) -> bool {
         matches!(Self::named(name), Some((Self::Read, _)))

@@ -170,6 +170,11 @@ impl<'a> Event<'a> {
             .unwrap_or_default()
     }
 
+    /// Whether it was read from one record, so that each field is on both sides.
+    pub(super) fn is_record(&self) -> bool {
+        self.peek(REQUEST, Role::Start).is_some()
+    }
+
     /// The declared outcomes that are for its function.
     pub(super) fn outcomes(&self) -> impl Iterator<Item = &'a OutcomeWord> {
         let includes = |only| {
@@ -195,7 +200,7 @@ impl<'a> Event<'a> {
     /// Whether it is a write that has returned a text other than its value, or a put that has returned another number.
     pub(super) fn is_write_with_result(&self) -> bool {
         let value = |side| self.peek(side, Role::Value).map(|(_, value)| value);
-        let is_put = || matches!(&*self.function(), "put" | "set" | "write");
+        let is_put = || Function::is_put(&self.function());
         let other = value(RESPONSE).filter(|other| Some(*other) != value(REQUEST));
         other.is_some_and(|other| other.is_string() || other.as_i64().is_some() && is_put())
             && !Function::observes(&self.function())

@@ -443,8 +443,7 @@ impl<'o> Reader<'o> {
             });
             if let Some((path, _)) = declined.filter(|_| ending == Ending::Succeeded) {
                 event.reject_if(true);
-                let is_record = event.peek(REQUEST, Role::Start).is_some();
-                if is_record && path.depth == 0 && path.role == Some(Role::Status) {
+                if event.is_record() && path.depth == 0 && path.role == Some(Role::Status) {
                     self.record_flag.get_or_insert_with(|| path.text.clone());
                 } else if self.read_flag.is_none()
                     && let Some((_, name)) = event.peek(REQUEST, Role::Function)

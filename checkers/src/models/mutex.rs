@@ -183,7 +183,7 @@ fn named_owner<'a>(event: &Event<'a>) -> Option<Raw<'a>> {
     let (path, _) = event.peek(REQUEST, Role::Owner)?;
     let is_of_request = path.depth == 0
         || path.text.starts_with("value.")
-        || event.peek(REQUEST, Role::Start).is_none()
+        || !event.is_record()
         || event.schema.declares(Role::Owner);
     is_of_request.then(|| event.given(REQUEST, Role::Owner))?
 }

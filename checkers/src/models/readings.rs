@@ -174,9 +174,7 @@ pub(super) fn possible_hash(schema: &Schema<'_>) -> Option<FieldRole> {
 
 /// The reading in which the `version` of records is what puts have returned, if it was taken for their condition.
 fn returned_version(schema: &Schema<'_>) -> Option<OtherRoles> {
-    let mut paths = schema.paths.iter();
-    paths.find(|path| path.role == Some(Role::Start))?;
-    let bare = bare_condition(schema)?;
+    let bare = bare_condition(schema).filter(|_| schema.has_records())?;
     Some(OtherRoles {
         assumed: vec![FieldRole::new(Role::Condition, &bare.text)],
         other: vec![FieldRole::new(Role::Version, &bare.text)],
@@ -187,12 +185,12 @@ fn returned_version(schema: &Schema<'_>) -> Option<OtherRoles> {
 /// The reading in which the `version` of records is their condition, since they return another within an object.
 fn expected_version(schema: &Schema<'_>) -> Option<OtherRoles> {
     let paths = || schema.paths.iter();
-    paths().find(|path| path.role == Some(Role::Start))?;
     let named =
         || paths().filter(|path| path.name == "version" && path.role == Some(Role::Version));
     named().find(|path| path.text.contains('.'))?;
     let bare = named().find(|path| !path.text.contains('.') && !path.is_read[REQUEST].get())?;
-    (!schema.declares(Role::Version) && !schema.declares(Role::Condition)).then(|| OtherRoles {
+    let is_declared = schema.declares(Role::Version) || schema.declares(Role::Condition);
+    (schema.has_records() && !is_declared).then(|| OtherRoles {
         assumed: vec![FieldRole::new(Role::Version, &bare.text)],
         other: vec![FieldRole::new(Role::Condition, &bare.text)],
         is_stricter: true,
@@ -241,8 +239,7 @@ impl Sample {
                 .filter(|(_, version)| *version != Version::Number(0))
         };
         let is_read = Function::observes(&event.function());
-        // A record has each field on both sides.
-        let is_record = event.peek(REQUEST, Role::Start).is_some();
+        let is_record = event.is_record();
         let returned = self.returned.entry(event.key).or_default();
         for (path, version) in versions(REQUEST).filter(|_| !(is_read && is_record)) {
             let usage = self.usage.entry(path).or_default();

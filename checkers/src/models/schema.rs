@@ -166,6 +166,11 @@ impl<'d> Schema<'d> {
             .any(|field| field.role == role || field.role == Role::Etag && role == Role::Version)
     }
 
+    /// Whether operations were read from records, and not from events.
+    pub(super) fn has_records(&self) -> bool {
+        self.paths.iter().any(|path| path.role == Some(Role::Start))
+    }
+
     pub(super) fn etags_increase(&self) -> bool {
         self.conventions.contains(&Convention::EtagsIncrease)
     }

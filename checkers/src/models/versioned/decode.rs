@@ -24,9 +24,7 @@ use crate::{
 fn is_only_returned(event: &Event<'_>, version: &Path) -> bool {
     let is_returned = version.text == "version" || is_in_result(&version.text);
     event.schema.declares(Role::Condition) && !version.has_role(Role::Condition)
-        || event.schema.declares(Role::Version)
-            && is_returned
-            && event.peek(REQUEST, Role::Start).is_some()
+        || event.schema.declares(Role::Version) && is_returned && event.is_record()
 }
 
 fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
