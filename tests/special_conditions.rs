@@ -831,7 +831,7 @@ fn an_old_value_that_is_left_out_may_be_null() {
 }
 
 #[test]
-fn few_deletes_that_all_confirm_may_have_found_their_keys() {
+fn deletes_that_all_return_true_may_have_found_their_keys() {
     for result in ["true", "1"] {
         let delete = format!("1 delete > :ok :result {result}; ");
         let history = |deletes| {
@@ -843,7 +843,7 @@ fn few_deletes_that_all_confirm_may_have_found_their_keys() {
         for flags in ["", "--model revisioned"] {
             verify("once", &history(1), flags).expect(0, &[]);
             verify("twice", &history(2), flags).expect(3, &["deletes-report-existence"]);
-            verify("constant", &history(12), flags).expect(0, &[]);
+            verify("constant", &history(12), flags).expect(3, &["deletes-report-existence"]);
         }
         for (convention, code) in [("usual", 0), ("deletes-report-existence", 1)] {
             let flags = format!("--model revisioned --convention {convention}");

@@ -7,9 +7,6 @@ use crate::models::{
     event::{Event, Value},
 };
 
-/// How many deletes must return true or 1, and none anything else, to show that their result is a constant.
-const MIN_FOR_CONSTANT: usize = 12;
-
 /// What the operations of one function have returned. Another function with the same meaning need not answer alike.
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
@@ -22,8 +19,8 @@ pub(super) struct Answers {
     pub(super) misses: bool,
     /// Whether such deletes have returned 0, 1, and anything else.
     pub(super) results: [bool; 3],
-    /// How many of them have returned true or 1.
-    pub(super) confirmations: usize,
+    /// Whether one of them has returned true or 1.
+    pub(super) says_present: bool,
     /// Whether it has returned an [`OpenAnswer::filled`] as its old value, and whether any other.
     pub(super) has_filled: bool,
     pub(super) returns_old_values: bool,
@@ -64,8 +61,7 @@ impl Answers {
 
     /// Whether they may say that, although no delete has missed its key, or they were taken for old values.
     pub(super) const fn may_show_existence(&self) -> bool {
-        let are_few = self.confirmations < MIN_FOR_CONSTANT && !self.show_existence();
-        self.confirmations > 0 && !self.results[2] && (are_few || self.returns_old_values)
+        self.says_present && !self.results[2] && (!self.show_existence() || self.returns_old_values)
     }
 }
 

@@ -211,7 +211,7 @@ impl Versioned {
             None => {}
         }
         if has_deleted && matches!(result, Some(Raw("true" | "1"))) {
-            answers.confirmations += 1;
+            answers.says_present = true;
             event.follows(Convention::DeletesReportExistence);
         }
         request.answer = has_deleted.then_some(answer);
