@@ -908,3 +908,39 @@ fn a_completion_may_have_the_old_value_as_its_value() {
     verify("own", &history(["4", "5", "6"]), &declared).expect(0, &[]);
     verify("own", &history(["nil", "nil", "nil"]), &declared).expect(1, &[]);
 }
+
+#[test]
+fn a_write_without_a_result_has_found_its_own_value_or_none() {
+    let table = |rows: &str| {
+        let mut lines = vec!["start,end,op,value,result".to_owned()];
+        let rows = rows.split(' ').enumerate();
+        lines.extend(rows.map(|(at, row)| format!("{},{},{row}", 2 * at, 2 * at + 1)));
+        lines.join("\n")
+    };
+    let events = |last| {
+        edn(&format!(
+            "1 put :value 5 > :ok :value nil; 1 put :value 6 > :ok :value 5; 1 put :value {last} > :ok :value {last}"
+        ))
+    };
+    let flags = "--model revisioned --convention returns-old-value";
+    for (history, code) in [
+        (table("put,a, delete,a, put,c, get,,c"), 0),
+        (table("put,a, delete,b, put,c, get,,c"), 1),
+        (table("put,a, put,b, delete,b, delete,, get,,"), 0),
+        (table("put,a, delete,a, put,c, delete,, get,,"), 1),
+        (table("put,a, delete,x,a delete,y, get,,"), 0),
+        (table("put,a, put,b,a delete,x, get,,"), 0),
+        (table("put,a, delete,OK, get,,"), 0),
+        (table("put,a, delete,true, delete,false, get,,"), 0),
+        (table("put,a, get,a,"), 0),
+        (table("put,a, put,b, get,b,"), 1),
+        (events(6), 0),
+        (events(7), 1),
+    ] {
+        verify("found", &history, &format!("{flags},usual")).expect(code, &[]);
+        verify("found", &history, flags).expect(3 * code, &[]);
+    }
+    let after_timeout =
+        edn("1 put :value 5 > :info; 2 delete :value 5 > :ok :value 5; 2 get > :ok :value nil");
+    verify("found", &after_timeout, &format!("{flags},usual")).expect(0, &[]);
+}

@@ -67,6 +67,7 @@ pub(super) struct Versioned {
     /// Whether a written or expected value is a hash of zeros.
     has_zeros: bool,
     answers: Vec<answers::Answers>,
+    returns_old_values: bool,
     fills_results: bool,
     deletes_report_existence: bool,
     /// The keys from which a get has returned 0 or an empty text, with that value.
@@ -101,7 +102,7 @@ pub(super) struct Versioned {
     has_deletes: bool,
     has_flags: bool,
     has_keys: bool,
-    /// Whether some results are in a field of their own.
+    /// Whether some results are in a field of their own, in a store that returns old values.
     has_outputs: bool,
     /// Whether a put if absent has returned something other than a flag.
     creates_may_return_values: bool,
@@ -169,6 +170,7 @@ impl Versioned {
             shift: follows(Convention::VersionsFromZero).into(),
             restarts: counts && !keeps_tombstones || follows(Convention::VersionsRestart),
             keeps_tombstones,
+            returns_old_values: follows(Convention::ReturnsOldValue),
             fills_results: follows(Convention::FillsResults),
             deletes_report_existence: follows(Convention::DeletesReportExistence),
             is_preloaded: !counts && follows(Convention::Preloaded),

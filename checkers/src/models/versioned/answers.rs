@@ -26,6 +26,8 @@ pub(super) struct Answers {
     pub(super) returns_old_values: bool,
     /// Whether it has succeeded without a result, in a store that returns old values.
     pub(super) has_omitted: bool,
+    /// Whether such a delete has an [`OpenAnswer::own`] value that is no flag, count or status.
+    pub(super) has_own_values: bool,
 }
 
 impl Answers {
@@ -49,6 +51,11 @@ impl Answers {
         matches!(self.results, [true, true, false])
     }
 
+    /// Whether it has ever returned an old value as its result, even an empty one.
+    pub(super) const fn has_results(&self) -> bool {
+        self.returns_old_values || self.has_filled
+    }
+
     /// Whether they may all be filled, and not old values.
     pub(super) const fn are_filled(&self) -> bool {
         self.has_filled && !self.returns_old_values
@@ -67,7 +74,6 @@ impl Answers {
 
 /// A result whose meaning depends on the other answers of its function.
 #[derive(Default, PartialEq, Eq, Hash)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct OpenAnswer {
     /// The position of its [`Answers`].
     pub(super) function: usize,
@@ -81,8 +87,8 @@ pub(super) struct OpenAnswer {
     pub(super) filled: Option<Value>,
     /// Whether it has no result, which may stand for null.
     pub(super) is_omitted: bool,
-    /// Whether its response repeats the written value.
-    pub(super) has_own_value: bool,
+    /// The value of such an operation, unless that can only be the written one. It may stand in the place of the result.
+    pub(super) own: Option<Value>,
 }
 
 impl OpenAnswer {

@@ -4,12 +4,15 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     ABSENT, Request, UNREAD, Versioned,
-    answers::{Answers, OpenAnswer},
+    answers::Answers,
     conditions::{MAX_RETURNED, demand_one_condition},
-    old_values::{is_zero, old_value, omits_old_value, unwrapped},
+    old_values::{is_zero, unwrapped},
 };
 use crate::{
-    import::{OtherRoles, absent::is_word_for_none, outcome_words::is_in_result, roles::Role},
+    import::{
+        OtherRoles, absent::is_word_for_none, outcome::of_result, outcome_words::is_in_result,
+        roles::Role,
+    },
     models::{
         Convention, Decode, Untested,
         conditions::{existence, is_declared_text, is_forced, number_within},
@@ -196,6 +199,8 @@ impl Versioned {
             && !is_answer;
         let mut answer = request.answer.take().unwrap_or_default();
         answer.function = function;
+        let is_data = |own: &Value| !is_answer && of_result(Raw(own)).is_none();
+        answers.has_own_values |= answer.own.as_ref().is_some_and(is_data);
         match result.filter(|_| is_answer && !event.follows(Convention::ReturnsNoValue)) {
             Some(Raw("true")) => answer.is_true = true,
             Some(Raw("false")) => (request.value, answers.says_absent) = (Some(NULL), true),
@@ -216,56 +221,6 @@ impl Versioned {
         }
         request.answer = has_deleted.then_some(answer);
         request
-    }
-
-    /// The old value that a write has returned, or else the result that may be one.
-    fn found_by_write(
-        &mut self,
-        event: &Event<'_>,
-        written: &Value,
-        if_absent: bool,
-    ) -> (Option<Value>, Option<Box<OpenAnswer>>) {
-        self.creates_may_return_values |= if_absent && event.flag().is_none();
-        let Some(old) = old_value(event, if_absent) else {
-            let is_omitted = !if_absent && omits_old_value(event);
-            return (
-                None,
-                is_omitted.then(|| Box::new(self.empty_answer(event, None))),
-            );
-        };
-        if self.deletes_report_existence && *written == NULL && matches!(&*old, "0" | "1") {
-            return (None, None);
-        }
-        if old != *written {
-            self.written.read((event.key, old.clone()), event.completed);
-        }
-        let is_zero = is_zero(&old) && self.written.of(&(event.key, old.clone())).writes == 0;
-        if if_absent {
-            return (Some(old).filter(|_| !is_zero), None);
-        }
-        if !is_zero && old != NULL {
-            let function = Answers::position(&mut self.answers, event);
-            self.answers[function].returns_old_values = true;
-            return (Some(old), None);
-        }
-        (None, Some(Box::new(self.empty_answer(event, Some(old)))))
-    }
-
-    /// The answer of a write whose result is empty, or `None` if that is left out.
-    fn empty_answer(&mut self, event: &Event<'_>, result: Option<Value>) -> OpenAnswer {
-        let function = Answers::position(&mut self.answers, event);
-        self.answers[function].has_filled |= result.is_some();
-        self.answers[function].has_omitted |= result.is_none();
-        event.follows(Convention::FillsResults);
-        OpenAnswer {
-            function,
-            is_omitted: result.is_none(),
-            has_own_value: event
-                .peek(RESPONSE, Role::Value)
-                .is_some_and(|(_, own)| !own.is_null()),
-            filled: result,
-            ..OpenAnswer::default()
-        }
     }
 
     fn put(&mut self, event: &Event<'_>, written: Value, returned: Option<Version>) -> Request {
@@ -339,47 +294,12 @@ impl Versioned {
         request.expected = self.bare_expected(event).map(Box::new);
         request
     }
-
-    /// Whether a function leaves out the results that are null. Beside others that may return old values, it may have none.
-    fn omits_null(&self, answers: &Answers) -> bool {
-        let is_silent = |each: &Answers| !each.returns_old_values && !each.has_filled;
-        let are_all_silent =
-            || !self.creates_may_return_values && self.answers.iter().all(is_silent);
-        answers.has_omitted && (answers.returns_old_values || are_all_silent())
-    }
-
-    /// Adds what the result of a write says, given the other answers of its function.
-    fn apply_answer(&self, request: &mut Request) {
-        let Some(answer) = request.answer.take() else {
-            return;
-        };
-        let answers = &self.answers[answer.function];
-        let has_found = answer.has_found(answers, self.deletes_report_existence);
-        // Without a field for results, its own value may be the old one.
-        let is_omitted = answer.is_omitted && (self.has_outputs || !answer.has_own_value);
-        if is_omitted && !self.fills_results && self.omits_null(answers) {
-            request.value.get_or_insert(NULL);
-        }
-        let is_old_value = !(self.fills_results && answers.are_filled());
-        if let Some(filled) = answer.filled.filter(|_| is_old_value) {
-            let held = (request.key, filled.clone());
-            let is_value = self.written.of(&held).writes > 0 || self.zeros_read.contains(&held);
-            request
-                .value
-                .get_or_insert(if is_value { filled } else { NULL });
-        }
-        match has_found {
-            Some(true) => request.is_present = true,
-            Some(false) => request.value = Some(NULL),
-            None => {}
-        }
-    }
 }
 
 impl Decode for Versioned {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
         self.has_keys |= event.key > 0;
-        self.has_outputs |= event.peek(RESPONSE, Role::Output).is_some();
+        self.has_outputs |= self.returns_old_values && event.peek(RESPONSE, Role::Output).is_some();
         self.demand_one_mode(event)?;
         demand_one_condition(event)?;
         if event
@@ -442,6 +362,9 @@ impl Decode for Versioned {
                 (value, false) => request.value = Some(value),
             }
         }
+        if let Some((request, _)) = call {
+            self.apply_answer(request);
+        }
         if let Some(found) = call
             .as_ref()
             .and_then(|(request, _)| self.unwritten(request))
@@ -454,7 +377,6 @@ impl Decode for Versioned {
             }
         }
         if let Some((request, _)) = call {
-            self.apply_answer(request);
             for condition in [&mut request.version, &mut request.other_than]
                 .into_iter()
                 .flatten()
@@ -476,6 +398,7 @@ impl Decode for Versioned {
                 && uses.writes == 1
                 && uses.read_by.is_none()
                 && !self.compares_values()
+                && !self.answers.iter().any(|each| each.has_own_values)
             {
                 *value = UNREAD;
             }

@@ -2,11 +2,15 @@
 
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
+use super::{
+    Request, Versioned,
+    answers::{Answers, OpenAnswer},
+};
 use crate::{
     import::{outcome::of_result, roles::Role},
     models::{
         Convention,
-        event::{Event, REQUEST, RESPONSE, Value},
+        event::{Event, NULL, REQUEST, RESPONSE, Value},
     },
 };
 
@@ -42,37 +46,141 @@ fn own_result<'e>(event: &Event<'e>) -> Option<Raw<'e>> {
         .filter(|result| !(is_wrapper && result.is_object()))
 }
 
-/// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
-pub(super) fn old_value(event: &Event<'_>, if_absent: bool) -> Option<Value> {
-    let is_data =
-        |result: &Raw<'_>| !matches!(result.0, "true" | "false") && of_result(*result).is_none();
-    let result = own_result(event)
-        .map(|result| unwrapped(result, event))
-        .filter(is_data)?;
-    // Only the outcome of a put if absent depends on it.
-    let returns_old = if if_absent {
-        let conventions = [Convention::ReturnsOldValue, Convention::ReturnsStoredValue];
-        conventions.map(|each| event.follows(each)).contains(&true)
-    } else {
-        event
-            .options
-            .conventions
-            .contains(&Convention::ReturnsOldValue)
-    };
-    if !returns_old || event.ending.get() != Ending::Succeeded {
-        return None;
+impl Versioned {
+    /// The value that a write has found, if the store returns that, as Java's `put` and `putIfAbsent` do.
+    fn old_value(&self, event: &Event<'_>, result: Raw<'_>, if_absent: bool) -> Option<Value> {
+        let result = unwrapped(result, event);
+        if matches!(result.0, "true" | "false") || of_result(result).is_some() {
+            return None;
+        }
+        // Only the outcome of a put if absent depends on it.
+        let returns_old = if if_absent {
+            let conventions = [Convention::ReturnsOldValue, Convention::ReturnsStoredValue];
+            conventions.map(|each| event.follows(each)).contains(&true)
+        } else {
+            self.returns_old_values
+        };
+        if !returns_old || event.ending.get() != Ending::Succeeded {
+            return None;
+        }
+        // The import has copied the result there.
+        event.get(RESPONSE, Role::Value);
+        Some(event.unless_absent(result))
     }
-    // The import has copied the result there.
-    event.get(RESPONSE, Role::Value);
-    Some(event.unless_absent(result))
-}
 
-/// Whether a write has succeeded without a result, as in an empty cell, although the store returns old values.
-pub(super) fn omits_old_value(event: &Event<'_>) -> bool {
-    event
-        .options
-        .conventions
-        .contains(&Convention::ReturnsOldValue)
-        && event.ending.get() == Ending::Succeeded
-        && own_result(event).is_none()
+    /// The old value that a write has returned, or else the result that may be one.
+    pub(super) fn found_by_write(
+        &mut self,
+        event: &Event<'_>,
+        written: &Value,
+        if_absent: bool,
+    ) -> (Option<Value>, Option<Box<OpenAnswer>>) {
+        self.creates_may_return_values |= if_absent && event.flag().is_none();
+        let Some(result) = own_result(event) else {
+            let is_omitted =
+                self.returns_old_values && !if_absent && event.ending.get() == Ending::Succeeded;
+            let answer = is_omitted.then(|| Box::new(self.omission(event, written)));
+            return (None, answer);
+        };
+        let Some(old) = self.old_value(event, result, if_absent) else {
+            return (None, None);
+        };
+        if self.deletes_report_existence && *written == NULL && matches!(&*old, "0" | "1") {
+            return (None, None);
+        }
+        if old != *written {
+            self.written.read((event.key, old.clone()), event.completed);
+        }
+        let is_zero = is_zero(&old) && self.written.of(&(event.key, old.clone())).writes == 0;
+        if if_absent {
+            return (Some(old).filter(|_| !is_zero), None);
+        }
+        let function = Answers::position(&mut self.answers, event);
+        if !is_zero && old != NULL {
+            self.answers[function].returns_old_values = true;
+            return (Some(old), None);
+        }
+        self.answers[function].has_filled = true;
+        event.follows(Convention::FillsResults);
+        let answer = OpenAnswer {
+            function,
+            filled: Some(old),
+            ..OpenAnswer::default()
+        };
+        (None, Some(Box::new(answer)))
+    }
+
+    /// Notes a write that has succeeded without a result, as in an empty cell, although the store returns old values.
+    fn omission(&mut self, event: &Event<'_>, written: &Value) -> OpenAnswer {
+        let function = Answers::position(&mut self.answers, event);
+        self.answers[function].has_omitted = true;
+        event.follows(Convention::FillsResults);
+        // The record of a put needs that place for what it writes.
+        let own = event
+            .peek(RESPONSE, Role::Value)
+            .filter(|(_, own)| !own.is_null() && (*written == NULL || !event.is_record()));
+        OpenAnswer {
+            function,
+            is_omitted: true,
+            own: own.map(|(_, own)| event.unless_absent(own)),
+            ..OpenAnswer::default()
+        }
+    }
+
+    /// Whether a function has old values as its own values, since no function has them as its results.
+    fn has_old_as_own(&self, answers: &Answers) -> bool {
+        answers.has_own_values && !self.answers.iter().any(Answers::has_results)
+    }
+
+    /// Whether a function leaves out the results that are null. Beside others that may return old values, it may have none.
+    pub(super) fn omits_null(&self, answers: &Answers) -> bool {
+        let is_silent = |each: &Answers| !each.has_results() && !each.has_own_values;
+        let are_all_silent =
+            || !self.creates_may_return_values && self.answers.iter().all(is_silent);
+        answers.has_omitted
+            && (answers.returns_old_values || self.has_old_as_own(answers) || are_all_silent())
+    }
+
+    /// The old value of a write without a result: its own value if results have no other place, and otherwise null.
+    fn implied(&self, answer: &OpenAnswer, is_delete: bool) -> Option<Value> {
+        let answers = &self.answers[answer.function];
+        let has_no_place = !self.has_outputs || is_delete && !answers.has_results();
+        match answer.own.as_ref().filter(|_| has_no_place) {
+            // If all completions of a put repeat their requests, it has no results.
+            Some(own) => {
+                (answers.returns_old_values || self.has_old_as_own(answers)).then(|| own.clone())
+            }
+            None => self.omits_null(answers).then_some(NULL),
+        }
+    }
+
+    /// Adds what the result of a write says, given the other answers of its function.
+    pub(super) fn apply_answer(&self, request: &mut Request) {
+        let Some(answer) = request.answer.take() else {
+            return;
+        };
+        let answers = &self.answers[answer.function];
+        let has_found = answer.has_found(answers, self.deletes_report_existence);
+        let old = if answer.is_omitted && !self.fills_results {
+            let is_delete = matches!(&request.put, Some((written, _)) if *written == NULL);
+            self.implied(&answer, is_delete)
+        } else {
+            let is_filled = self.fills_results && answers.are_filled();
+            answer.filled.filter(|_| !is_filled)
+        };
+        if let Some(old) = old {
+            let held = (request.key, old.clone());
+            let is_value = !is_zero(&old)
+                || self.written.of(&held).writes > 0
+                || self.zeros_read.contains(&held);
+            request
+                .value
+                .get_or_insert(if is_value { old } else { NULL });
+        }
+        match has_found {
+            Some(true) => request.is_present = true,
+            Some(false) => request.value = Some(NULL),
+            None => {}
+        }
+    }
 }
