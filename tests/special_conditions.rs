@@ -891,6 +891,12 @@ fn a_set_may_return_the_element_zero() {
         );
         verify("zero", &table, "--model set --convention usual").expect(code, &[]);
     }
+    let like_counts = "op,value,result,start,end\nadd,1,true,1,2\nremove,1,1,3,4\nadd,0,true,5,6\nremove,0,0,7,8\n";
+    verify("zero", like_counts, "--model set").expect(3, &["returns-old-value"]);
+    for (convention, code) in [("usual", 1), ("returns-old-value,usual", 0)] {
+        let flags = format!("--model set --convention {convention}");
+        verify("zero", like_counts, &flags).expect(code, &[]);
+    }
 }
 
 #[test]

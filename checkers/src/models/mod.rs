@@ -288,6 +288,8 @@ impl BuiltIn {
         let mut conventions = reader.possible.into_inner();
         conventions
             .retain(|convention| options.leaves_open(*convention) && model.allows(*convention));
+        // A convention that explains results is a better advice than one that ignores them.
+        conventions.sort_by_key(|each| *each == Convention::ReturnsNoValue);
         // A name such as `expected_version` speaks against it, so it needs many operations, and comes last.
         if !schema.declares(Role::Condition) {
             let is_next = |each: &Convention| *each == Convention::NamesNextVersion;

@@ -123,7 +123,12 @@ impl Answers {
             _ if matches!(&*function, "read" | "get") => return None,
             _ if event.is_rejected() => false,
             // The element 0 is no answer of no.
-            Some(Raw("0")) if said.has_elements && !said.has_others => true,
+            Some(Raw("0"))
+                if !said.has_others
+                    && (said.has_elements || event.follows(Convention::ReturnsOldValue)) =>
+            {
+                true
+            }
             Some(result) if said.yes && (said.no || said.rejects) || is_declared => {
                 says_yes(result)?
             }
