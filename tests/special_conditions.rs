@@ -910,6 +910,11 @@ fn a_completion_may_have_the_old_value_as_its_value() {
     verify("own", &history(["4", "5", "6"]), flags).expect(0, &[]);
     verify("own", &history(["4", "5", "5"]), flags).expect(3, &["returns-old-value"]);
     verify("own", &history(["4", "5", "77"]), flags).expect(3, &["returns-old-value"]);
+    verify("own", &history(["77", "6", "7"]), flags).expect(3, &["returns-old-value"]);
+    verify("own", &history(["1", "1", "1"]), flags).expect(0, &[]);
+    let words = "op,value,result,start,end\nswap,a,STORED,1,2\nget,,a,3,4\n";
+    verify("own", words, flags).expect(3, &["returns-old-value"]);
+    verify("own", words, &format!("{flags} --outcome ok=result=STORED")).expect(0, &[]);
     let declared = format!("{flags} --convention returns-old-value,usual");
     verify("own", &history(["4", "5", "6"]), &declared).expect(0, &[]);
     verify("own", &history(["nil", "nil", "nil"]), &declared).expect(1, &[]);

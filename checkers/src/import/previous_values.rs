@@ -8,11 +8,12 @@ use std::{
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
-    FieldRole, Role,
+    FieldRole, OutcomeWord, Role,
+    event::Function,
     field_shapes::is_metadata,
-    outcome::plain,
+    outcome::{of_result, plain},
     outcome_words::is_result_field,
-    verbatim::{is_swap, write_function},
+    verbatim::{is_swap, response_or_rejection, write_function},
 };
 use crate::sequential::{Exchange, History};
 
@@ -160,6 +161,38 @@ pub fn previous_values(
             .map(|function| role.clone().only_for(function))
             .collect(),
     )
+}
+
+/// Whether a value is a text, if it is that or an integer, and says nothing about an outcome.
+fn is_text(value: Raw<'_>) -> Option<bool> {
+    let is_scalar = value.is_string() || value.as_i64().is_some();
+    (is_scalar && of_result(value).is_none()).then(|| value.is_string())
+}
+
+/// Whether a successful put or delete has returned another value than its own, of a type that is written. It may be an old value
+/// even if none fits, since all may be wrong. Counts, the words of failures and declared `outcomes` are not.
+pub fn writes_return_values(history: &History, outcomes: &[OutcomeWord]) -> bool {
+    let (mut types, mut returned) = (BTreeSet::new(), Vec::new());
+    let mut others = BTreeSet::from(["0", "1", "\"\""]);
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    let is_plain = |write: &&Exchange| {
+        let function = write_function(write).and_then(|name| Function::named(&Raw(name).as_name()));
+        matches!(function, Some((Function::Write | Function::Delete, _)))
+    };
+    for write in exchanges.filter(is_plain) {
+        let own = Raw(&write.request).field("value");
+        types.extend(own.and_then(is_text));
+        let result = response_or_rejection(write).and_then(|response| Raw(response).field("value"));
+        match result.filter(|result| Some(*result) != own) {
+            Some(result) if write.ending == Some(Ending::Succeeded) => returned.push(result),
+            result => others.extend(result.map(|result| result.0)),
+        }
+    }
+    returned.iter().any(|result| {
+        !others.contains(result.0)
+            && !outcomes.iter().any(|word| word.matches(*result))
+            && is_text(*result).is_some_and(|kind| types.contains(&kind))
+    })
 }
 
 /// Whether a request has something in its field `expected`.

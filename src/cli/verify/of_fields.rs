@@ -6,7 +6,7 @@ use sibcheck_checkers::{
         Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role,
         absence_by_value, doubtful_rejections, found_values, is_result_field, missing_containers,
         names_field, other_outcomes, other_read_outcomes, previous_values, swaps_return_versions,
-        unused_paths,
+        unused_paths, writes_return_values,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -159,13 +159,19 @@ fn of_previous_values(
             && arguments
                 .model_options()
                 .leaves_open(Convention::ReturnsOldValue);
+        if !is_open {
+            return None;
+        }
         let is_described = arguments.describes_file();
         // A completion may have its result as its value.
         let is_result = |name: &str| name == "value" || is_result_field(name);
-        let find = || previous_values(history, &arguments.functions, is_described, is_result);
-        let roles = is_open.then(find)??;
         let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
         let mut alternative = Alternative::new(usual, other);
+        let Some(roles) = previous_values(history, &arguments.functions, is_described, is_result)
+        else {
+            return (is_described && writes_return_values(history, &arguments.outcomes))
+                .then_some(alternative);
+        };
         // The convention is about a whole result.
         let path = roles.first()?.path_with(Role::ReplacedValue)?;
         if !is_result(path) {
