@@ -955,3 +955,18 @@ fn a_write_without_a_result_has_found_its_own_value_or_none() {
         edn("1 put :value 5 > :info; 2 delete :value 5 > :ok :value 5; 2 get > :ok :value nil");
     verify("found", &after_timeout, &format!("{flags},usual")).expect(0, &[]);
 }
+
+#[test]
+fn declared_old_values_may_be_in_an_unused_field() {
+    let flags = "--model revisioned --convention returns-old-value,usual";
+    for (old, open, named) in [("a", 3, 0), ("b", 1, 1)] {
+        let table = format!("op,value,before,start,end\nput,a,,1,2\nput,b,{old},3,4\nget,b,,5,6\n");
+        verify("before", &table, flags).expect(open, &[]);
+        verify(
+            "before",
+            &table,
+            &format!("{flags} --field put:output=before"),
+        )
+        .expect(named, &[]);
+    }
+}

@@ -146,41 +146,63 @@ fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<
     all
 }
 
+/// The flags with which a model takes the results of writes from a path.
+fn results_at(path: &str) -> [Flag; 2] {
+    ["put", "delete"].map(|name| Flag::Field(FieldRole::new(Role::Output, path).only_for(name)))
+}
+
+/// The reading of a model in which writes return old values, or have them in another field.
+fn of_old_values(
+    arguments: &Arguments,
+    reading: &Reading,
+    history: &History,
+) -> Option<Alternative> {
+    let model = reading.model.as_ref()?.model;
+    let is_described = arguments.describes_file();
+    let find = |is_candidate: &dyn Fn(&str) -> bool| {
+        let roles = previous_values(history, &arguments.functions, is_described, is_candidate)?;
+        Some(roles.first()?.path_with(Role::ReplacedValue)?.to_owned())
+    };
+    if reading.outcome() == Outcome::Violated
+        && arguments.conventions.contains(&Convention::ReturnsOldValue)
+    {
+        let unused = unused_fields(&reading.remarks);
+        let path = find(&|name| unused.contains(&name))?;
+        return Some(Alternative {
+            assumed: vec![Flag::field(Role::Ignore, &path)],
+            other: results_at(&path).into(),
+            needs_evidence: false,
+        });
+    }
+    if reading.outcome() != Outcome::Valid
+        || model != BuiltIn::Revisioned
+        || !arguments
+            .model_options()
+            .leaves_open(Convention::ReturnsOldValue)
+    {
+        return None;
+    }
+    // A completion may have its result as its value.
+    let is_result = |name: &str| name == "value" || is_result_field(name);
+    let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
+    let mut alternative = Alternative::new(usual, other);
+    let Some(path) = find(&is_result) else {
+        return (is_described && writes_return_values(history, &arguments.outcomes))
+            .then_some(alternative);
+    };
+    // The convention is about a whole result.
+    if !is_result(&path) {
+        alternative.other.extend(results_at(&path));
+    }
+    Some(alternative)
+}
+
 /// The reading of a register in which its writes have found the values that they return.
 fn of_previous_values(
     arguments: &Arguments,
     reading: &Reading,
     history: &History,
 ) -> Option<Alternative> {
-    let is_valid = reading.outcome() == Outcome::Valid;
-    if let Some(model) = &reading.model {
-        let is_open = is_valid
-            && model.model == BuiltIn::Revisioned
-            && arguments
-                .model_options()
-                .leaves_open(Convention::ReturnsOldValue);
-        if !is_open {
-            return None;
-        }
-        let is_described = arguments.describes_file();
-        // A completion may have its result as its value.
-        let is_result = |name: &str| name == "value" || is_result_field(name);
-        let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
-        let mut alternative = Alternative::new(usual, other);
-        let Some(roles) = previous_values(history, &arguments.functions, is_described, is_result)
-        else {
-            return (is_described && writes_return_values(history, &arguments.outcomes))
-                .then_some(alternative);
-        };
-        // The convention is about a whole result.
-        let path = roles.first()?.path_with(Role::ReplacedValue)?;
-        if !is_result(path) {
-            let of_writes =
-                ["put", "delete"].map(|name| FieldRole::new(Role::Output, path).only_for(name));
-            alternative.other.extend(of_writes.map(Flag::Field));
-        }
-        return Some(alternative);
-    }
     if arguments.object.is_some() || reading.judged()?.object() != "register" {
         return None;
     }
@@ -365,7 +387,10 @@ pub(super) fn of_fields(
         return Vec::new();
     };
     let mut all = of_names(arguments, reading, history);
-    all.extend(of_previous_values(arguments, reading, history));
+    all.extend(match reading.model {
+        Some(_) => of_old_values(arguments, reading, history),
+        None => of_previous_values(arguments, reading, history),
+    });
     all.extend(of_versions(arguments, reading, history));
     if reading.outcome() != Outcome::Unknown {
         all.extend(of_outcomes(arguments, reading, history));
