@@ -10,7 +10,7 @@ mod mutex;
 mod readings;
 mod schema;
 mod set;
-mod set_answers;
+mod set_responses;
 mod settled;
 mod shared_array;
 mod stream;

@@ -21,7 +21,7 @@ use crate::{
 pub(super) struct Mutex {
     kind: BuiltIn,
     /// Whether some acquisition has returned something.
-    has_answers: bool,
+    has_results: bool,
     /// Whether some operation has its client as its owner, for lack of another.
     has_client_owners: bool,
     /// Whether some operation needs an owner, and has not even a client.
@@ -71,7 +71,7 @@ impl Mutex {
     pub(super) const fn new(kind: BuiltIn) -> Self {
         Self {
             kind,
-            has_answers: false,
+            has_results: false,
             has_client_owners: false,
             lacks_owners: false,
             in_doubt: BTreeSet::new(),
@@ -220,10 +220,10 @@ impl Decode for Mutex {
             acquires && token == Some(Raw("0")) && event.follows(Convention::ZeroIsFalse),
         );
         if acquires && event.ending.get() == Ending::Succeeded {
-            let has_answer = token.is_some() || has_result(event);
-            self.has_answers |= has_answer;
+            let has_output = token.is_some() || has_result(event);
+            self.has_results |= has_output;
             let mut roles = [Role::Value, Role::Output, Role::Token].into_iter();
-            let is_null = !has_answer && roles.any(|role| event.peek(RESPONSE, role).is_some());
+            let is_null = !has_output && roles.any(|role| event.peek(RESPONSE, role).is_some());
             event.reject_if(is_null && event.follows(Convention::NullIsFalse));
         }
         let is_refused = event.is_rejected();
@@ -268,6 +268,6 @@ impl Decode for Mutex {
     }
 
     fn allows(&self, convention: Convention) -> bool {
-        convention != Convention::NullIsFalse || self.has_answers
+        convention != Convention::NullIsFalse || self.has_results
     }
 }

@@ -7,7 +7,7 @@ use sibcheck_checkers_core::{interned::NameTable, raw_json::Raw};
 use super::{
     Decode,
     event::{Event, REQUEST, unknown, value},
-    set_answers::Answers,
+    set_responses::Responses,
     settled::{Span, first_within, open_periods},
     shared_array::{Array, SharedArrays},
     written::Written,
@@ -41,7 +41,7 @@ pub(super) struct Set {
     /// The number of calls that have been refined.
     refined: usize,
     has_keys: bool,
-    answers: Answers,
+    responses: Responses,
 }
 
 /// Elements, each with whether a later response shows that it is present by now.
@@ -67,7 +67,7 @@ pub(super) enum Request {
 impl Set {
     pub(super) fn new(history: &History) -> Self {
         Self {
-            answers: Answers::of(history),
+            responses: Responses::of(history),
             ..Self::default()
         }
     }
@@ -211,7 +211,7 @@ impl Model for Set {
 
 impl Decode for Set {
     fn decode(&mut self, event: &Event<'_>) -> Result<Option<Call<Self>>, String> {
-        let flag = self.answers.read(event);
+        let flag = self.responses.read(event);
         self.has_keys |= event.key > 0;
         let mut element = || event.value(REQUEST).map(|element| self.number(element));
         let (request, found) = match &*event.function() {

@@ -6,10 +6,10 @@
 //!
 //! If a response hides the version, the state keeps what is known of it: a lower bound, and what conditions have ruled out.
 
-mod answers;
 mod conditions;
 mod decode;
 mod old_values;
+mod responses;
 mod results;
 
 use std::collections::BTreeSet;
@@ -66,7 +66,7 @@ pub(super) struct Versioned {
     reads_unseen_as_absent: bool,
     /// Whether a written or expected value is a hash of zeros.
     has_zeros: bool,
-    answers: Vec<answers::Answers>,
+    responses: Vec<responses::Responses>,
     returns_old_values: bool,
     fills_results: bool,
     deletes_report_existence: bool,
@@ -154,7 +154,7 @@ pub(super) struct Request {
     /// Whether it does nothing if it finds the value that it writes.
     may_find_own: bool,
     /// What a write has returned, until the whole file shows what that means.
-    answer: Option<Box<answers::OpenAnswer>>,
+    open_result: Option<Box<responses::OpenResult>>,
     /// A value that it has not found.
     other_value: Option<Value>,
     /// What a condition has that may be a value, and whether that was refused, until the whole file shows if it is a value or a version.

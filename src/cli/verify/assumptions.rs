@@ -186,7 +186,7 @@ fn unchecked_results(
         Stricter::Skips(names) => {
             without_reading(arguments, reading, names.iter().map(String::as_str).collect())
         }
-        Stricter::Misreads { has_answers: true, .. } if !arguments.declares(Role::ReplacedValue) => Some(
+        Stricter::Misreads { reports_existence: true, .. } if !arguments.declares(Role::ReplacedValue) => Some(
             "the results of writes were not checked; give --model revisioned for that, or --object register to ignore them".to_owned(),
         ),
         _ => None,

@@ -26,7 +26,7 @@ pub(super) enum Stricter {
     Misreads {
         condition: Option<String>,
         /// Whether results of writes seem to say whether their keys existed.
-        has_answers: bool,
+        reports_existence: bool,
     },
     /// It finds none, without reading these parts of results.
     Skips(Vec<String>),
@@ -56,7 +56,7 @@ fn misreading(reading: &Reading) -> Stricter {
     let mut conventions = reading.model.iter().flat_map(|model| &model.conventions);
     Stricter::Misreads {
         condition: possible_condition(reading),
-        has_answers: conventions
+        reports_existence: conventions
             .any(|each| matches!(each, ReturnsNoValue | DeletesReportExistence)),
     }
 }

@@ -4,9 +4,9 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     ABSENT, Request, UNREAD, Versioned,
-    answers::Answers,
     conditions::{MAX_RETURNED, demand_one_condition},
     old_values::{is_zero, unwrapped},
+    responses::Responses,
 };
 use crate::{
     import::{
@@ -168,10 +168,10 @@ impl Versioned {
         let is_plain = event
             .peek(REQUEST, Role::Condition)
             .is_none_or(|(_, condition)| condition.is_null());
-        let has_answered = event.ending.get() == Ending::Succeeded || event.is_missing();
+        let has_responded = event.ending.get() == Ending::Succeeded || event.is_missing();
         let mut request = self.put(event, NULL, returned);
         let has_version = request.version.is_some() || request.other_than.is_some();
-        // A record may have its answer in the place of a value, unless that is what it has deleted.
+        // A record may have its result in the place of a value, unless that is what it has deleted.
         let own = event.peek(RESPONSE, Role::Value).map(|(_, own)| own);
         let has_value = own.is_some_and(|own| !matches!(own.0, "null" | "\"\""));
         let own = own.filter(|own| {
@@ -183,43 +183,43 @@ impl Versioned {
             .filter(|result| !result.is_object())
             .or(own)
             .or(result);
-        let result = result.filter(|_| is_plain && has_answered && !has_version);
+        let result = result.filter(|_| is_plain && has_responded && !has_version);
         let may_be_count = matches!(result, Some(Raw("0" | "1")));
         let is_count = may_be_count && request.put.is_some() && request.value.is_none();
         let is_inverted = is_count && event.follows(Convention::ZeroIsTrue);
-        let is_answer = is_count || matches!(result, Some(Raw("true" | "false")));
-        let function = Answers::position(&mut self.answers, event);
-        let answers = &mut self.answers[function];
-        answers.says_absent |=
+        let is_yes_or_no = is_count || matches!(result, Some(Raw("true" | "false")));
+        let function = Responses::position(&mut self.responses, event);
+        let responses = &mut self.responses[function];
+        responses.says_absent |=
             matches!(&*event.function(), "del" | "deleterange") && event.flag().is_some();
         let has_deleted = request.put.is_some();
-        answers.results[2] |= (result.is_some() || has_value && is_plain && has_answered)
+        responses.results[2] |= (result.is_some() || has_value && is_plain && has_responded)
             && has_deleted
             && !may_be_count
-            && !is_answer;
-        let mut answer = request.answer.take().unwrap_or_default();
-        answer.function = function;
-        let is_data = |own: &Value| !is_answer && of_result(Raw(own)).is_none();
-        answers.has_own_values |= answer.own.as_ref().is_some_and(is_data);
-        match result.filter(|_| is_answer && !event.follows(Convention::ReturnsNoValue)) {
-            Some(Raw("true")) => answer.is_true = true,
-            Some(Raw("false")) => (request.value, answers.says_absent) = (Some(NULL), true),
+            && !is_yes_or_no;
+        let mut open_result = request.open_result.take().unwrap_or_default();
+        open_result.function = function;
+        let is_data = |own: &Value| !is_yes_or_no && of_result(Raw(own)).is_none();
+        responses.has_own_values |= open_result.own.as_ref().is_some_and(is_data);
+        match result.filter(|_| is_yes_or_no && !event.follows(Convention::ReturnsNoValue)) {
+            Some(Raw("true")) => open_result.is_true = true,
+            Some(Raw("false")) => (request.value, responses.says_absent) = (Some(NULL), true),
             Some(count) => {
                 let is_one = count == Raw("1");
-                answers.results[usize::from(is_one)] = true;
-                answer.has_deleted = Some(is_one != is_inverted);
+                responses.results[usize::from(is_one)] = true;
+                open_result.has_deleted = Some(is_one != is_inverted);
             }
-            None if is_plain && has_answered && !event.follows(Convention::ReturnsNoValue) => {
-                answers.misses |= event.is_missing();
-                answer.has_not_missed = true;
+            None if is_plain && has_responded && !event.follows(Convention::ReturnsNoValue) => {
+                responses.misses |= event.is_missing();
+                open_result.has_not_missed = true;
             }
             None => {}
         }
         if has_deleted && matches!(result, Some(Raw("true" | "1"))) {
-            answers.says_present = true;
+            responses.says_present = true;
             event.follows(Convention::DeletesReportExistence);
         }
-        request.answer = has_deleted.then_some(answer);
+        request.open_result = has_deleted.then_some(open_result);
         request
     }
 
@@ -227,7 +227,7 @@ impl Versioned {
         let (expected, returned) = self.versions_of_put(event, returned);
         let (if_absent, if_present) = existence(event);
         self.returns_weak_tags |= has_weak_tag(event, RESPONSE, Role::Version);
-        let (old, answer) = self.found_by_write(event, &written, if_absent);
+        let (old, open_result) = self.found_by_write(event, &written, if_absent);
         if let Some(result) = event.result().filter(|_| if_absent) {
             self.has_own_results |= value(unwrapped(result, event)) == written;
             self.has_null_results |= result.is_null() && event.ending.get() == Ending::Succeeded;
@@ -290,7 +290,7 @@ impl Versioned {
             };
         }
         request.value = request.value.or(old);
-        request.answer = answer.filter(|_| request.put.is_some());
+        request.open_result = open_result.filter(|_| request.put.is_some());
         request.expected = self.bare_expected(event).map(Box::new);
         request
     }
@@ -363,7 +363,7 @@ impl Decode for Versioned {
             }
         }
         if let Some((request, _)) = call {
-            self.apply_answer(request);
+            self.apply_result(request);
         }
         if let Some(found) = call
             .as_ref()
@@ -398,7 +398,7 @@ impl Decode for Versioned {
                 && uses.writes == 1
                 && uses.read_by.is_none()
                 && !self.compares_values()
-                && !self.answers.iter().any(|each| each.has_own_values)
+                && !self.responses.iter().any(|each| each.has_own_values)
             {
                 *value = UNREAD;
             }
@@ -428,15 +428,15 @@ impl Decode for Versioned {
             Convention::StoreRevision => self.has_keys,
             Convention::UnseenTagIsAbsent => self.returns_tags || self.has_zeros,
             Convention::ReturnsNoValue => {
-                self.answers.iter().any(Answers::show_existence) || self.results.are_empty()
+                self.responses.iter().any(Responses::show_existence) || self.results.are_empty()
             }
-            Convention::ZeroIsTrue => self.answers.iter().any(Answers::are_counts),
+            Convention::ZeroIsTrue => self.responses.iter().any(Responses::are_counts),
             Convention::FillsResults => self
-                .answers
+                .responses
                 .iter()
                 .any(|each| each.are_filled() || self.omits_null(each)),
             Convention::DeletesReportExistence => {
-                self.answers.iter().any(Answers::may_show_existence)
+                self.responses.iter().any(Responses::may_show_existence)
             }
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,

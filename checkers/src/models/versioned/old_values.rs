@@ -4,7 +4,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
 use super::{
     Request, Versioned,
-    answers::{Answers, OpenAnswer},
+    responses::{OpenResult, Responses},
 };
 use crate::{
     import::{outcome::of_result, roles::Role},
@@ -74,13 +74,13 @@ impl Versioned {
         event: &Event<'_>,
         written: &Value,
         if_absent: bool,
-    ) -> (Option<Value>, Option<Box<OpenAnswer>>) {
+    ) -> (Option<Value>, Option<Box<OpenResult>>) {
         self.creates_may_return_values |= if_absent && event.flag().is_none();
         let Some(result) = own_result(event) else {
             let is_omitted =
                 self.returns_old_values && !if_absent && event.ending.get() == Ending::Succeeded;
-            let answer = is_omitted.then(|| Box::new(self.omission(event, written)));
-            return (None, answer);
+            let open_result = is_omitted.then(|| Box::new(self.omission(event, written)));
+            return (None, open_result);
         };
         let Some(old) = self.old_value(event, result, if_absent) else {
             return (None, None);
@@ -95,78 +95,77 @@ impl Versioned {
         if if_absent {
             return (Some(old).filter(|_| !is_zero), None);
         }
-        let function = Answers::position(&mut self.answers, event);
+        let function = Responses::position(&mut self.responses, event);
         if !is_zero && old != NULL {
-            self.answers[function].returns_old_values = true;
+            self.responses[function].returns_old_values = true;
             return (Some(old), None);
         }
-        self.answers[function].has_filled = true;
+        self.responses[function].has_filled = true;
         event.follows(Convention::FillsResults);
-        let answer = OpenAnswer {
+        let open_result = OpenResult {
             function,
             filled: Some(old),
-            ..OpenAnswer::default()
+            ..OpenResult::default()
         };
-        (None, Some(Box::new(answer)))
+        (None, Some(Box::new(open_result)))
     }
 
     /// Notes a write that has succeeded without a result, as in an empty cell, although the store returns old values.
-    fn omission(&mut self, event: &Event<'_>, written: &Value) -> OpenAnswer {
-        let function = Answers::position(&mut self.answers, event);
-        self.answers[function].has_omitted = true;
+    fn omission(&mut self, event: &Event<'_>, written: &Value) -> OpenResult {
+        let function = Responses::position(&mut self.responses, event);
+        self.responses[function].has_omitted = true;
         event.follows(Convention::FillsResults);
         // The record of a put needs that place for what it writes.
         let own = event
             .peek(RESPONSE, Role::Value)
             .filter(|(_, own)| !own.is_null() && (*written == NULL || !event.is_record()));
-        OpenAnswer {
+        OpenResult {
             function,
             is_omitted: true,
             own: own.map(|(_, own)| event.unless_absent(own)),
-            ..OpenAnswer::default()
+            ..OpenResult::default()
         }
     }
 
     /// Whether a function has old values as its own values, since no function has them as its results.
-    fn has_old_as_own(&self, answers: &Answers) -> bool {
-        answers.has_own_values && !self.answers.iter().any(Answers::has_results)
+    fn has_old_as_own(&self, responses: &Responses) -> bool {
+        responses.has_own_values && !self.responses.iter().any(Responses::has_results)
     }
 
     /// Whether a function leaves out the results that are null. Beside others that may return old values, it may have none.
-    pub(super) fn omits_null(&self, answers: &Answers) -> bool {
-        let is_silent = |each: &Answers| !each.has_results() && !each.has_own_values;
+    pub(super) fn omits_null(&self, responses: &Responses) -> bool {
+        let is_silent = |each: &Responses| !each.has_results() && !each.has_own_values;
         let are_all_silent =
-            || !self.creates_may_return_values && self.answers.iter().all(is_silent);
-        answers.has_omitted
-            && (answers.returns_old_values || self.has_old_as_own(answers) || are_all_silent())
+            || !self.creates_may_return_values && self.responses.iter().all(is_silent);
+        responses.has_omitted
+            && (responses.returns_old_values || self.has_old_as_own(responses) || are_all_silent())
     }
 
     /// The old value of a write without a result: its own value if results have no other place, and otherwise null.
-    fn implied(&self, answer: &OpenAnswer, is_delete: bool) -> Option<Value> {
-        let answers = &self.answers[answer.function];
-        let has_no_place = !self.has_outputs || is_delete && !answers.has_results();
-        match answer.own.as_ref().filter(|_| has_no_place) {
+    fn implied(&self, open_result: &OpenResult, is_delete: bool) -> Option<Value> {
+        let responses = &self.responses[open_result.function];
+        let has_no_place = !self.has_outputs || is_delete && !responses.has_results();
+        match open_result.own.as_ref().filter(|_| has_no_place) {
             // If all completions of a put repeat their requests, it has no results.
-            Some(own) => {
-                (answers.returns_old_values || self.has_old_as_own(answers)).then(|| own.clone())
-            }
-            None => self.omits_null(answers).then_some(NULL),
+            Some(own) => (responses.returns_old_values || self.has_old_as_own(responses))
+                .then(|| own.clone()),
+            None => self.omits_null(responses).then_some(NULL),
         }
     }
 
-    /// Adds what the result of a write says, given the other answers of its function.
-    pub(super) fn apply_answer(&self, request: &mut Request) {
-        let Some(answer) = request.answer.take() else {
+    /// Adds what the result of a write says, given the other responses of its function.
+    pub(super) fn apply_result(&self, request: &mut Request) {
+        let Some(open_result) = request.open_result.take() else {
             return;
         };
-        let answers = &self.answers[answer.function];
-        let has_found = answer.has_found(answers, self.deletes_report_existence);
-        let old = if answer.is_omitted && !self.fills_results {
+        let responses = &self.responses[open_result.function];
+        let has_found = open_result.has_found(responses, self.deletes_report_existence);
+        let old = if open_result.is_omitted && !self.fills_results {
             let is_delete = matches!(&request.put, Some((written, _)) if *written == NULL);
-            self.implied(&answer, is_delete)
+            self.implied(&open_result, is_delete)
         } else {
-            let is_filled = self.fills_results && answers.are_filled();
-            answer.filled.filter(|_| !is_filled)
+            let is_filled = self.fills_results && responses.are_filled();
+            open_result.filled.filter(|_| !is_filled)
         };
         if let Some(old) = old {
             let held = (request.key, old.clone());

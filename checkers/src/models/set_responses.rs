@@ -24,7 +24,7 @@ struct Said {
     yes: bool,
     no: bool,
     /// Whether a success has a result, or another value than its request.
-    answers: bool,
+    has_results: bool,
     /// Whether one is a rejection. Then a success without a result is a yes.
     rejects: bool,
     is_ever_false: bool,
@@ -35,7 +35,7 @@ struct Said {
 
 /// The responses to each function of a file.
 #[derive(Default)]
-pub(super) struct Answers(BTreeMap<CompactString, Said>);
+pub(super) struct Responses(BTreeMap<CompactString, Said>);
 
 /// Whether a result says yes or no. An object or a list says neither.
 fn is_yes(result: Raw<'_>) -> Option<bool> {
@@ -51,7 +51,7 @@ fn rejections<'a>(event: &Event<'a>) -> impl Iterator<Item = &'a OutcomeWord> {
         .filter(|word| word.is_rejection())
 }
 
-impl Answers {
+impl Responses {
     pub(super) fn of(history: &History) -> Self {
         let mut all = BTreeMap::<_, Said>::new();
         for exchange in history.operations.iter().map(|operation| &operation.action) {
@@ -65,7 +65,7 @@ impl Answers {
                 said.rejects = true;
                 continue;
             }
-            said.answers |= result.is_some()
+            said.has_results |= result.is_some()
                 || returned.is_some() && returned != Raw(&exchange.request).field("value");
             if let Some((_, result)) = result {
                 said.yes |= is_yes(result) == Some(true);
@@ -78,7 +78,7 @@ impl Answers {
         Self(all)
     }
 
-    /// The answer of an operation, if it has one.
+    /// Whether an operation says yes, if it says either.
     pub(super) fn read(&self, event: &Event<'_>) -> Option<bool> {
         let (function, result) = (event.function(), event.get(RESPONSE, Role::Output));
         if let Some(flag) = event.flag().filter(|_| event.has_read()) {
@@ -100,13 +100,13 @@ impl Answers {
         if function == "contains" && event.is_missing() {
             return Some(false);
         } else if function == "contains"
-            && !said.answers
+            && !said.has_results
             && said.rejects
             && rejections(event).next().is_some()
         {
             return Some(!event.is_rejected());
         } else if function == "contains" {
-            // The user may have declared one of the answers as a rejection too.
+            // The user may have declared one of the results as a rejection too.
             let counts = event.has_read()
                 || event
                     .options
@@ -119,10 +119,10 @@ impl Answers {
                 .and_then(says_yes);
         }
         let is_declared = event.options.conventions.contains(&Convention::ZeroIsTrue);
-        let answer = match result {
+        let is_true = match result {
             _ if matches!(&*function, "read" | "get") => return None,
             _ if event.is_rejected() => false,
-            // The element 0 is no answer of no.
+            // The element 0 does not mean no.
             Some(Raw("0"))
                 if !said.has_others
                     && (said.has_elements || event.follows(Convention::ReturnsOldValue)) =>
@@ -138,6 +138,6 @@ impl Answers {
             // The import has copied it there.
             event.get(RESPONSE, Role::Value);
         }
-        (!event.follows(Convention::ReturnsNoValue)).then_some(answer)
+        (!event.follows(Convention::ReturnsNoValue)).then_some(is_true)
     }
 }

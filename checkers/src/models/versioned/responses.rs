@@ -7,30 +7,30 @@ use crate::models::{
     event::{Event, Value},
 };
 
-/// What the operations of one function have returned. Another function with the same meaning need not answer alike.
+/// What the operations of one function have returned. Another function with the same meaning need not respond alike.
 #[derive(Default)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]
-pub(super) struct Answers {
+pub(super) struct Responses {
     /// Its name, its [`Event::alias`], and the flags that change what it does.
     function: (CompactString, u8, [bool; 3]),
     /// Whether a delete without a condition has returned false, or is a `del` with a flag.
     pub(super) says_absent: bool,
-    /// Whether such a delete has been answered with a 404 or the like.
+    /// Whether such a delete has got a 404 or the like.
     pub(super) misses: bool,
     /// Whether such deletes have returned 0, 1, and anything else.
     pub(super) results: [bool; 3],
     /// Whether one of them has returned true or 1.
     pub(super) says_present: bool,
-    /// Whether it has returned an [`OpenAnswer::filled`] as its old value, and whether any other.
+    /// Whether it has returned an [`OpenResult::filled`] as its old value, and whether any other.
     pub(super) has_filled: bool,
     pub(super) returns_old_values: bool,
     /// Whether it has succeeded without a result, in a store that returns old values.
     pub(super) has_omitted: bool,
-    /// Whether such a delete has an [`OpenAnswer::own`] value that is no flag, count or status.
+    /// Whether such a delete has an [`OpenResult::own`] value that is no flag, count or status.
     pub(super) has_own_values: bool,
 }
 
-impl Answers {
+impl Responses {
     /// The position of those for the function of an event, which are added if they are new.
     pub(super) fn position(all: &mut Vec<Self>, event: &Event<'_>) -> usize {
         let (if_absent, if_present) = existence(event);
@@ -72,10 +72,10 @@ impl Answers {
     }
 }
 
-/// A result whose meaning depends on the other answers of its function.
+/// A result whose meaning depends on the other responses of its function.
 #[derive(Default, PartialEq, Eq, Hash)]
-pub(super) struct OpenAnswer {
-    /// The position of its [`Answers`].
+pub(super) struct OpenResult {
+    /// The position of its [`Responses`].
     pub(super) function: usize,
     /// Whether a delete has returned true, which says that it has found its key unless all do.
     pub(super) is_true: bool,
@@ -91,14 +91,14 @@ pub(super) struct OpenAnswer {
     pub(super) own: Option<Value>,
 }
 
-impl OpenAnswer {
+impl OpenResult {
     /// Whether its operation has found the key, if it says that, or if the user has declared that all such results do.
-    pub(super) fn has_found(&self, answers: &Answers, is_declared: bool) -> Option<bool> {
-        let is_present = self.is_true && (answers.says_absent || is_declared)
-            || self.has_not_missed && answers.misses;
+    pub(super) fn has_found(&self, responses: &Responses, is_declared: bool) -> Option<bool> {
+        let is_present = self.is_true && (responses.says_absent || is_declared)
+            || self.has_not_missed && responses.misses;
         let count = self
             .has_deleted
-            .filter(|_| answers.are_counts() || is_declared && !answers.results[2]);
+            .filter(|_| responses.are_counts() || is_declared && !responses.results[2]);
         is_present.then_some(true).or(count)
     }
 }
