@@ -938,3 +938,18 @@ fn a_flag_that_no_read_sets_may_be_that_of_another_function() {
     )
     .expect(1, &[]);
 }
+
+#[test]
+fn a_timeout_in_a_declared_field_has_no_empty_result() {
+    for (role, timeout) in [("error", "TimeoutException"), ("status", "timeout")] {
+        for (read, code) in [("1", 0), ("2", 0), ("3", 1)] {
+            let table = format!(
+                "op,start,end,value,result,raised\nput,0,1,1,,\nput,2,3,2,,{timeout}\nget,4,5,,{read},\n"
+            );
+            for model in ["", "--model revisioned"] {
+                let flags = format!("--field {role}=raised --outcome ok=result=null {model}");
+                verify("raised", &table, &flags).expect(code, &[]);
+            }
+        }
+    }
+}

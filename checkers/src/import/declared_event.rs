@@ -84,13 +84,32 @@ impl<'e> Event<'e> {
         serde_json::json!(parts.map(escaped).collect::<Vec<_>>().join("/")).to_string()
     }
 
+    /// Its declared fields that say how it has ended, under their usual names.
+    fn declared_ending(&self) -> Fields {
+        let mut fields = Fields::new(false);
+        for (role, name) in [
+            (Role::Type, "type"),
+            (Role::Status, "status"),
+            (Role::Error, "error"),
+        ] {
+            if let Some(value) = self.declared_as(role) {
+                fields.add(name, value);
+            }
+        }
+        fields
+    }
+
     /// Whether a field is only false or null because its operation has failed, and so shows nothing of what was found.
     fn is_left_empty(&self, word: &OutcomeWord, value: Raw<'_>) -> bool {
+        if !matches!(value.0, "false" | "null")
+            || [word.as_failure(), word.as_unknown()].contains(word)
+        {
+            return false;
+        }
         let failure = |fields: &Fields| {
             let own = outcome::ending(self.kind().unwrap_or(Kind::Ok), fields, Source::Event);
             matches!(own, Ending::Failed | Ending::Unknown).then_some(())
         };
-        let has_failed = || outcome::said_within(self.given, failure).is_some();
         // An error may quote a key such as `connections`. A write whose connection was refused has had no effect.
         let is_lost = |error: &str| {
             let key = self.key.map(Raw::as_name);
@@ -99,10 +118,13 @@ impl<'e> Event<'e> {
             outcome::is_of_transport(&error)
                 && (self.is_read || !word.is_rejection() || !error.contains("refused"))
         };
-        matches!(value.0, "false" | "null")
-            && ![word.as_failure(), word.as_unknown()].contains(word)
-            && (outcome::has_timed_out(self.given, is_lost)
-                || (self.is_read || *word == word.as_success()) && value.is_null() && has_failed())
+        let needs_success = (self.is_read || *word == word.as_success()) && value.is_null();
+        [self.given, &self.declared_ending()]
+            .into_iter()
+            .any(|fields| {
+                outcome::has_timed_out(fields, is_lost)
+                    || needs_success && outcome::said_within(fields, failure).is_some()
+            })
     }
 
     /// Gives a completion the status of the first declared outcome that one of its fields has.
