@@ -970,3 +970,21 @@ fn declared_old_values_may_be_in_an_unused_field() {
         .expect(named, &[]);
     }
 }
+
+#[test]
+fn the_results_of_deletes_are_checked_under_every_name_of_a_register() {
+    for [swap, delete, read] in [
+        ["cas", "remove", "get"],
+        ["compare-and-set", "delete", "get"],
+        ["compare_and_swap", "delete", "final-read"],
+        ["cas", "delete", "strong_read"],
+    ] {
+        for (second, open, declared) in [(false, 0, 0), (true, 3, 1)] {
+            let table = format!(
+                "op,start,end,value,expected,result\nput,0,1,a,,\n{swap},2,3,b,a,true\n{delete},4,5,,,true\n{delete},6,7,,,{second}\n{delete},8,9,,,false\n{read},10,11,,,\n"
+            );
+            verify("names", &table, "").expect(open, &[]);
+            verify("names", &table, "--model revisioned --convention usual").expect(declared, &[]);
+        }
+    }
+}

@@ -120,7 +120,7 @@ impl Function {
     }
 
     /// Whether a name is that of a compare-and-set.
-    pub(super) fn is_swap(name: &str) -> bool {
+    pub(crate) fn is_swap(name: &str) -> bool {
         matches!(Self::named(name), Some((Self::CompareAndSet, _)))
     }
 

@@ -163,11 +163,20 @@ impl<'a> Event<'a> {
         Ok(list.ok_or("expected a list as the value")?.items())
     }
 
-    /// The plain name of its function.
+    /// The plain name of its function, or the short one for a name such as `compare-and-set` or `final-read`.
     pub(super) fn function(&self) -> CompactString {
-        self.get(REQUEST, Role::Function)
-            .map(|name| plain(&name.as_name()))
-            .unwrap_or_default()
+        let name = self
+            .get(REQUEST, Role::Function)
+            .map(Raw::as_name)
+            .unwrap_or_default();
+        let is_long = name.contains(['-', '_']);
+        if is_long && Function::is_swap(&name) {
+            "cas".into()
+        } else if is_long && Function::is_read(&name) {
+            "read".into()
+        } else {
+            plain(&name)
+        }
     }
 
     /// Whether it was read from one record, so that each field is on both sides.

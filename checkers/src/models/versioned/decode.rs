@@ -330,7 +330,7 @@ impl Decode for Versioned {
                 let written = self.unless_zeros(event, event.value(REQUEST)?);
                 self.put(event, written, returned)
             }
-            "delete" => self.delete(event, returned),
+            "delete" | "remove" => self.delete(event, returned),
             // Redis and etcd return how many keys they have deleted, and some clients whether they have.
             "del" | "deleterange" => {
                 let mut request = self.delete(event, returned);
