@@ -988,3 +988,15 @@ fn the_results_of_deletes_are_checked_under_every_name_of_a_register() {
         }
     }
 }
+
+#[test]
+fn a_code_is_not_offered_as_a_version() {
+    let rows = [(1, 0), (2, 3), (3, 5), (4, 3), (5, 5), (6, 3)]
+        .map(|(at, code)| format!("put,{at}0,{at}1,v{at},{code}\n"));
+    let table = format!(
+        "op,start,end,value,result_code\n{}get,70,71,v1,0\n",
+        rows.concat()
+    );
+    let flags = "--outcome rejected=result_code=3 --outcome rejected=result_code=5";
+    verify("code", &table, flags).expect(0, &[]);
+}

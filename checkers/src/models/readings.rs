@@ -337,7 +337,11 @@ impl Sample {
         let versions =
             || (0..schema.paths.len()).filter(|at| schema.paths[*at].role == Some(Role::Version));
         let returned = versions().find(|at| schema.paths[*at].is_read[RESPONSE].get());
-        let is_possible = |path: usize| !is_metadata(&schema.paths[path].text);
+        let is_possible = |path: usize| {
+            let path = &schema.paths[path];
+            let is_status = path.name.ends_with("code") && !path.name.ends_with("hashcode");
+            !is_metadata(&path.text) && !is_status
+        };
         let pairs = self
             .pairs()
             .filter(|(condition, version)| is_possible(*condition) && is_possible(*version));
