@@ -64,30 +64,6 @@ fn folder(number: usize) -> PathBuf {
     folder
 }
 
-/// The number of operations that a violation was shrunk to.
-fn shrunk_to(text: &str) -> Option<&str> {
-    let (_, rest) = text.split_once("shrunk      from ")?;
-    rest.split_once(" to ")?.1.split(' ').next()
-}
-
-/// Whether two outputs are equal except for what depends on the machine's speed: the number of runs
-/// that shrinking took and, if it was cut short, its result.
-fn alike(shown: &str, printed: &str) -> bool {
-    let without_tries = |text: &str| {
-        let lines = text.lines().map(|line| match line.split_once(" in ") {
-            Some((shrunk, _)) if line.contains("shrunk      from") => shrunk.to_owned(),
-            _ => line.to_owned(),
-        });
-        lines.collect::<Vec<_>>()
-    };
-    let cut_short = shrunk_to(shown) != shrunk_to(printed) && !shown.is_empty();
-    let found = |text: &str| text.split("\n\n").take(2).collect::<String>();
-    if cut_short {
-        return found(shown) == found(printed);
-    }
-    without_tries(shown) == without_tries(printed)
-}
-
 /// The output of the command in a mark, or `None` for other marks.
 fn printed(mark: &str, number: usize) -> Option<String> {
     let (command, to_stderr) = match mark.split_once(": ")? {
@@ -98,7 +74,11 @@ fn printed(mark: &str, number: usize) -> Option<String> {
     if command.contains("python3") && !have("python3") {
         return None;
     }
-    let words = shell_words::split(command).unwrap();
+    let mut words = shell_words::split(command).unwrap();
+    if !to_stderr && words[0] == "check" {
+        // Otherwise a busy machine shrinks less.
+        words.push("--shrink-for=10m".to_owned());
+    }
     let mut command = sibcheck(&folder(number), &[]);
     let said = Said::by(command.args(words).env("LC_ALL", "C.UTF-8"));
     Some(if to_stderr { said.stderr } else { said.stdout })
@@ -124,7 +104,7 @@ fn outputs_are_what_is_printed() {
             continue;
         };
         let should = format!("```text\n{}\n```\n", printed.trim_end());
-        compare(path, mark, &should, alike);
+        compare(path, mark, &should, |is, should| is == should);
         compared += 1;
     }
     assert!(compared >= 2, "{compared} outputs");
