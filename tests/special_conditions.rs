@@ -959,8 +959,8 @@ fn a_write_without_a_result_has_found_its_own_value_or_none() {
 #[test]
 fn declared_old_values_may_be_in_an_unused_field() {
     let flags = "--model revisioned --convention returns-old-value,usual";
-    for (old, open, named) in [("a", 3, 0), ("b", 1, 1)] {
-        let table = format!("op,value,before,start,end\nput,a,,1,2\nput,b,{old},3,4\nget,b,,5,6\n");
+    for (old, open, named) in [("1", 3, 0), ("2", 1, 1)] {
+        let table = format!("op,value,before,start,end\nput,1,,1,2\nput,2,{old},3,4\nget,2,,5,6\n");
         verify("before", &table, flags).expect(open, &[]);
         verify(
             "before",

@@ -24,6 +24,17 @@ const MIN_NUMBERS: usize = 12;
 /// How many values must fit for each that does not, which may be the violation. In a described file, most must.
 const FITTING_PER_EXCEPTION: usize = 8;
 
+/// What the user has said about a file. The more that is, the fewer values have to fit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Declared {
+    /// It has the usual names.
+    Nothing,
+    /// The names of its fields or functions.
+    Names,
+    /// Its writes return old values.
+    OldValues,
+}
+
 /// The name that the function of a write has in its file.
 fn own_name<'h>(write: &'h Exchange, declared: &'h [FieldRole]) -> Option<Cow<'h, str>> {
     match FieldRole::name_with_alias(declared, write.alias) {
@@ -78,9 +89,10 @@ fn results(
 pub fn previous_values(
     history: &History,
     declared: &[FieldRole],
-    is_described: bool,
+    known: Declared,
     is_unused: impl Fn(&str) -> bool,
 ) -> Option<Vec<FieldRole>> {
+    let is_described = known >= Declared::Names;
     let writes = || {
         history.operations.iter().filter_map(|operation| {
             write_function(&operation.action)?;
@@ -131,7 +143,8 @@ pub fn previous_values(
         let is_result = is_result_field(name);
         let (name, values) = (plain(name), &returned.fitting);
         let distinct: BTreeSet<_> = values.iter().map(|value| value.0).collect();
-        name.starts_with("prev")
+        known == Declared::OldValues
+            || name.starts_with("prev")
             || name.starts_with("old")
             || name.starts_with("replaced")
             || values.iter().any(|value| value.is_string())

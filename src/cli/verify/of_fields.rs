@@ -3,10 +3,10 @@
 use sibcheck_checkers::{
     Outcome,
     import::{
-        Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role,
-        absence_by_value, doubtful_rejections, found_values, is_result_field, missing_containers,
-        names_field, other_outcomes, other_read_outcomes, previous_values, swaps_return_versions,
-        unused_paths, writes_return_values,
+        Declared, Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark,
+        Role, absence_by_value, doubtful_rejections, found_values, is_result_field,
+        missing_containers, names_field, other_outcomes, other_read_outcomes, previous_values,
+        swaps_return_versions, unused_paths, writes_return_values,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -146,6 +146,15 @@ fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<
     all
 }
 
+/// Whether the user has described the file.
+fn declared(arguments: &Arguments) -> Declared {
+    if arguments.describes_file() {
+        Declared::Names
+    } else {
+        Declared::Nothing
+    }
+}
+
 /// The flags with which a model takes the results of writes from a path.
 fn results_at(path: &str) -> [Flag; 2] {
     ["put", "delete"].map(|name| Flag::Field(FieldRole::new(Role::Output, path).only_for(name)))
@@ -158,16 +167,15 @@ fn of_old_values(
     history: &History,
 ) -> Option<Alternative> {
     let model = reading.model.as_ref()?.model;
-    let is_described = arguments.describes_file();
-    let find = |is_candidate: &dyn Fn(&str) -> bool| {
-        let roles = previous_values(history, &arguments.functions, is_described, is_candidate)?;
+    let find = |known, is_candidate: &dyn Fn(&str) -> bool| {
+        let roles = previous_values(history, &arguments.functions, known, is_candidate)?;
         Some(roles.first()?.path_with(Role::ReplacedValue)?.to_owned())
     };
     if reading.outcome() == Outcome::Violated
         && arguments.conventions.contains(&Convention::ReturnsOldValue)
     {
         let unused = unused_fields(&reading.remarks);
-        let path = find(&|name| unused.contains(&name))?;
+        let path = find(Declared::OldValues, &|name| unused.contains(&name))?;
         return Some(Alternative {
             assumed: vec![Flag::field(Role::Ignore, &path)],
             other: results_at(&path).into(),
@@ -186,8 +194,8 @@ fn of_old_values(
     let is_result = |name: &str| name == "value" || is_result_field(name);
     let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
     let mut alternative = Alternative::new(usual, other);
-    let Some(path) = find(&is_result) else {
-        return (is_described && writes_return_values(history, &arguments.outcomes))
+    let Some(path) = find(declared(arguments), &is_result) else {
+        return (arguments.describes_file() && writes_return_values(history, &arguments.outcomes))
             .then_some(alternative);
     };
     // The convention is about a whole result.
@@ -209,12 +217,11 @@ fn of_previous_values(
     let unused = unused_fields(&reading.remarks);
     let is_unused = |name: &str| unused.iter().any(|word| names_field(word, name));
     let replaced = match reading.outcome() {
-        Outcome::Valid => previous_values(
-            history,
-            &arguments.functions,
-            arguments.describes_file(),
-            |name| name != "value" && is_unused(name),
-        )?,
+        Outcome::Valid => {
+            previous_values(history, &arguments.functions, declared(arguments), |name| {
+                name != "value" && is_unused(name)
+            })?
+        }
         Outcome::Violated => found_values(history, is_unused)?,
         Outcome::Unknown => return None,
     };
