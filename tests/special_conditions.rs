@@ -1000,3 +1000,31 @@ fn a_code_is_not_offered_as_a_version() {
     let flags = "--outcome rejected=result_code=3 --outcome rejected=result_code=5";
     verify("code", &table, flags).expect(0, &[]);
 }
+
+#[test]
+fn a_put_that_timed_out_has_not_got_the_tag_of_another_value() {
+    let history = |timed_out: &str, [first, second]: [&str; 2], between: &str| {
+        edn(&format!(
+            "2 put :value {timed_out} > :info; 1 put :value 5 > :ok :etag {first}; 1 put :value 6 :if-match {first} > :ok :etag {second}; {between}1 put :value 7 :if-match {first} > :ok"
+        ))
+    };
+    let (hashes, counts) = (["\"x\"", "\"y\""], ["\"1\"", "\"2\""]);
+    for (history, code) in [
+        (history("4", hashes, ""), 1),
+        (history("4", counts, ""), 1),
+        (history("4", hashes, "1 delete > :ok; "), 1),
+        (history("5", hashes, ""), 0),
+        (history("4", counts, "1 delete > :ok; "), 0),
+        (
+            history("4", hashes, "1 get > :ok :value 4 :etag \"x\"; "),
+            0,
+        ),
+    ] {
+        verify(
+            "hidden-tag",
+            &history,
+            "--model revisioned --convention usual",
+        )
+        .expect(code, &[]);
+    }
+}

@@ -11,6 +11,7 @@ mod decode;
 mod old_values;
 mod responses;
 mod results;
+mod tags;
 
 use std::collections::BTreeSet;
 
@@ -107,6 +108,7 @@ pub(super) struct Versioned {
     /// Whether a put if absent has returned something other than a flag.
     creates_may_return_values: bool,
     written: Written<(u32, Value)>,
+    tags: tags::Tags,
     /// The first two tags that reads have returned without a value. If there is only one, it means absent.
     tags_of_absence: Vec<Version>,
 }

@@ -347,6 +347,9 @@ impl Decode for Versioned {
             }
             _ => return unknown("get, put, cas, setnx (a put if absent) and delete"),
         };
+        if self.has_tags && !self.counts && event.response().is_some() {
+            self.tags.note(&request);
+        }
         let response = event.response().or(request.may_be_rejected.then_some(()));
         Ok((request != Request::default()).then_some((request, response)))
     }
@@ -382,6 +385,9 @@ impl Decode for Versioned {
                 .flatten()
             {
                 self.settle(condition);
+            }
+            if request.value.is_none() {
+                request.value = self.value_of_tag(request);
             }
         }
         if let Some((
