@@ -1028,3 +1028,38 @@ fn a_put_that_timed_out_has_not_got_the_tag_of_another_value() {
         .expect(code, &[]);
     }
 }
+
+#[test]
+fn a_refused_swap_has_found_its_replaced_value() {
+    for (flag, outcome) in [
+        ("swapped", ""),
+        ("done", "--outcome mismatch=done=false"),
+        ("done", "--outcome rejected=done=false"),
+        ("done", "--field accepted=done"),
+    ] {
+        for (found, code) in [("b", 0), ("", 0), ("0", 0), ("-1", 0), ("a", 1)] {
+            let table = format!(
+                "op,start,end,value,expected,{flag},prev\nput,0,1,a,,,\nput,2,3,b,,,\ncas,4,5,c,z,false,{found}\nget,6,7,b,,,\n"
+            );
+            verify(
+                "refused",
+                &table,
+                &format!("--field cas:replaced-value=prev {outcome}"),
+            )
+            .expect(code, &[]);
+        }
+    }
+}
+
+#[test]
+fn a_rejected_write_has_found_the_old_value_that_it_returns() {
+    let flags = "--model revisioned --convention returns-old-value,usual";
+    for write in ["setnx :value 7", "cas :value 7 :expected 4"] {
+        for (found, code) in [("6", 0), ("nil", 0), ("7", 0), ("-1", 0), ("5", 1)] {
+            let history = edn(&format!(
+                "1 put :value 5 > :ok :result nil; 1 put :value 6 > :ok :result 5; 1 {write} > :ok :status 412 :result {found}"
+            ));
+            verify("rejected-old", &history, flags).expect(code, &[]);
+        }
+    }
+}

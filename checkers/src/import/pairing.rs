@@ -296,9 +296,9 @@ impl Operations {
             Ending::Rejected(_) | Ending::Failed => Status::Fail,
             Ending::Executed | Ending::Unknown => Status::Info,
         };
-        if operation.status == Status::Ok
-            || is_verbatim && matches!(marks.ending, Ending::Rejected(_) | Ending::Executed)
-        {
+        let has_responded = operation.status == Status::Ok
+            || is_verbatim && matches!(marks.ending, Ending::Rejected(_) | Ending::Executed);
+        if has_responded {
             self.has_sums |= operation.function.adds()
                 && event.value != operation.asked
                 && event
@@ -321,9 +321,17 @@ impl Operations {
             operation.answered = event
                 .value
                 .filter(|_| !operation.function.returns_nothing());
-            if event.versions.is_some() {
-                operation.versions.get_or_insert_default()[1] = event.versions;
-            }
+        }
+        // A refused write may say what it has found.
+        let has_found = |fields: &str| {
+            matches!(marks.ending, Ending::Rejected(_)) && Raw(fields).field("replaced").is_some()
+        };
+        if event
+            .versions
+            .as_deref()
+            .is_some_and(|fields| has_responded || has_found(fields))
+        {
+            operation.versions.get_or_insert_default()[1] = event.versions;
         }
     }
 

@@ -1,6 +1,9 @@
 //! Applies the value that a write has found: a put or a delete expects it, and a compare-and-set may have been refused by it.
 
-use std::{collections::BTreeMap, sync::Mutex};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Mutex,
+};
 
 use serde_json::Value as Json;
 use sibcheck_checkers_core::{
@@ -15,7 +18,7 @@ use super::{
     outcome::of_result,
     pairing::{Operation, Operations},
 };
-use crate::{outside::Outside, shown};
+use crate::{history::Status, outside::Outside, shown};
 
 const EMPTY: Raw<'_> = Raw("\"\"");
 
@@ -121,10 +124,43 @@ fn reads_empty(operations: &[Operation]) -> bool {
     answers.any(|answer| answer.items().chain([answer]).any(|value| value == EMPTY))
 }
 
+/// The field for the replaced value, unless it was left out.
+fn replaced(operation: &Operation) -> Option<Raw<'_>> {
+    let value = operation.response_field("replaced");
+    value.filter(|value| value.field(OMITTED_BY).is_none())
+}
+
+/// What a compare-and-set expects, and what it writes.
+fn expected_and_new(swap: &Operation, are_pairs: bool) -> Option<[Raw<'_>; 2]> {
+    if are_pairs {
+        keys::split(swap).map(|(_, values)| values)
+    } else {
+        swap.asked().and_then(Raw::tuple)
+    }
+}
+
+/// The values that operations write, except those with which recorders fill an empty field.
+fn written_values(operations: &[Operation], are_pairs: bool) -> BTreeSet<String> {
+    let values = operations.iter().filter_map(|each| match each.function {
+        Function::CompareAndSet => expected_and_new(each, are_pairs).map(|[_, new]| new),
+        Function::Write if are_pairs => keys::split(each).map(|(_, [value, _])| value),
+        Function::Write => each.asked(),
+        _ => None,
+    });
+    let values = values.filter(|value| !matches!(value.0, "null" | "\"\"" | "0" | "false"));
+    values.map(|value| value.0.to_owned()).collect()
+}
+
+/// What a refused compare-and-set has found. A value that nobody writes may be the store's sign for a refusal.
+fn found_by_refusal<'o>(swap: &'o Operation, written: &BTreeSet<String>) -> Option<Raw<'o>> {
+    let is_refused =
+        matches!(swap.marks.ending, Ending::Rejected(why) if why != Rejection::Missing);
+    replaced(swap).filter(|value| is_refused && written.contains(value.0))
+}
+
 /// What a successful operation has found.
 fn found(operation: &Operation, reads_empty: bool) -> Option<Raw<'_>> {
-    let value = operation.response_field("replaced");
-    let value = value.filter(|value| value.field(OMITTED_BY).is_none())?;
+    let value = replaced(operation)?;
     let is_absent = value == EMPTY && !reads_empty;
     (operation.marks.ending == Ending::Succeeded).then_some(if is_absent {
         Raw::NULL
@@ -161,10 +197,11 @@ pub(super) struct Swaps<'a> {
 }
 
 impl Swaps<'_> {
-    /// Refuses each compare-and-set that has found another value than it expected. If the store reports refusals itself,
+    /// Refuses each compare-and-set that has found another value than it expected, and keeps that value. If the store reports refusals itself,
     /// returns a remark on the first such operation that it has accepted.
     pub(super) fn apply(&self, operations: &mut Operations, are_pairs: bool) -> Option<Remark> {
         let reads_empty = reads_empty(&operations.list);
+        let written = written_values(&operations.list, are_pairs);
         let is_conditional_put = |each: &Operation| each.request_field("expected").is_some();
         let puts_fill_field = operations.list.iter().any(|each| {
             let old = found(each, reads_empty).filter(|old| !old.is_null());
@@ -182,20 +219,22 @@ impl Swaps<'_> {
             .iter_mut()
             .filter(|each| returns_value(each))
         {
-            let values = if are_pairs {
-                keys::split(swap).map(|(_, values)| values)
-            } else {
-                swap.asked().and_then(Raw::tuple)
-            };
-            let Some([expected, new]) = values else {
-                continue;
-            };
-            let Some(old) = found(swap, reads_empty || expected == EMPTY) else {
+            let Some([expected, new]) = expected_and_new(swap, are_pairs) else {
                 continue;
             };
             let held = |value: Raw<'_>| {
                 Some(value.to_json_with(true))
                     .filter(|value| !value.is_null() && Some(value) != self.absent)
+            };
+            let is_asked = |old| held(old) == held(expected) || held(old) == held(new);
+            if let Some(old) = found_by_refusal(swap, &written).filter(|old| !is_asked(*old)) {
+                swap.answered = Some(old.0.into());
+                (swap.status, swap.marks.ending) =
+                    (Status::Ok, Ending::Rejected(Rejection::NotSwapped));
+                continue;
+            }
+            let Some(old) = found(swap, reads_empty || expected == EMPTY) else {
+                continue;
             };
             let is_old = |value| held(old) == held(value);
             // After a success, some stores return nothing or the new value.

@@ -68,6 +68,22 @@ impl Versioned {
         Some(event.unless_absent(result))
     }
 
+    /// The value that a rejected write has found. One that no earlier operation writes may be the store's sign for that.
+    fn found_by_refusal(&self, event: &Event<'_>, result: Raw<'_>) -> Option<Value> {
+        let found = event.unless_absent(unwrapped(result, event));
+        let repeats = |role| {
+            event
+                .peek(REQUEST, role)
+                .is_some_and(|(_, own)| own == result)
+        };
+        let is_other = matches!(&*found, "null" | "true" | "false" | "1")
+            || is_zero(&found)
+            || repeats(Role::Value)
+            || repeats(Role::Condition)
+            || event.outcomes().any(|word| word.matches(result));
+        (!is_other && self.written.of(&(event.key, found.clone())).writes > 0).then_some(found)
+    }
+
     /// The old value that a write has returned, or else the result that may be one.
     pub(super) fn found_by_write(
         &mut self,
@@ -82,6 +98,14 @@ impl Versioned {
             let open_result = is_omitted.then(|| Box::new(self.omission(event, written)));
             return (None, open_result);
         };
+        if self.returns_old_values && event.is_rejected() && !event.is_missing() {
+            let found = self.found_by_refusal(event, result);
+            if let Some(found) = &found {
+                self.written
+                    .read((event.key, found.clone()), event.completed);
+            }
+            return (found, None);
+        }
         let Some(old) = self.old_value(event, result, if_absent) else {
             return (None, None);
         };
