@@ -1063,3 +1063,11 @@ fn a_rejected_write_has_found_the_old_value_that_it_returns() {
         }
     }
 }
+
+#[test]
+fn tags_may_start_again_after_a_delete() {
+    let table = "op,start,end,value,if_match,etag\nput,0,1,a,,v1\nput,2,3,b,v1,v2\ndelete,4,5,,,\nput,6,7,c,,\nput,8,9,d,v1,\n";
+    verify("restart", table, "").expect(3, &["versions-restart"]);
+    verify("restart", table, "--convention versions-restart").expect(0, &[]);
+    verify("restart", table, "--convention usual").expect(1, &[]);
+}

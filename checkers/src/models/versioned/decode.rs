@@ -430,7 +430,7 @@ impl Decode for Versioned {
 
     fn allows(&self, convention: Convention) -> bool {
         match convention {
-            Convention::VersionsRestart => self.has_first && !self.counts,
+            Convention::VersionsRestart => (self.has_first || self.has_tags) && !self.counts,
             Convention::StoreRevision => self.has_keys,
             Convention::UnseenTagIsAbsent => self.returns_tags || self.has_zeros,
             Convention::ReturnsNoValue => {
