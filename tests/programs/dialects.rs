@@ -10,7 +10,7 @@ use std::{fs, path::PathBuf};
 
 use serde_json::Value as Json;
 
-use crate::support::{self, Said, of_each};
+use crate::support::{self, SHRINK_FULLY, Said, of_each};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -124,7 +124,9 @@ fn faulty_kv_stores_are_caught_by_default() {
             return;
         };
         let place = Place::new(name);
-        place.check(&bin, &[]).expect(1, &[word, "failed in run 1"]);
+        place
+            .check(&bin, &SHRINK_FULLY)
+            .expect(1, &[word, "failed in run 1"]);
         let plan = "sibcheck-results/program-seed-1/plan.json";
         place
             .sibcheck(&["replay", "--bin", &bin, plan])

@@ -23,7 +23,7 @@ use std::{
 
 use serde_json::Value as Json;
 
-use crate::support::{self, CHECK_NODE, Said, have, of_each};
+use crate::support::{self, CHECK_NODE, SHRINK_FULLY, Said, have, of_each};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
 
@@ -242,7 +242,7 @@ fn a_failing_node_is_shrunk_saved_and_judged_by_what_it_did_before() {
     let (folder, said) = check_text(
         "dies",
         &program,
-        &["--clients", "1", "--ops", "10", "--shrink-for", "1m"],
+        &[&["--clients", "1", "--ops", "10"][..], &SHRINK_FULLY].concat(),
     );
     let said = said.expect(
         4,

@@ -23,7 +23,7 @@ use sibcheck::{
 };
 use sibcheck_checkers::Outcome;
 
-use crate::support::{self, have};
+use crate::support::{self, SHRINK_FULLY, have};
 
 /// An empty folder of the test's own.
 fn folder(name: &str) -> PathBuf {
@@ -120,7 +120,7 @@ fn a_classic_mistake_is_caught_shrunk_saved_and_replayed() {
     // In this version, a new value replaces everything.
     let program = SMALL_NODE.replace("[o for o in old if not covers(vc, o[\"vc\"])]", "[]");
     assert_ne!(program, SMALL_NODE);
-    let output = check_python("mistake", &program, &[]);
+    let output = check_python("mistake", &program, &SHRINK_FULLY);
     let report = text(&output.stdout);
     assert_eq!(
         output.status.code(),

@@ -11,7 +11,7 @@ use std::{fs, path::Path};
 
 use serde_json::Value as Json;
 
-use crate::support::{empty_folder, have, of_each, sibcheck};
+use crate::support::{SHRINK_FULLY, empty_folder, have, of_each, sibcheck};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
@@ -71,18 +71,18 @@ fn correct_stores_are_linearizable_on_one_node_and_on_three() {
 #[test]
 fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
     let nodes = [
-        (format!("{PYTHON} --stale"), "python3", "3", 12),
-        (format!("{JAVASCRIPT} --lost-cas"), "node", "2", 60),
+        (format!("{PYTHON} --stale"), "python3", "3"),
+        (format!("{JAVASCRIPT} --lost-cas"), "node", "2"),
     ];
-    of_each(&nodes, |(node, interpreter, many, most)| {
+    of_each(&nodes, |(node, interpreter, many)| {
         if !have(interpreter) {
             return;
         }
         let folder = empty_folder(&format!("registers-faulty-{many}"));
         let node = bin(node);
         let check = ["check", "--bin", &node, "--seed", "1", "--nodes", many];
-        let brief = ["--ops", "60", "--leave-out", "all", "--shrink-for", "4s"];
-        let check = [&check[..], &brief].concat();
+        let brief = ["--ops", "60", "--leave-out", "all"];
+        let check = [&check[..], &brief, &SHRINK_FULLY].concat();
         let (code, told) = said(&folder, &check);
         assert_eq!(code, Some(1), "{told}");
         assert!(told.contains("violations  linearizability"), "{told}");
@@ -92,7 +92,7 @@ fn faulty_stores_are_caught_shrunk_saved_and_replayed() {
         let plan = json(&folder, &format!("{saved}/plan.json"));
         let clients = plan["clients"].as_array().unwrap();
         let steps: usize = clients.iter().map(|c| c.as_array().unwrap().len()).sum();
-        assert!(steps <= *most, "{steps} steps: {told}");
+        assert!(steps <= 12, "{steps} steps: {told}");
         assert!(
             plan.get("store").is_none(),
             "it is for no store in this process"
@@ -260,10 +260,8 @@ fn nodes_that_do_not_talk_to_each_other_are_caught() {
     }
     let folder = empty_folder("registers-apart");
     let node = bin("tests/nodes/lin_kv.py");
-    let (code, told) = said(
-        &folder,
-        &["check", "--bin", &node, "--seed", "1", "--nodes", "3"],
-    );
+    let check = ["check", "--bin", &node, "--seed", "1", "--nodes", "3"];
+    let (code, told) = said(&folder, &[&check[..], &SHRINK_FULLY].concat());
     assert_eq!(code, Some(1), "{told}");
     assert!(
         told.contains("shrunk      from 100 operations to 1 "),

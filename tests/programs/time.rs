@@ -7,7 +7,7 @@ use std::{fs, path::Path, process::Command};
 
 use serde_json::Value as Json;
 
-use crate::support::{self, Said, compiled, empty_folder, have, search};
+use crate::support::{self, SHRINK_FULLY, Said, compiled, empty_folder, have, search};
 
 const NODES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/nodes");
 
@@ -106,15 +106,8 @@ fn gossip_is_tested_under_faults_and_what_is_sent_once_is_found_lost() {
         return;
     }
     let folder = empty_folder("time-gossip");
-    let flags = [
-        "--faults",
-        "partition,loss",
-        "--no-ladder",
-        "--ops",
-        "30",
-        "--shrink-for",
-        "20s",
-    ];
+    let flags = ["--faults", "partition,loss", "--no-ladder", "--ops", "30"];
+    let flags = [&flags[..], &SHRINK_FULLY].concat();
     let correct = check_gossip(
         &folder,
         "--gossip 0.25",

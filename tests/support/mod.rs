@@ -27,6 +27,9 @@ pub(crate) const CHECK_NODE: [&str; 6] = [
     "--seed",
 ];
 
+/// Arguments for a test of how small a plan gets. Under the usual time limit, that depends on the machine's speed.
+pub(crate) const SHRINK_FULLY: [&str; 2] = ["--shrink-for", "10m"];
+
 /// An empty folder of the test's own.
 pub(crate) fn empty_folder(name: &str) -> PathBuf {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(name);
