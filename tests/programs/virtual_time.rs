@@ -263,6 +263,24 @@ fn who_looks_at_the_clock_again_and_again_sees_it_move() {
 }
 
 #[test]
+fn a_thread_that_reads_the_clock_until_another_has_run_yields_to_it() {
+    let words = ["-o", "OUT/spin", &file("spin_wait.c"), "-lpthread"];
+    let Some(folder) = compiled_apart("cc", &words, "spinning") else {
+        return;
+    };
+    let reads = [(); 3].map(|()| {
+        // With this seed, a new thread waits for its turn.
+        let mut traced = Traced::start("spinning", &[&format!("{folder}/spin")], 0);
+        traced.settle();
+        let leaks = traced.process.leaks().unwrap();
+        assert!(leaks.calls.is_empty(), "{leaks:?}");
+        traced.texts()[0].parse::<u64>().unwrap()
+    });
+    assert!(reads[0] > 1_000, "{reads:?}");
+    assert_eq!(reads, [reads[0]; 3]);
+}
+
+#[test]
 fn a_main_loop_that_polls_lets_time_pass() {
     let program = "import select, sys, time\n\
         end = time.monotonic() + 20\n\

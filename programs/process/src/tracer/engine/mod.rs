@@ -627,7 +627,11 @@ impl Tracer {
             }
             Stop::Signal(mut signal) => {
                 if signal == SIGSEGV {
+                    let before = self.now;
                     signal = self.emulate_tsc_read(tid).unwrap_or(SIGSEGV);
+                    if signal == 0 {
+                        return self.resume_after_clock_read(tid, before);
+                    }
                 } else if let Ok(mut registers) = ptrace::getregs(pid).map(Registers)
                     && waits::restart_unless_handled(&mut registers)
                 {
@@ -735,7 +739,11 @@ impl Tracer {
         let result = match registers.syscall() {
             syscalls::TIMERFD_CREATE if self.leaks.calls.contains(NO_DEVICES) => None,
             syscalls::CLOCK_GETTIME | syscalls::GETTIMEOFDAY | syscalls::TIME | syscalls::TIMES => {
-                Some(self.emulate_time_syscall(tid, &registers, memory))
+                let before = self.now;
+                let result = self.emulate_time_syscall(tid, &registers, memory);
+                registers.skip(result.unwrap_or_else(|errno| -i64::from(errno as i32)));
+                ptrace::setregs(pid, registers.0)?;
+                return with_errno(self.resume_after_clock_read(tid, before));
             }
             syscalls::GETRANDOM => {
                 let bytes = self.randomness.bytes(second);
@@ -970,14 +978,13 @@ impl Tracer {
 
     /// Advances the time for a thread that reads the clock in a loop.
     fn advance_for_busy_wait(&mut self) {
-        // It may be waiting for a queued thread. Errors only concern threads that are gone.
-        let _ = self.run_next_thread();
-        // The kernel decides at which of these steps any other thread runs.
-        if self.threads.len() > 1 {
+        // The kernel decides at which of these steps any other thread runs, unless this one yields to a queued one.
+        if self.threads.len() > 1 && self.run_queue.is_empty() {
             self.leaks
                 .calls
                 .insert("the order of threads while one reads the clock in a loop");
         }
+        // Errors only concern threads that are gone.
         let _ = self.advance_and_fire(CLOCK_READ_STEP);
     }
 

@@ -18,7 +18,7 @@ use sibcheck_base::random::mixed;
 use sibcheck_ptrace::{Resume, set_time_slice};
 
 use super::{
-    CLOCK_READ_STEP, Tracer, Tracing, is_file, resume_thread,
+    CLOCK_READ_STEP, Run, Tracer, Tracing, is_file, resume_thread,
     x86_64::{self as syscalls, Registers},
 };
 
@@ -86,6 +86,10 @@ impl RunQueue {
         }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.threads.is_empty()
+    }
+
     pub(super) fn contains(&self, tid: i32) -> bool {
         self.threads.iter().any(|(.., queued)| *queued == tid)
     }
@@ -149,6 +153,16 @@ impl Tracer {
         let order = self.threads.get(&tid).map_or(0, |thread| thread.order);
         queue.threads.insert((rank, order, tid));
         Ok(())
+    }
+
+    /// Resumes a thread that has read the clock. If that has advanced the time since `before`, it reads in a loop and may be
+    /// waiting for a queued thread, as a JVM does at a safepoint. Then it yields.
+    pub(super) fn resume_after_clock_read(&mut self, tid: i32, before: Run) -> io::Result<()> {
+        if self.now > before && !self.run_queue.is_empty() {
+            self.switch(tid, Switch::Yielded)
+        } else {
+            resume_thread(tid, Resume::Run, 0)
+        }
     }
 
     /// Resumes the first thread of the run queue. Returns false if that is empty.
