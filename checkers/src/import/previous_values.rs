@@ -117,10 +117,15 @@ pub fn previous_values(
             let is_earlier = first_invoked
                 .get(value.0)
                 .is_some_and(|at| Some(*at) <= write.completed);
+            // Only where old values are declared is a repeated value more than an echo.
+            let is_rewritten = known == Declared::OldValues
+                && first_invoked
+                    .get(own.0)
+                    .is_some_and(|at| *at < write.invoked);
             for function in [None, function.clone()] {
                 let returned = fields.entry((function, name.clone())).or_default();
                 returned.successes += usize::from(has_succeeded);
-                if value != own && is_earlier {
+                if (value != own || is_rewritten) && is_earlier {
                     returned.fitting.push(value);
                 } else if value != own {
                     returned.others += 1;
@@ -176,10 +181,20 @@ pub fn previous_values(
     )
 }
 
-/// Whether a value is a text, if it is that or an integer, and says nothing about an outcome.
-fn is_text(value: Raw<'_>) -> Option<bool> {
-    let is_scalar = value.is_string() || value.as_i64().is_some();
-    (is_scalar && of_result(value).is_none()).then(|| value.is_string())
+/// The types of values that are compared with those of results.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Type {
+    Text,
+    Integer,
+}
+
+/// The type of a value, unless it has another or says something about an outcome.
+fn type_of(value: Raw<'_>) -> Option<Type> {
+    if value.is_string() {
+        of_result(value).is_none().then_some(Type::Text)
+    } else {
+        value.as_i64().map(|_| Type::Integer)
+    }
 }
 
 /// Whether a successful put or delete has returned another value than its own, of a type that is written. It may be an old value
@@ -194,7 +209,7 @@ pub fn writes_return_values(history: &History, outcomes: &[OutcomeWord]) -> bool
     };
     for write in exchanges.filter(is_plain) {
         let own = Raw(&write.request).field("value");
-        types.extend(own.and_then(is_text));
+        types.extend(own.and_then(type_of));
         let result = response_or_rejection(write).and_then(|response| Raw(response).field("value"));
         match result.filter(|result| Some(*result) != own) {
             Some(result) if write.ending == Some(Ending::Succeeded) => returned.push(result),
@@ -204,7 +219,7 @@ pub fn writes_return_values(history: &History, outcomes: &[OutcomeWord]) -> bool
     returned.iter().any(|result| {
         !others.contains(result.0)
             && !outcomes.iter().any(|word| word.matches(*result))
-            && is_text(*result).is_some_and(|kind| types.contains(&kind))
+            && type_of(*result).is_some_and(|own| types.contains(&own))
     })
 }
 

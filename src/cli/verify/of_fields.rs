@@ -160,28 +160,51 @@ fn results_at(path: &str) -> [Flag; 2] {
     ["put", "delete"].map(|name| Flag::Field(FieldRole::new(Role::Output, path).only_for(name)))
 }
 
-/// The reading of a model in which writes return old values, or have them in another field.
+/// The first of some fields in which writes return old values.
+fn field_of_old_values(
+    arguments: &Arguments,
+    history: &History,
+    known: Declared,
+    is_candidate: impl Fn(&str) -> bool,
+) -> Option<String> {
+    let roles = previous_values(history, &arguments.functions, known, is_candidate)?;
+    Some(roles.first()?.path_with(Role::ReplacedValue)?.to_owned())
+}
+
+/// The readings of a violated model in which the declared old values are in an unused field.
+fn of_misplaced_old_values(
+    arguments: &Arguments,
+    reading: &Reading,
+    history: &History,
+) -> Vec<Alternative> {
+    if reading.outcome() != Outcome::Violated
+        || !arguments.conventions.contains(&Convention::ReturnsOldValue)
+    {
+        return Vec::new();
+    }
+    let paths = unused_fields(&reading.remarks)
+        .into_iter()
+        .filter_map(|field| {
+            field_of_old_values(arguments, history, Declared::OldValues, |name| {
+                name == field
+            })
+        });
+    paths
+        .map(|path| Alternative {
+            assumed: vec![Flag::field(Role::Ignore, &path)],
+            other: results_at(&path).into(),
+            needs_evidence: false,
+        })
+        .collect()
+}
+
+/// The reading of a model in which writes return old values.
 fn of_old_values(
     arguments: &Arguments,
     reading: &Reading,
     history: &History,
 ) -> Option<Alternative> {
     let model = reading.model.as_ref()?.model;
-    let find = |known, is_candidate: &dyn Fn(&str) -> bool| {
-        let roles = previous_values(history, &arguments.functions, known, is_candidate)?;
-        Some(roles.first()?.path_with(Role::ReplacedValue)?.to_owned())
-    };
-    if reading.outcome() == Outcome::Violated
-        && arguments.conventions.contains(&Convention::ReturnsOldValue)
-    {
-        let unused = unused_fields(&reading.remarks);
-        let path = find(Declared::OldValues, &|name| unused.contains(&name))?;
-        return Some(Alternative {
-            assumed: vec![Flag::field(Role::Ignore, &path)],
-            other: results_at(&path).into(),
-            needs_evidence: false,
-        });
-    }
     if reading.outcome() != Outcome::Valid
         || model != BuiltIn::Revisioned
         || !arguments
@@ -194,7 +217,7 @@ fn of_old_values(
     let is_result = |name: &str| name == "value" || is_result_field(name);
     let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
     let mut alternative = Alternative::new(usual, other);
-    let Some(path) = find(declared(arguments), &is_result) else {
+    let Some(path) = field_of_old_values(arguments, history, declared(arguments), is_result) else {
         return (arguments.describes_file() && writes_return_values(history, &arguments.outcomes))
             .then_some(alternative);
     };
@@ -394,10 +417,12 @@ pub(super) fn of_fields(
         return Vec::new();
     };
     let mut all = of_names(arguments, reading, history);
-    all.extend(match reading.model {
-        Some(_) => of_old_values(arguments, reading, history),
-        None => of_previous_values(arguments, reading, history),
-    });
+    if reading.model.is_some() {
+        all.extend(of_misplaced_old_values(arguments, reading, history));
+        all.extend(of_old_values(arguments, reading, history));
+    } else {
+        all.extend(of_previous_values(arguments, reading, history));
+    }
     all.extend(of_versions(arguments, reading, history));
     if reading.outcome() != Outcome::Unknown {
         all.extend(of_outcomes(arguments, reading, history));
