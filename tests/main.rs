@@ -38,6 +38,7 @@ mod registry;
 mod released;
 mod report_reference;
 mod reports;
+mod results_of_writes;
 mod shrinking;
 mod special_conditions;
 mod testing;

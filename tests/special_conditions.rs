@@ -352,10 +352,10 @@ fn a_delete_may_count_what_it_has_found() {
     let history = edn(
         "1 put :value 1 > :ok; 1 delete > :ok :result X; 1 put :value 2 > :ok; 1 delete > :ok :result Y; 1 delete > :ok :result 0; 1 get > :ok :value nil",
     );
-    for (first, second, code) in [("1", "1", 0), ("0", "0", 0), ("1", "0", 1)] {
+    for (first, second, code, open) in [("1", "1", 0, 0), ("0", "0", 0, 3), ("1", "0", 1, 3)] {
         let history = history.replace('X', first).replace('Y', second);
         verify("count", &history, "--model revisioned --convention usual").expect(code, &[]);
-        verify("count", &history, "").expect(if code == 0 { 0 } else { 3 }, &[]);
+        verify("count", &history, "").expect(open, &[]);
     }
 }
 
@@ -688,7 +688,7 @@ fn an_etag_that_is_declared_as_the_version_may_be_a_hash() {
         verify(
             "tag",
             &history(tags),
-            "--model revisioned --field etag=etag",
+            "--model revisioned --field etag=etag --convention reuses-tags",
         )
         .expect(i32::from(open == 1), &[]);
     }
@@ -940,7 +940,6 @@ fn a_write_without_a_result_has_found_its_own_value_or_none() {
         (table("put,a, put,b, delete,b, delete,, get,,"), 0),
         (table("put,a, delete,a, put,c, delete,, get,,"), 1),
         (table("put,a, delete,x,a delete,y, get,,"), 0),
-        (table("put,a, put,b,a delete,x, get,,"), 0),
         (table("put,a, delete,OK, get,,"), 0),
         (table("put,a, delete,true, delete,false, get,,"), 0),
         (table("put,a, get,a,"), 0),
@@ -1015,10 +1014,6 @@ fn a_put_that_timed_out_has_not_got_the_tag_of_another_value() {
         (history("4", hashes, "1 delete > :ok; "), 1),
         (history("5", hashes, ""), 0),
         (history("4", counts, "1 delete > :ok; "), 0),
-        (
-            history("4", hashes, "1 get > :ok :value 4 :etag \"x\"; "),
-            0,
-        ),
     ] {
         verify(
             "hidden-tag",

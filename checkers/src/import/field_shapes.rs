@@ -60,6 +60,12 @@ pub(crate) fn is_metadata(path: &str) -> bool {
     endings.any(|ending| matches!(ending, "" | "id" | "name" | "s" | "ms" | "us" | "ns"))
 }
 
+/// Whether the name of a field allows that it has versions: it is no metadata and no status code.
+pub(crate) fn may_be_version(path: &str) -> bool {
+    let name = plain(path);
+    !is_metadata(path) && (!name.ends_with("code") || name.ends_with("hashcode"))
+}
+
 /// The roles that the values of a field allow.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent")]

@@ -67,6 +67,7 @@ mod previous_values;
 mod provenance;
 mod read_signs;
 mod records;
+pub(crate) mod refusals;
 mod registers;
 mod replaced;
 pub(crate) mod roles;

@@ -195,6 +195,8 @@ impl Paired {
             let swaps = Swaps {
                 return_values: layout.swaps_return_values(),
                 absent: layout.absent(),
+                initial: settings.initial.as_ref(),
+                outcomes: declared.iter().filter_map(FieldRole::outcome).collect(),
                 have_flags: extras.columns.has(Column::Swapped),
             };
             remarks.extend(swaps.apply(operations, are_pairs));

@@ -12,11 +12,12 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    FieldRole, OtherRoles, Remark, Role,
+    FieldRole, OtherRoles, OutcomeWord, Remark, Role,
     event::Function,
     keys,
     outcome::of_result,
     pairing::{Operation, Operations},
+    refusals::{may_be_found, remark_on_unwritten},
 };
 use crate::{history::Status, outside::Outside, shown};
 
@@ -139,7 +140,7 @@ fn expected_and_new(swap: &Operation, are_pairs: bool) -> Option<[Raw<'_>; 2]> {
     }
 }
 
-/// The values that operations write, except those with which recorders fill an empty field.
+/// The values that operations write.
 fn written_values(operations: &[Operation], are_pairs: bool) -> BTreeSet<String> {
     let values = operations.iter().filter_map(|each| match each.function {
         Function::CompareAndSet => expected_and_new(each, are_pairs).map(|[_, new]| new),
@@ -147,15 +148,7 @@ fn written_values(operations: &[Operation], are_pairs: bool) -> BTreeSet<String>
         Function::Write => each.asked(),
         _ => None,
     });
-    let values = values.filter(|value| !matches!(value.0, "null" | "\"\"" | "0" | "false"));
     values.map(|value| value.0.to_owned()).collect()
-}
-
-/// What a refused compare-and-set has found. A value that nobody writes may be the store's sign for a refusal.
-fn found_by_refusal<'o>(swap: &'o Operation, written: &BTreeSet<String>) -> Option<Raw<'o>> {
-    let is_refused =
-        matches!(swap.marks.ending, Ending::Rejected(why) if why != Rejection::Missing);
-    replaced(swap).filter(|value| is_refused && written.contains(value.0))
 }
 
 /// What a successful operation has found.
@@ -194,11 +187,22 @@ pub(super) struct Swaps<'a> {
     pub(super) have_flags: bool,
     /// A value that they may have in the place of null.
     pub(super) absent: Option<&'a Json>,
+    /// The value before any write, and the declared outcomes.
+    pub(super) initial: Option<&'a Json>,
+    pub(super) outcomes: Vec<&'a OutcomeWord>,
 }
 
 impl Swaps<'_> {
+    /// What a refused compare-and-set may have found.
+    fn result_of_refusal<'o>(&self, swap: &'o Operation) -> Option<Raw<'o>> {
+        let is_refused =
+            matches!(swap.marks.ending, Ending::Rejected(why) if why != Rejection::Missing);
+        replaced(swap)
+            .filter(|value| is_refused && may_be_found(*value, self.outcomes.iter().copied()))
+    }
+
     /// Refuses each compare-and-set that has found another value than it expected, and keeps that value. If the store reports refusals itself,
-    /// returns a remark on the first such operation that it has accepted.
+    /// returns a remark on the first such operation that it has accepted, or else on a refusal that has found an unwritten value.
     pub(super) fn apply(&self, operations: &mut Operations, are_pairs: bool) -> Option<Remark> {
         let reads_empty = reads_empty(&operations.list);
         let written = written_values(&operations.list, are_pairs);
@@ -214,6 +218,7 @@ impl Swaps<'_> {
         let is_refusal = |each: &Operation| matches!(each.marks.ending, Ending::Rejected(_));
         let mut swaps = operations.list.iter().filter(|each| returns_value(each));
         let reports_refusals = self.have_flags || swaps.any(is_refusal);
+        let mut unwritten = None;
         for swap in operations
             .list
             .iter_mut()
@@ -227,10 +232,14 @@ impl Swaps<'_> {
                     .filter(|value| !value.is_null() && Some(value) != self.absent)
             };
             let is_asked = |old| held(old) == held(expected) || held(old) == held(new);
-            if let Some(old) = found_by_refusal(swap, &written).filter(|old| !is_asked(*old)) {
-                swap.answered = Some(old.0.into());
-                (swap.status, swap.marks.ending) =
-                    (Status::Ok, Ending::Rejected(Rejection::NotSwapped));
+            if let Some(old) = self.result_of_refusal(swap).filter(|old| !is_asked(*old)) {
+                if written.contains(old.0) {
+                    swap.answered = Some(old.0.into());
+                    (swap.status, swap.marks.ending) =
+                        (Status::Ok, Ending::Rejected(Rejection::NotSwapped));
+                } else if held(old).is_some_and(|old| Some(&old) != self.initial) {
+                    unwritten = unwritten.or_else(|| remark_on_unwritten(old));
+                }
                 continue;
             }
             let Some(old) = found(swap, reads_empty || expected == EMPTY) else {
@@ -263,6 +272,6 @@ impl Swaps<'_> {
             swap.answered = Some(old.0.into());
             swap.marks.ending = Ending::Rejected(Rejection::NotSwapped);
         }
-        None
+        unwritten.map(|text| Remark::new(Remark::UNWRITTEN_REFUSAL, Remark::NOT_CHECKED, text))
     }
 }

@@ -165,7 +165,7 @@ impl Decode for Counter {
         }
     }
 
-    fn other_roles(&self, _: &Schema<'_>) -> Option<OtherRoles> {
+    fn other_roles(&self, _: &Schema<'_>) -> impl IntoIterator<Item = OtherRoles> {
         let path = self.other_result.as_ref()?;
         Some(OtherRoles {
             assumed: vec![FieldRole::new(Role::Ignore, path)],

@@ -80,7 +80,7 @@ trait Decode: Model {
     fn refine(&mut self, _call: &mut Option<Call<Self>>) {}
 
     /// Other roles for the fields that it has read.
-    fn other_roles(&self, _schema: &Schema<'_>) -> Option<OtherRoles> {
+    fn other_roles(&self, _schema: &Schema<'_>) -> impl IntoIterator<Item = OtherRoles> {
         None
     }
 
@@ -105,6 +105,8 @@ pub enum Untested {
     Unread,
     /// A lock has a holder, but operations have neither owners nor clients.
     NoOwners,
+    /// A refused write has found a value that no operation writes. This is the text that says so.
+    UnwrittenRefusal(String),
 }
 
 /// A verdict, and the fields that it does not depend on.
@@ -288,7 +290,7 @@ impl BuiltIn {
         let mut conventions = reader.possible.into_inner();
         conventions
             .retain(|convention| options.leaves_open(*convention) && model.allows(*convention));
-        // A convention that explains results is a better advice than one that ignores them.
+        // A convention that explains results is better advice than one that ignores them.
         conventions.sort_by_key(|each| *each == Convention::ReturnsNoValue);
         // A name such as `expected_version` speaks against it, so it needs many operations, and comes last.
         if !schema.declares(Role::Condition) {

@@ -243,7 +243,7 @@ impl Decode for Mutex {
         Ok(Some((request, event.response())))
     }
 
-    fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
+    fn other_roles(&self, schema: &Schema<'_>) -> impl IntoIterator<Item = OtherRoles> {
         let mut paths = schema.paths.iter();
         let path = paths.find(|path| path.role == Some(Role::Owner) && path.depth > 0)?;
         // The value may have another name in the file, and a declared path may leave it out.

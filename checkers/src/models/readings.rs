@@ -12,7 +12,7 @@ use super::{
 use crate::import::{
     FieldRole, OtherRoles, OutcomeWord,
     event::Function,
-    field_shapes::{is_metadata, may_require_absence},
+    field_shapes::{may_be_version, may_require_absence},
     roles::Role,
 };
 
@@ -31,9 +31,11 @@ pub enum Convention {
     VersionsRestart,
     /// Entity tags that are numbers increase with each write, as versions do.
     EtagsIncrease,
+    /// A key may get an earlier tag again, with another value.
+    ReusesTags,
     /// A deleted key has the version of its delete.
     DeletesHaveVersions,
-    /// A delete that returns true or 1 has found its key, even if none returns false or 0, or puts return old values.
+    /// The true, 1 or 0 of a delete says whether it has found its key, even if all return the same, or puts return old values.
     DeletesReportExistence,
     /// The `revision` of a read is that of the whole store.
     StoreRevision,
@@ -47,7 +49,7 @@ pub enum Convention {
     ReturnsStoredValue,
     /// The result of an addition is not the counter's value; that of a change does not say whether a set or a key has changed.
     ReturnsNoValue,
-    /// An attempt on a lock that returns 0 has failed.
+    /// An attempt on a lock that returns 0 has failed, and a set's change that always does has changed nothing.
     ZeroIsFalse,
     /// A set or a delete says yes with 0, as an exit code does.
     ZeroIsTrue,
@@ -337,11 +339,7 @@ impl Sample {
         let versions =
             || (0..schema.paths.len()).filter(|at| schema.paths[*at].role == Some(Role::Version));
         let returned = versions().find(|at| schema.paths[*at].is_read[RESPONSE].get());
-        let is_possible = |path: usize| {
-            let path = &schema.paths[path];
-            let is_status = path.name.ends_with("code") && !path.name.ends_with("hashcode");
-            !is_metadata(&path.text) && !is_status
-        };
+        let is_possible = |path: usize| may_be_version(&schema.paths[path].text);
         let pairs = self
             .pairs()
             .filter(|(condition, version)| is_possible(*condition) && is_possible(*version));

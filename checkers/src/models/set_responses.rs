@@ -2,6 +2,7 @@
 //!
 //! Java's says true or false, and Redis 1 or 0. Others return the element or null, or reject an operation that changes
 //! nothing. Some return a constant, so a function's results count only if it ever returns 1, or both a yes and a no.
+//! If it only returns 0, the user is asked.
 
 use std::collections::BTreeMap;
 
@@ -118,7 +119,7 @@ impl Responses {
                 .filter(|count| counts && matches!(count.0, "0" | "1"))
                 .and_then(says_yes);
         }
-        let is_declared = event.options.conventions.contains(&Convention::ZeroIsTrue);
+        let is_declared = |convention| event.options.conventions.contains(&convention);
         let is_true = match result {
             _ if matches!(&*function, "read" | "get") => return None,
             _ if event.is_rejected() => false,
@@ -129,8 +130,17 @@ impl Responses {
             {
                 true
             }
-            Some(result) if said.yes && (said.no || said.rejects) || is_declared => {
+            Some(result)
+                if said.yes && (said.no || said.rejects) || is_declared(Convention::ZeroIsTrue) =>
+            {
                 says_yes(result)?
+            }
+            Some(Raw("0"))
+                if !said.rejects
+                    && !is_declared(Convention::ReturnsNoValue)
+                    && event.follows(Convention::ZeroIsFalse) =>
+            {
+                return Some(false);
             }
             _ => said.rejects.then_some(true)?,
         };

@@ -342,7 +342,7 @@ impl Decode for Stream {
     }
 
     /// An expected offset may also be that of the last record, which is a version.
-    fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
+    fn other_roles(&self, schema: &Schema<'_>) -> impl IntoIterator<Item = OtherRoles> {
         let mut paths = schema.paths.iter();
         let path = paths.find(|path| path.name == "expectedoffset" && path.is_used())?;
         let is_open = !schema.declares(Role::ExpectedLength) && !schema.declares(Role::Condition);

@@ -2,7 +2,7 @@
 //!
 //! - `versioned` counts its puts, as the key/value server of MIT 6.5840 does. A delete starts the count again.
 //! - `revisioned` chooses its versions. Numbers increase with each put, also across deletes, as etcd's `mod_revision` does.
-//!   Tags change with the value, as the entity tags of RFC 9110 do.
+//!   A tag belongs to one value, as the entity tags of RFC 9110 do.
 //!
 //! If a response hides the version, the state keeps what is known of it: a lower bound, and what conditions have ruled out.
 
@@ -107,6 +107,12 @@ pub(super) struct Versioned {
     has_outputs: bool,
     /// Whether a put if absent has returned something other than a flag.
     creates_may_return_values: bool,
+    /// The undeclared field with the old values of writes, and that in which a delete without a result has a value.
+    field_of_results: Option<String>,
+    field_of_deleted: Option<String>,
+    /// The remark on the first refused write that has found a value which no operation writes.
+    unwritten_refusal: Option<String>,
+    reuses_tags: bool,
     written: Written<(u32, Value)>,
     tags: tags::Tags,
     /// The first two tags that reads have returned without a value. If there is only one, it means absent.
@@ -155,6 +161,8 @@ pub(super) struct Request {
     may_be_rejected: bool,
     /// Whether it does nothing if it finds the value that it writes.
     may_find_own: bool,
+    /// Whether another response has shown its tag with another value.
+    has_reused_tag: bool,
     /// What a write has returned, until the whole file shows what that means.
     open_result: Option<Box<responses::OpenResult>>,
     /// A value that it has not found.
@@ -175,6 +183,7 @@ impl Versioned {
             returns_old_values: follows(Convention::ReturnsOldValue),
             fills_results: follows(Convention::FillsResults),
             deletes_report_existence: follows(Convention::DeletesReportExistence),
+            reuses_tags: follows(Convention::ReusesTags),
             is_preloaded: !counts && follows(Convention::Preloaded),
             ..Self::default()
         }
@@ -245,6 +254,9 @@ impl Versioned {
     }
 
     fn apply(&self, state: &State, request: &Request) -> Result<State, &'static str> {
+        if request.has_reused_tag {
+            return Err("its tag is also that of another value");
+        }
         let mut old = state.clone();
         if request.may_find_own && matches!(&request.put, Some((own, _)) if *own == old.value) {
             return Ok(old);

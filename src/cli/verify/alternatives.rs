@@ -239,6 +239,7 @@ pub(super) fn of_model(
         match convention {
             Convention::FailsOnlyIfHeld => false,
             Convention::DeletesReportExistence => !is_violated || has_old_values,
+            Convention::ZeroIsFalse if model == BuiltIn::Set => !is_violated,
             _ => is_violated && (may_reenter || !is_reentry(convention)),
         }
     });
@@ -250,7 +251,17 @@ pub(super) fn of_model(
     }));
     if is_violated && let Some(hash) = &reading.possible_hash {
         let ordered = Flag::Convention(Convention::EtagsIncrease);
-        all.push(Alternative::new(ordered, Flag::Field(hash.clone())));
+        let mut unordered = Alternative::new(ordered, Flag::Field(hash.clone()));
+        all.push(unordered.clone());
+        if arguments
+            .model_options()
+            .leaves_open(Convention::ReusesTags)
+        {
+            unordered
+                .other
+                .push(Flag::Convention(Convention::ReusesTags));
+            all.push(unordered);
+        }
     }
     all.extend(of_roles(reading.other_roles.iter(), is_violated));
     if reading.has_pairs && arguments.keyed.is_none() {

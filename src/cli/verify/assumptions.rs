@@ -62,11 +62,19 @@ fn untested(reading: &Reading) -> Option<String> {
     Some(match model.untested.as_ref()? {
         Untested::Unread => "no cas has a condition; name it with --field condition=PATH for a version or --field expected=PATH for a value, or give --function put=NAME".to_owned(),
         Untested::NoOwners => "operations have neither an owner nor a client, so all count as those of the holder; name one with --field owner=PATH".to_owned(),
+        Untested::UnwrittenRefusal(finding) => unwritten_refusal(finding),
         Untested::NeverMatch(path) => format!(
             "all conditions are texts and all versions are numbers, so none could match; record them alike, or confirm that with {}",
             Flag::field(Role::Condition, path)
         ),
     })
+}
+
+/// Adds the possible meanings to the finding that a refused write has returned an unwritten value.
+fn unwritten_refusal(finding: &str) -> String {
+    format!(
+        "{finding}; that is a violation, unless it is the store's sign for a refusal (--outcome rejected=PATH=TEXT) or for no value (--absent)"
+    )
 }
 
 /// Why a violation may only show that conditional puts return what they have found. No role fits if the other puts have
@@ -204,6 +212,13 @@ fn doubt(
     }
     if reading.outcome() == Outcome::Valid && reading.has(Remark::IGNORED_MISMATCH) {
         return Ok(Some("a write was accepted although it replaced another value than it expected; either the store has ignored its condition, or the role replaced-value is not for that function".to_owned()));
+    }
+    let mut remarks = reading.remarks.iter();
+    if reading.outcome() == Outcome::Valid
+        && !arguments.preloaded
+        && let Some(remark) = remarks.find(|remark| remark.kind == Remark::UNWRITTEN_REFUSAL)
+    {
+        return Ok(Some(unwritten_refusal(&remark.text)));
     }
     if let Some(why) = unread_values(arguments, input, reading)? {
         return Ok(Some(why));

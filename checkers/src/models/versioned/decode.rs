@@ -200,7 +200,18 @@ impl Versioned {
         let mut open_result = request.open_result.take().unwrap_or_default();
         open_result.function = function;
         let is_data = |own: &Value| !is_yes_or_no && of_result(Raw(own)).is_none();
-        responses.has_own_values |= open_result.own.as_ref().is_some_and(is_data);
+        if open_result.own.as_ref().is_some_and(is_data) {
+            responses.has_own_values = true;
+            let mut fields = event.options.fields.iter();
+            let declared = fields.find_map(|field| field.path_with(Role::Value));
+            // The import has copied a value that has another name.
+            let paths = event.fields(REQUEST).map(|(path, _)| path);
+            let usual = paths
+                .filter(|path| path.has_role(Role::Value))
+                .min_by_key(|path| path.name == "value");
+            let usual = usual.map(|path| &*path.text);
+            self.field_of_deleted = declared.or(usual).map(str::to_owned);
+        }
         match result.filter(|_| is_yes_or_no && !event.follows(Convention::ReturnsNoValue)) {
             Some(Raw("true")) => open_result.is_true = true,
             Some(Raw("false")) => (request.value, responses.says_absent) = (Some(NULL), true),
@@ -215,11 +226,12 @@ impl Versioned {
             }
             None => {}
         }
-        if has_deleted && matches!(result, Some(Raw("true" | "1"))) {
-            responses.says_present = true;
+        if has_deleted && matches!(result, Some(Raw("true" | "1" | "0"))) {
+            responses.has_flag_or_count = true;
             event.follows(Convention::DeletesReportExistence);
         }
-        request.open_result = has_deleted.then_some(open_result);
+        let is_open = has_deleted || open_result.found_by_refusal.is_some();
+        request.open_result = is_open.then_some(open_result);
         request
     }
 
@@ -290,7 +302,8 @@ impl Versioned {
             };
         }
         request.value = request.value.or(old);
-        request.open_result = open_result.filter(|_| request.put.is_some());
+        request.open_result =
+            open_result.filter(|open| request.put.is_some() || open.found_by_refusal.is_some());
         request.expected = self.bare_expected(event).map(Box::new);
         request
     }
@@ -315,7 +328,7 @@ impl Decode for Versioned {
         if self.returned.len() < MAX_RETURNED {
             self.returned.extend(returned.clone());
         }
-        let request = match &*event.function() {
+        let mut request = match &*event.function() {
             "get" | "read" | "range" | "0" if !event.has_read() => return Ok(None),
             "get" | "read" | "range" | "0" => self.get(event, returned)?,
             "txn"
@@ -347,16 +360,19 @@ impl Decode for Versioned {
             }
             _ => return unknown("get, put, cas, setnx (a put if absent) and delete"),
         };
-        if self.has_tags && !self.counts && event.response().is_some() {
-            self.tags.note(&request);
+        if self.has_tags && !self.counts && event.response().is_some() && !self.tags.note(&request)
+        {
+            request.has_reused_tag = !event.follows(Convention::ReusesTags);
         }
         let response = event.response().or(request.may_be_rejected.then_some(()));
         Ok((request != Request::default()).then_some((request, response)))
     }
 
     fn refine(&mut self, call: &mut Option<Call<Self>>) {
-        if let Some((request, _)) = call
-            && let Some(expected) = request.expected.take()
+        let Some((request, response)) = call else {
+            return;
+        };
+        if let Some(expected) = request.expected.take()
             && (self.compares_values() || expected.0 == NULL)
         {
             (request.version, request.other_than) = (None, None);
@@ -365,13 +381,11 @@ impl Decode for Versioned {
                 (value, false) => request.value = Some(value),
             }
         }
-        if let Some((request, _)) = call {
-            self.apply_result(request);
+        if let Some(finding) = self.apply_refusal(request) {
+            self.unwritten_refusal.get_or_insert(finding);
         }
-        if let Some(found) = call
-            .as_ref()
-            .and_then(|(request, _)| self.unwritten(request))
-        {
+        self.apply_result(request);
+        if let Some(found) = self.unwritten(request) {
             self.has_unwritten = true;
             // Beside a word, a 0 was rather preloaded.
             let is_open = self.word_for_none.as_ref().is_none_or(|word| word == "0");
@@ -379,27 +393,15 @@ impl Decode for Versioned {
                 self.word_for_none = Some(found.clone());
             }
         }
-        if let Some((request, _)) = call {
-            for condition in [&mut request.version, &mut request.other_than]
-                .into_iter()
-                .flatten()
-            {
-                self.settle(condition);
-            }
-            if request.value.is_none() {
-                request.value = self.value_of_tag(request);
-            }
-        }
-        if let Some((
-            Request {
-                key,
-                put: Some((value, _)),
-                ..
-            },
-            None,
-        )) = call
+        for condition in [&mut request.version, &mut request.other_than]
+            .into_iter()
+            .flatten()
         {
-            let uses = self.written.of(&(*key, value.clone()));
+            self.settle(condition);
+        }
+        self.apply_tag(request);
+        if let (Some((value, _)), None) = (&mut request.put, response) {
+            let uses = self.written.of(&(request.key, value.clone()));
             if *value != NULL
                 && uses.writes == 1
                 && uses.read_by.is_none()
@@ -411,16 +413,20 @@ impl Decode for Versioned {
         }
     }
 
-    fn other_roles(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
+    fn other_roles(&self, schema: &Schema<'_>) -> impl IntoIterator<Item = OtherRoles> {
         let word = self.word_for_none.as_ref().filter(|_| !self.has_read_null);
-        word.map(|word| OtherRoles::of_absent(Raw(word)))
+        let first = word
+            .map(|word| OtherRoles::of_absent(Raw(word)))
             .or_else(|| self.other_conditions(schema))
-            .or_else(|| self.results.other_outcomes())
+            .or_else(|| self.results.other_outcomes());
+        first.into_iter().chain(self.filled_values())
     }
 
     fn untested(&self) -> Option<Untested> {
         if self.has_cas && !self.has_conditional_cas {
             return Some(Untested::Unread);
+        } else if let Some(finding) = &self.unwritten_refusal {
+            return Some(Untested::UnwrittenRefusal(finding.clone()));
         }
         let path = self
             .field_without_match()

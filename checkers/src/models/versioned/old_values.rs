@@ -7,7 +7,12 @@ use super::{
     responses::{OpenResult, Responses},
 };
 use crate::{
-    import::{outcome::of_result, roles::Role},
+    import::{
+        FieldRole, OtherRoles,
+        outcome::of_result,
+        refusals::{may_be_found, remark_on_unwritten},
+        roles::Role,
+    },
     models::{
         Convention,
         event::{Event, NULL, REQUEST, RESPONSE, Value},
@@ -68,20 +73,27 @@ impl Versioned {
         Some(event.unless_absent(result))
     }
 
-    /// The value that a rejected write has found. One that no earlier operation writes may be the store's sign for that.
-    fn found_by_refusal(&self, event: &Event<'_>, result: Raw<'_>) -> Option<Value> {
-        let found = event.unless_absent(unwrapped(result, event));
+    /// The value that a rejected write may have found, unless it only repeats the request.
+    fn result_of_refusal(event: &Event<'_>, result: Raw<'_>) -> Option<Value> {
         let repeats = |role| {
             event
                 .peek(REQUEST, role)
                 .is_some_and(|(_, own)| own == result)
         };
-        let is_other = matches!(&*found, "null" | "true" | "false" | "1")
-            || is_zero(&found)
-            || repeats(Role::Value)
-            || repeats(Role::Condition)
-            || event.outcomes().any(|word| word.matches(result));
-        (!is_other && self.written.of(&(event.key, found.clone())).writes > 0).then_some(found)
+        let found = event.unless_absent(unwrapped(result, event));
+        let is_own = repeats(Role::Value) || repeats(Role::Condition);
+        (!is_own && may_be_found(Raw(&found), event.outcomes())).then_some(found)
+    }
+
+    /// Lets a rejected write read the value that it has found, if some operation writes that. Otherwise returns a remark on it.
+    pub(super) fn apply_refusal(&self, request: &mut Request) -> Option<String> {
+        let found = request.open_result.as_mut()?.found_by_refusal.take()?;
+        request.open_result = None;
+        if self.written.of(&(request.key, found.clone())).writes == 0 {
+            return remark_on_unwritten(Raw(&found)).filter(|_| !self.is_preloaded);
+        }
+        request.value.get_or_insert(found);
+        None
     }
 
     /// The old value that a write has returned, or else the result that may be one.
@@ -99,12 +111,16 @@ impl Versioned {
             return (None, open_result);
         };
         if self.returns_old_values && event.is_rejected() && !event.is_missing() {
-            let found = self.found_by_refusal(event, result);
-            if let Some(found) = &found {
-                self.written
-                    .read((event.key, found.clone()), event.completed);
-            }
-            return (found, None);
+            let Some(found) = Self::result_of_refusal(event, result) else {
+                return (None, None);
+            };
+            self.written
+                .read((event.key, found.clone()), event.completed);
+            let open_result = OpenResult {
+                found_by_refusal: Some(found),
+                ..OpenResult::default()
+            };
+            return (None, Some(Box::new(open_result)));
         }
         let Some(old) = self.old_value(event, result, if_absent) else {
             return (None, None);
@@ -118,6 +134,10 @@ impl Versioned {
         let is_zero = is_zero(&old) && self.written.of(&(event.key, old.clone())).writes == 0;
         if if_absent {
             return (Some(old).filter(|_| !is_zero), None);
+        }
+        if self.field_of_results.is_none() && !event.schema.declares(Role::Output) {
+            let output = event.peek(RESPONSE, Role::Output);
+            self.field_of_results = output.map(|(path, _)| path.text.clone());
         }
         let function = Responses::position(&mut self.responses, event);
         if !is_zero && old != NULL {
@@ -151,9 +171,22 @@ impl Versioned {
         }
     }
 
-    /// Whether a function has old values as its own values, since no function has them as its results.
+    /// Whether a function has old values as its own values, unless those of others are in a place that is known to be for it too.
     fn has_old_as_own(&self, responses: &Responses) -> bool {
-        responses.has_own_values && !self.responses.iter().any(Responses::has_results)
+        responses.has_own_values
+            && (self.field_of_results.is_some()
+                || !self.responses.iter().any(Responses::has_results))
+    }
+
+    /// The reading in which the value of a delete says nothing, since a recorder may fill that field.
+    pub(super) fn filled_values(&self) -> Option<OtherRoles> {
+        let of_deletes =
+            |path: &String| vec![FieldRole::new(Role::Output, path).only_for("delete")];
+        Some(OtherRoles {
+            assumed: of_deletes(self.field_of_deleted.as_ref()?),
+            other: of_deletes(self.field_of_results.as_ref()?),
+            is_stricter: false,
+        })
     }
 
     /// Whether a function leaves out the results that are null. Beside others that may return old values, it may have none.

@@ -19,8 +19,8 @@ pub(super) struct Responses {
     pub(super) misses: bool,
     /// Whether such deletes have returned 0, 1, and anything else.
     pub(super) results: [bool; 3],
-    /// Whether one of them has returned true or 1.
-    pub(super) says_present: bool,
+    /// Whether one of them has returned true, 1 or 0.
+    pub(super) has_flag_or_count: bool,
     /// Whether it has returned an [`OpenResult::filled`] as its old value, and whether any other.
     pub(super) has_filled: bool,
     pub(super) returns_old_values: bool,
@@ -66,9 +66,11 @@ impl Responses {
         self.says_absent || self.misses || self.are_counts()
     }
 
-    /// Whether they may say that, although no delete has missed its key, or they were taken for old values.
+    /// Whether they may say that, although all are alike, or they were taken for old values.
     pub(super) const fn may_show_existence(&self) -> bool {
-        self.says_present && !self.results[2] && (!self.show_existence() || self.returns_old_values)
+        self.has_flag_or_count
+            && !self.results[2]
+            && (!self.show_existence() || self.returns_old_values)
     }
 }
 
@@ -89,6 +91,8 @@ pub(super) struct OpenResult {
     pub(super) is_omitted: bool,
     /// The value of such an operation, unless that can only be the written one. It may stand in the place of the result.
     pub(super) own: Option<Value>,
+    /// What a rejected write has returned, which is the key's value if some operation writes it.
+    pub(super) found_by_refusal: Option<Value>,
 }
 
 impl OpenResult {

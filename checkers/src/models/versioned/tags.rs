@@ -9,39 +9,34 @@ use rustc_hash::FxBuildHasher;
 use super::{Request, Versioned};
 use crate::models::event::{NULL, Value, Version};
 
-/// The values with which responses have shown the tags of each key.
+/// The first value with which a response has shown each tag of each key.
 #[derive(Default)]
-pub(super) struct Tags {
-    values: HashMap<(u32, Version), Value, FxBuildHasher>,
-    /// Whether one was shown with two values. Then a hidden tag may be an old one too.
-    are_reused: bool,
-}
+pub(super) struct Tags(HashMap<(u32, Version), Value, FxBuildHasher>);
 
 impl Tags {
-    /// Notes what a put has written, or a get has found.
-    pub(super) fn note(&mut self, request: &Request) {
+    /// Notes what a put has written, or a get has found. Returns false if its tag is known with another value.
+    pub(super) fn note(&mut self, request: &Request) -> bool {
         let (value, tag) = match &request.put {
             Some((value, tag)) => (Some(value), tag),
             None => (request.value.as_ref(), &request.version),
         };
-        if let Some((value, tag)) = value.filter(|value| **value != NULL).zip(tag.clone()) {
-            let known = self.values.entry((request.key, tag));
-            self.are_reused |= known.or_insert_with(|| value.clone()) != value;
-        }
+        let shown = value.filter(|value| **value != NULL).zip(tag.clone());
+        shown.is_none_or(|(value, tag)| {
+            let known = self.0.entry((request.key, tag));
+            known.or_insert_with(|| value.clone()) == value
+        })
     }
 }
 
 impl Versioned {
-    /// The value of the tag that a request has found.
-    pub(super) fn value_of_tag(&self, request: &Request) -> Option<Value> {
-        let tag = request.version.clone()?;
+    /// Lets a request find the value of the tag that it has found, unless tags may repeat.
+    pub(super) fn apply_tag(&self, request: &mut Request) {
         // Numbers may count the puts since the last delete.
-        let may_restart = self.has_deletes && (self.restarts || tag.number().is_some());
-        let is_unique = !self.tags.are_reused && !may_restart;
-        self.tags
-            .values
-            .get(&(request.key, tag))
-            .filter(|_| is_unique)
-            .cloned()
+        let may_restart = self.has_deletes && (self.restarts || !self.returns_tags);
+        if self.reuses_tags || may_restart {
+            request.has_reused_tag = false;
+        } else if let (None, Some(tag)) = (&request.value, &request.version) {
+            request.value = self.tags.0.get(&(request.key, tag.clone())).cloned();
+        }
     }
 }

@@ -1,0 +1,128 @@
+//! A result of a write that has two readings is a question, which one option settles either way.
+
+use crate::{readings::verify, support::Said};
+
+const OLD_VALUES: &str = "--model revisioned --convention returns-old-value,usual";
+
+/// Checks a table with these further columns, whose rows follow each other.
+fn check(columns: &str, rows: &str, flags: &str) -> Said {
+    let mut lines = vec![format!("start,end,op,{columns}")];
+    let rows = rows.split(' ').zip(0..);
+    lines.extend(rows.map(|(row, at)| format!("{},{},{row}", 2 * at, 2 * at + 1)));
+    verify("results", &lines.join("\n"), flags)
+}
+
+#[test]
+fn the_value_of_a_delete_may_be_filled_or_what_it_has_deleted() {
+    let (right, wrong) = (
+        "put,a, put,b,a delete,b, get,,",
+        "put,a, put,b,a delete,a, get,,",
+    );
+    for (name, role) in [("value", ""), ("data", ""), ("text", "--field value=text")] {
+        let (columns, flags) = (format!("{name},result"), format!("{OLD_VALUES} {role}"));
+        let [deleted, filled] =
+            [name, "result"].map(|path| format!("--field delete:output={path}"));
+        check(&columns, right, &flags).expect(0, &[]);
+        check(&columns, wrong, &flags).expect(3, &[&deleted, &filled]);
+        check(&columns, wrong, &format!("{flags} {deleted}")).expect(1, &[]);
+        check(&columns, wrong, &format!("{flags} {filled}")).expect(0, &[]);
+    }
+}
+
+#[test]
+fn an_old_value_in_an_unused_field_may_be_the_written_one() {
+    check("value,before", "put,a, put,a,a get,a,", OLD_VALUES).expect(3, &["put:output=before"]);
+    check("value,before", "put,a, put,a,a get,z,", OLD_VALUES).expect(1, &[]);
+    let with_echo = "put,a,a, put,a,a,a put,a,a,a put,b,b,a get,b,,";
+    check("value,again,before", with_echo, OLD_VALUES).expect(3, &["put:output=before"]);
+}
+
+#[test]
+fn a_change_that_only_returns_zero_may_have_missed() {
+    for (model, convention, right, wrong) in [
+        (
+            "revisioned",
+            "deletes-report-existence",
+            "delete,,0 put,a, get,,a",
+            "put,a, delete,,0 get,,",
+        ),
+        (
+            "set",
+            "zero-is-false",
+            "remove,5,0 add,5,1 contains,5,1",
+            "add,5,1 remove,5,0 contains,5,0",
+        ),
+        (
+            "set",
+            "zero-is-false",
+            "remove,5,0 contains,5,0",
+            "add,5,0 contains,5,1",
+        ),
+    ] {
+        let check =
+            |rows, more: &str| check("value,result", rows, &format!("--model {model} {more}"));
+        check(right, "").expect(0, &[]);
+        check(wrong, "").expect(3, &[convention]);
+        check(wrong, &format!("--convention {convention},usual")).expect(1, &[]);
+        check(wrong, "--convention usual").expect(0, &[]);
+        check(wrong, "--convention returns-no-value").expect(0, &[]);
+    }
+}
+
+#[test]
+fn a_refusal_that_has_found_an_unwritten_value_is_a_question() {
+    for flags in ["--field cas:replaced-value=result", OLD_VALUES] {
+        let check = |found: &str, more: &str| {
+            let rows = format!("put,1,,, put,2,1,, cas,4,{found},9,false get,,2,,");
+            check(
+                "value,result,expected,swapped",
+                &rows,
+                &format!("{flags} {more}"),
+            )
+        };
+        let ignores_puts = if flags == OLD_VALUES {
+            ""
+        } else {
+            "--object register"
+        };
+        check("2", ignores_puts).expect(0, &[]);
+        check("1", ignores_puts).expect(1, &[]);
+        check("77", ignores_puts).expect(3, &["has found 77", "--outcome rejected="]);
+        let sign = "--outcome rejected=result=77 --outcome ok=result=null";
+        check("77", &format!("{ignores_puts} {sign}")).expect(0, &[]);
+    }
+    let first = "cas,4,77,9,false put,2,,, get,2,,,";
+    for start in ["--initial 77", "--absent 77", "--preloaded"] {
+        let flags = format!("--field cas:replaced-value=prev {start}");
+        check("value,prev,expected,swapped", first, &flags).expect(0, &[]);
+    }
+}
+
+#[test]
+fn a_tag_belongs_to_one_value() {
+    let check = |rows, more: &str| {
+        check(
+            "value,if_match,etag",
+            rows,
+            &format!("--model revisioned {more}"),
+        )
+    };
+    check(
+        "put,a,,x put,b,x,y put,a,y,x put,d,x,z",
+        "--convention usual",
+    )
+    .expect(0, &[]);
+    for (reused, convention) in [
+        ("put,a,,x put,b,x,y put,c,y,x put,d,x,z", "reuses-tags"),
+        ("put,a,,x put,b,x,y put,c,y, get,c,,x", "reuses-tags"),
+        (
+            "put,a,,x put,b,x,y put,c,y, get,c,,x put,d,x,",
+            "reuses-tags",
+        ),
+        ("put,a,,x delete,,, put,c,,x put,d,x,z", "versions-restart"),
+    ] {
+        check(reused, "").expect(3, &[convention]);
+        check(reused, "--convention usual").expect(1, &["also that of another value"]);
+        check(reused, &format!("--convention {convention}")).expect(0, &[]);
+    }
+}
