@@ -120,6 +120,7 @@ fn a_tag_belongs_to_one_value() {
             "reuses-tags",
         ),
         ("put,a,,x delete,,, put,c,,x put,d,x,z", "versions-restart"),
+        ("put,a,,1 delete,,, put,c,,1 put,d,1,2", "versions-restart"),
     ] {
         check(reused, "").expect(3, &[convention]);
         check(reused, "--convention usual").expect(1, &["also that of another value"]);

@@ -1013,7 +1013,7 @@ fn a_put_that_timed_out_has_not_got_the_tag_of_another_value() {
         (history("4", counts, ""), 1),
         (history("4", hashes, "1 delete > :ok; "), 1),
         (history("5", hashes, ""), 0),
-        (history("4", counts, "1 delete > :ok; "), 0),
+        (history("4", counts, "1 delete > :ok; "), 1),
     ] {
         verify(
             "hidden-tag",

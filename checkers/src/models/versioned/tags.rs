@@ -31,9 +31,7 @@ impl Tags {
 impl Versioned {
     /// Lets a request find the value of the tag that it has found, unless tags may repeat.
     pub(super) fn apply_tag(&self, request: &mut Request) {
-        // Numbers may count the puts since the last delete.
-        let may_restart = self.has_deletes && (self.restarts || !self.returns_tags);
-        if self.reuses_tags || may_restart {
+        if self.reuses_tags || self.restarts && self.has_deletes {
             request.has_reused_tag = false;
         } else if let (None, Some(tag)) = (&request.value, &request.version) {
             request.value = self.tags.0.get(&(request.key, tag.clone())).cloned();
