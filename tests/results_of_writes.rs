@@ -127,3 +127,35 @@ fn a_tag_belongs_to_one_value() {
         check(reused, &format!("--convention {convention}")).expect(0, &[]);
     }
 }
+
+#[test]
+fn a_declared_output_may_have_what_a_register_has_found() {
+    let output = "--field output=ret --initial 0";
+    let swaps = "put,5,,5 cas,1,7,5 cas,2,5,5 get,,,2";
+    check("value,expected,ret", swaps, output).expect(3, &["--field cas:replaced-value=ret"]);
+    let flags = format!(
+        "{output} --function put=exchange --function put=store --field cas:replaced-value=ret"
+    );
+    for (found, open, code) in [("2", 0, 0), ("5", 3, 1), ("999", 3, 1)] {
+        let rows = format!(
+            "exchange,4,,0 exchange,3,,4 store,5,,5 cas,1,7,5 cas,2,5,5 exchange,6,,{found} get,,,6"
+        );
+        let option = "--field exchange:replaced-value=ret";
+        check("value,expected,ret", &rows, &flags).expect(open, &[option][..usize::from(open > 0)]);
+        check("value,expected,ret", &rows, &format!("{flags} {option}")).expect(code, &[]);
+    }
+    check("value,ret", "put,5,999 get,,5", output).expect(3, &["put:replaced-value=ret"]);
+}
+
+#[test]
+fn a_role_for_swaps_does_not_hide_the_results_of_puts() {
+    for (found, code) in [("b", 0), ("a", 3)] {
+        let rows = format!("put,a,, put,b,,a cas,x,z,b put,c,,{found} get,,,c");
+        check(
+            "value,expected,result",
+            &rows,
+            "--field cas:replaced-value=result",
+        )
+        .expect(code, &[]);
+    }
+}

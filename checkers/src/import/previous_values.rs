@@ -162,10 +162,19 @@ pub fn previous_values(
     } else {
         FITTING_PER_EXCEPTION
     };
+    // A function that returns its own values there cannot have the role.
+    let has_echo = |name: &str| {
+        let mut all = fields.iter().filter(|((_, own), _)| own == name);
+        all.any(|(_, each)| each.fitting.is_empty() && each.others == 0)
+    };
     let mut found = fields.iter().filter(|((function, name), returned)| {
         returned.fitting.len() > returned.others * per_exception
             && has_evidence(name, returned)
-            && !(function.is_some() && returned.may_be_counts())
+            && if function.is_some() {
+                !returned.may_be_counts()
+            } else {
+                !has_echo(name)
+            }
     });
     let ((first, name), _) = found.next()?;
     let role = FieldRole::new(Role::ReplacedValue, name);
@@ -197,9 +206,13 @@ fn type_of(value: Raw<'_>) -> Option<Type> {
     }
 }
 
-/// Whether a successful put or delete has returned another value than its own, of a type that is written. It may be an old value
-/// even if none fits, since all may be wrong. Counts, the words of failures and declared `outcomes` are not.
-pub fn writes_return_values(history: &History, outcomes: &[OutcomeWord]) -> bool {
+/// The names of the puts and deletes that have succeeded with another value than their own, of a type that is written. It may be
+/// an old value even if none fits, since all may be wrong. Counts, the words of failures and declared `outcomes` are not.
+pub fn writes_with_values(
+    history: &History,
+    declared: &[FieldRole],
+    outcomes: &[OutcomeWord],
+) -> BTreeSet<String> {
     let (mut types, mut returned) = (BTreeSet::new(), Vec::new());
     let mut others = BTreeSet::from(["0", "1", "\"\""]);
     let exchanges = history.operations.iter().map(|operation| &operation.action);
@@ -212,15 +225,21 @@ pub fn writes_return_values(history: &History, outcomes: &[OutcomeWord]) -> bool
         types.extend(own.and_then(type_of));
         let result = response_or_rejection(write).and_then(|response| Raw(response).field("value"));
         match result.filter(|result| Some(*result) != own) {
-            Some(result) if write.ending == Some(Ending::Succeeded) => returned.push(result),
+            Some(result) if write.ending == Some(Ending::Succeeded) => {
+                returned.push((write, result))
+            }
             result => others.extend(result.map(|result| result.0)),
         }
     }
-    returned.iter().any(|result| {
+    returned.retain(|(_, result)| {
         !others.contains(result.0)
             && !outcomes.iter().any(|word| word.matches(*result))
             && type_of(*result).is_some_and(|own| types.contains(&own))
-    })
+    });
+    let names = returned
+        .iter()
+        .filter_map(|(write, _)| own_name(write, declared));
+    names.map(Cow::into_owned).collect()
 }
 
 /// Whether a request has something in its field `expected`.

@@ -159,6 +159,16 @@ impl FieldRole {
         }
     }
 
+    /// The same at another path.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn at(self, path: &str) -> Self {
+        Self {
+            path: path.to_owned(),
+            ..self
+        }
+    }
+
     /// The role that its field keeps, if it makes the name of a function a condition, as in `if-present=op=replace`.
     #[doc(hidden)]
     pub fn kept_function(&self) -> Option<Self> {

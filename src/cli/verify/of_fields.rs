@@ -6,7 +6,7 @@ use sibcheck_checkers::{
         Declared, Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark,
         Role, absence_by_value, doubtful_rejections, found_values, is_result_field,
         missing_containers, names_field, other_outcomes, other_read_outcomes, previous_values,
-        swaps_return_versions, unused_paths, writes_return_values,
+        swaps_return_versions, unused_paths, writes_with_values,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -218,8 +218,8 @@ fn of_old_values(
     let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
     let mut alternative = Alternative::new(usual, other);
     let Some(path) = field_of_old_values(arguments, history, declared(arguments), is_result) else {
-        return (arguments.describes_file() && writes_return_values(history, &arguments.outcomes))
-            .then_some(alternative);
+        let functions = writes_with_values(history, &arguments.functions, &arguments.outcomes);
+        return (arguments.describes_file() && !functions.is_empty()).then_some(alternative);
     };
     // The convention is about a whole result.
     if !is_result(&path) {
@@ -241,18 +241,59 @@ fn of_previous_values(
     let is_unused = |name: &str| unused.iter().any(|word| names_field(word, name));
     let replaced = match reading.outcome() {
         Outcome::Valid => {
-            previous_values(history, &arguments.functions, declared(arguments), |name| {
-                name != "value" && is_unused(name)
-            })?
+            let is_candidate = |name: &str| name != "value" && is_unused(name);
+            previous_values(
+                history,
+                &arguments.functions,
+                declared(arguments),
+                is_candidate,
+            )
+            .or_else(|| is_unused(OUTPUT).then(|| of_unfitting_results(arguments, history))?)?
         }
         Outcome::Violated => found_values(history, is_unused)?,
         Outcome::Unknown => return None,
     };
+    let roles = replaced
+        .into_iter()
+        .flat_map(|role| options_for(arguments, role));
     Some(Alternative {
         assumed: vec![Flag::Object("register")],
-        other: replaced.into_iter().map(Flag::Field).collect(),
+        other: roles.map(Flag::Field).collect(),
         needs_evidence: false,
     })
+}
+
+/// The roles of a declared output for the writes that return values in it, although none fits.
+fn of_unfitting_results(arguments: &Arguments, history: &History) -> Option<Vec<FieldRole>> {
+    output_paths(arguments).next()?;
+    let functions = writes_with_values(history, &arguments.functions, &arguments.outcomes);
+    let role = |name: &String| FieldRole::new(Role::ReplacedValue, OUTPUT).only_for(name);
+    (!functions.is_empty()).then(|| functions.iter().map(role).collect())
+}
+
+/// The options that give a role for a replaced value. They name the paths that a declared output has in the file, and
+/// functions if the user has: a role for all would then not count.
+fn options_for(arguments: &Arguments, role: FieldRole) -> Vec<FieldRole> {
+    let mut fields = arguments.fields.iter();
+    let is_narrowed = role.only_function().is_none()
+        && fields.any(|field| {
+            field
+                .path_with(Role::ReplacedValue)
+                .and(field.only_function())
+                .is_some()
+        });
+    if is_narrowed {
+        let of_one = |name| options_for(arguments, role.clone().only_for(name));
+        ["put", "delete"].into_iter().flat_map(of_one).collect()
+    } else if role.path_with(Role::ReplacedValue) == Some(OUTPUT)
+        && arguments.declares(Role::Output)
+    {
+        output_paths(arguments)
+            .map(|path| role.clone().at(path))
+            .collect()
+    } else {
+        vec![role]
+    }
 }
 
 /// The reading of a violated register in which a compare-and-set expects a version.
