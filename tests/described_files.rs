@@ -885,3 +885,31 @@ fn a_delete_that_succeeds_beside_missed_ones_is_doubted() {
         }
     }
 }
+
+#[test]
+fn an_index_that_numbers_no_events_must_be_confirmed() {
+    let history = edn("1 store :index 0 :value 7 > :ok; 2 get :index 1 > :ok :value nil");
+    let flags = "--function put=store";
+    verify("index", &history, flags).expect(3, &["ignore=index"]);
+    verify("index", &history, &format!("{flags} --field key=index")).expect(0, &[]);
+    verify_confirmed("index", &history, flags).expect(1, &[]);
+}
+
+#[test]
+fn an_empty_text_may_be_a_second_sign_for_no_value() {
+    let records = r#"{"op":"get","out":"","start":1,"end":2}
+        {"op":"cas","expected":"none","value":"a","start":3,"end":4}
+        {"op":"get","out":"X","start":5,"end":6}"#;
+    let (flags, option) = ("--field output=out --absent none", "get:missing=out=");
+    verify("empty", &records.replace('X', "a"), flags).expect(3, &[option]);
+    for (read, code) in [("a", 0), ("", 1), ("- -", 1)] {
+        let flags = format!("{flags} --outcome {option}");
+        verify("empty", &records.replace('X', read), &flags).expect(code, &[]);
+    }
+}
+
+#[test]
+fn the_odd_function_of_a_cache_is_named() {
+    let history = edn("1 add :value 1 > :ok; 1 delete > :ok; 1 put :value 2 > :ok");
+    verify("cache", &history, "").expect(2, &["\"add\" is not an operation"]);
+}

@@ -76,7 +76,9 @@ impl Remark {
         names.filter(|name| {
             let column = Column::named(name);
             !["", Self::SUMS, Self::WRITE_VALUES, Self::EMPTY_RESULTS].contains(name)
-                && column.is_none_or(|(column, _)| Column::OF_VERSIONS.contains(&column))
+                && column.is_none_or(|(column, _)| {
+                    column == Column::Index || Column::OF_VERSIONS.contains(&column)
+                })
         })
     }
 

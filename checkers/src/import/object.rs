@@ -178,6 +178,14 @@ impl Functions {
         }
     }
 
+    /// The number of functions that an object lacks.
+    pub(super) fn misfits(&self, object: Object) -> usize {
+        let functions = self.first_lines.iter();
+        functions
+            .filter(|(function, _)| !object.has(*function))
+            .count()
+    }
+
     /// Checks that an object has all functions.
     pub(super) fn demand(&self, object: Object) -> Result<(), ImportError> {
         if let Some((function, line)) = self.transaction.filter(|_| object != Object::Transactions)

@@ -59,7 +59,7 @@ impl OutcomeWord {
     }
 
     /// The status that a field stands for, if it has the text as whole words. A result may hold the user's data, so there a
-    /// number or null must be all of it, and says nothing of a read unless that has found nothing.
+    /// number or null must be all of it, and says nothing of a read unless that has found nothing. An empty text matches only itself.
     pub(super) fn status(&self, field: Raw<'_>, is_of_read: bool) -> Option<Raw<'static>> {
         let all = field.as_name();
         // Tables and languages spell null and flags in many ways.
@@ -70,7 +70,9 @@ impl OutcomeWord {
         };
         let is_data =
             is_result_field(&self.path) && (text == "null" || text.parse::<i64>().is_ok());
-        if is_data && (all != text || is_of_read && self.outcome.0 != "missing") {
+        if text.is_empty() && !all.is_empty()
+            || is_data && (all != text || is_of_read && self.outcome.0 != "missing")
+        {
             return None;
         }
         let is_letter = |c: char| c.is_alphanumeric() || c == '_';
@@ -165,9 +167,7 @@ impl FromStr for OutcomeWord {
             let (function, name) = name
                 .rsplit_once(':')
                 .map_or((None, name), |(function, name)| (Some(function), name));
-            let (path, text) = rest
-                .split_once('=')
-                .filter(|(path, text)| !path.is_empty() && !text.is_empty())?;
+            let (path, text) = rest.split_once('=').filter(|(path, _)| !path.is_empty())?;
             Some(Self {
                 outcome: OUTCOMES.into_iter().find(|(own, _)| *own == name)?,
                 path: without_colons(path),

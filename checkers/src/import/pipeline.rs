@@ -276,6 +276,14 @@ pub(super) fn read(
     });
     let object = match object {
         Object::Calls(_) | Object::Transactions | Object::Bank if !any_object => Object::Registers,
+        // Neither fits, and the error should name the odd function, such as a cache's `add`.
+        Object::Calls(_)
+            if named.is_none()
+                && (1..paired.functions.misfits(object))
+                    .contains(&paired.functions.misfits(Object::Registers)) =>
+        {
+            Object::Registers
+        }
         object => object,
     };
     paired

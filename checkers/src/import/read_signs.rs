@@ -17,7 +17,7 @@ use crate::sequential::History;
 const MAX_TRIED: usize = 4;
 
 /// Values with which stores say that there is none.
-const SENTINELS: [&str; 7] = ["-1", "0", "nil", "(nil)", "none", "null", "undefined"];
+const SENTINELS: [&str; 8] = ["", "-1", "0", "nil", "(nil)", "none", "null", "undefined"];
 
 /// The other outcomes of reads: all their errors as unknown ones, and then each value of a flag as absence.
 pub fn other_read_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<OtherOutcomes> {

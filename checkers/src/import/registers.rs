@@ -284,7 +284,7 @@ impl Registers {
             (Function::CompareAndSet, None) => {
                 return Err(recorded.bad_request(
                     "expected a compare-and-set with the pair of what it expects and what it writes",
-                    "give both values, or name the field of the first with --field expected=PATH",
+                    "give both values, or name their fields with --field expected=PATH and --field value=PATH",
                 ));
             }
             _ => {
