@@ -159,3 +159,16 @@ fn a_role_for_swaps_does_not_hide_the_results_of_puts() {
         .expect(code, &[]);
     }
 }
+
+#[test]
+fn a_refusal_has_found_a_value_of_its_own_key() {
+    for (found, code) in [("c", 0), ("b", 1), ("a", 3)] {
+        let rows = format!("put,k,a,, put,l,b,, put,l,c,b, setnx,l,d,{found},412");
+        check(
+            "key,value,result,code",
+            &rows,
+            &format!("{OLD_VALUES} --field status=code"),
+        )
+        .expect(code, &[]);
+    }
+}

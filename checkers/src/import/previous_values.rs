@@ -226,7 +226,7 @@ pub fn writes_with_values(
         let result = response_or_rejection(write).and_then(|response| Raw(response).field("value"));
         match result.filter(|result| Some(*result) != own) {
             Some(result) if write.ending == Some(Ending::Succeeded) => {
-                returned.push((write, result))
+                returned.push((write, result));
             }
             result => others.extend(result.map(|result| result.0)),
         }

@@ -365,7 +365,9 @@ impl Decode for Versioned {
             request.has_reused_tag = !event.follows(Convention::ReusesTags);
         }
         let response = event.response().or(request.may_be_rejected.then_some(()));
-        Ok((request != Request::default()).then_some((request, response)))
+        let has_content = request != Request::default();
+        request.key = event.key;
+        Ok(has_content.then_some((request, response)))
     }
 
     fn refine(&mut self, call: &mut Option<Call<Self>>) {
