@@ -167,13 +167,15 @@ impl Stream {
         for record in &records {
             self.written.write((event.key, record.clone()));
         }
-        let before = new_length(event)?.map(|length| length.saturating_sub(records.len() as i128));
+        let count = records.len() as i128;
+        let before = new_length(event)?.map(|length| length.saturating_sub(count));
+        let returned = offset(event, RESPONSE, Role::Offset)?.or(before);
         Ok(Some(Request::Append(Append {
             key: event.key,
             records,
             if_present,
             expected,
-            returned: offset(event, RESPONSE, Role::Offset)?.or(before),
+            returned: returned.or_else(|| length_by_result(event, count)),
             read_at: None,
         })))
     }
@@ -297,6 +299,21 @@ fn new_length(event: &Event<'_>) -> Result<Option<i128>, String> {
     event
         .given(RESPONSE, Role::Version)
         .map_or(Ok(None), |version| length_at(version, event))
+}
+
+/// The length that an append of `count` records has found, if its result is a number. That is the new length, as in Redis.
+fn length_by_result(event: &Event<'_>, count: i128) -> Option<i128> {
+    let result = event.response().and(event.result())?;
+    let path = event
+        .peek(RESPONSE, Role::Output)
+        .map(|(path, _)| &path.text);
+    let is_outcome = event
+        .outcomes()
+        .any(|word| path.is_some_and(|path| word.is_at(path)) || word.matches(result));
+    let number = integer(result).ok().filter(|_| !is_outcome)?;
+    let is_before = event.follows(Convention::ReturnsOldValue);
+    let is_ignored = event.follows(Convention::ReturnsNoValue);
+    (!is_ignored).then(|| number.saturating_sub(if is_before { 0 } else { count }))
 }
 
 impl Decode for Stream {
