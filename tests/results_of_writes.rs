@@ -1,6 +1,9 @@
 //! A result of a write that has two readings is a question, which one option settles either way.
 
-use crate::{readings::verify, support::Said};
+use crate::{
+    readings::{edn, verify},
+    support::Said,
+};
 
 const OLD_VALUES: &str = "--model revisioned --convention returns-old-value,usual";
 
@@ -171,4 +174,54 @@ fn a_refusal_has_found_a_value_of_its_own_key() {
         )
         .expect(code, &[]);
     }
+}
+
+#[test]
+fn the_result_of_an_append_is_a_length() {
+    let check = |[first, second]: [u8; 2], convention: &str| {
+        let history = edn(&format!(
+            "1 append :value [7 8] > :ok :result {first}; 1 append :value 9 > :ok :result {second}; 1 read > :ok :value [7 8 9]"
+        ));
+        verify("length", &history, &format!("--model stream {convention}"))
+    };
+    check([2, 3], "").expect(0, &[]);
+    check([0, 2], "").expect(3, &["returns-old-value"]);
+    check([0, 2], "--convention returns-old-value").expect(0, &[]);
+    check([2, 2], "").expect(3, &["returns-no-value"]);
+    check([2, 2], "--convention usual").expect(1, &[]);
+    check([2, 2], "--convention returns-no-value").expect(0, &[]);
+}
+
+#[test]
+fn a_register_does_not_skip_the_members_of_a_result() {
+    let history = edn(
+        "1 put :value 1 > :ok; 1 put :value 2 > :ok; 1 cas :expected 7 :value 8 > :ok :ret {:success false :seen X}; 1 get > :ok :ret 2",
+    );
+    let flags = "--field output=ret --outcome mismatch=ret.success=false";
+    for (found, code) in [("2", 0), ("1", 1)] {
+        let history = history.replace('X', found);
+        verify("member", &history, flags).expect(3, &["--field ignore=output.seen"]);
+        verify(
+            "member",
+            &history,
+            &format!("{flags} --field ignore=output.seen"),
+        )
+        .expect(0, &[]);
+        verify(
+            "member",
+            &history,
+            &format!("{flags} --field cas:replaced-value=ret.seen"),
+        )
+        .expect(code, &[]);
+    }
+}
+
+#[test]
+fn the_result_of_a_swap_is_not_dropped_from_events() {
+    let history = edn(
+        "1 put :value 5 > :ok; 1 cas :value [7 1] > :ok :result 5; 1 cas :value [5 2] > :ok :result 5; 1 get > :ok :value 2",
+    );
+    let option = "--field cas:replaced-value=result";
+    verify("swap", &history, "").expect(3, &[option]);
+    verify("swap", &history, option).expect(0, &[]);
 }

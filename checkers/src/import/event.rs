@@ -286,7 +286,9 @@ impl Event {
         event.marks.is_missing =
             (!is_edn || kind == Kind::Ok) && outcome::found_nothing(ending, fields);
         let is_delete = event.function == Some(Function::Delete);
-        let is_ignored = event.function.is_some_and(Function::returns_nothing)
+        let is_change =
+            |function: Function| function.returns_nothing() || function == Function::CompareAndSet;
+        let is_ignored = event.function.is_some_and(is_change)
             && output.is_some_and(|result| outcome::is_ignored(result, fields, is_delete));
         let may_be_refusal = output == Some(Raw("false"))
             && ending == Ending::Succeeded

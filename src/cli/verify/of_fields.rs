@@ -20,7 +20,7 @@ use super::{
 };
 
 /// The name that the import gives a declared output.
-const OUTPUT: &str = "output";
+pub(super) const OUTPUT: &str = "output";
 
 /// Whether a model of a lock has read the file.
 pub(super) fn is_lock(reading: &Reading) -> bool {
@@ -318,7 +318,8 @@ pub(super) fn value_paths(arguments: &Arguments) -> Vec<&str> {
         .collect()
 }
 
-fn output_paths(arguments: &Arguments) -> impl Iterator<Item = &str> {
+/// Those for results alone.
+pub(super) fn output_paths(arguments: &Arguments) -> impl Iterator<Item = &str> {
     let fields = arguments.fields.iter();
     fields.filter_map(|field| field.path_with(Role::Output))
 }

@@ -10,7 +10,7 @@ use super::{
     Arguments, Reading,
     alternatives::{Alternative, Flag},
     input::Input,
-    of_fields::value_paths,
+    of_fields::{OUTPUT, output_paths, value_paths},
     reversal::{attempt, reversal},
     unused_fields,
 };
@@ -67,12 +67,17 @@ fn result_of(path: &str) -> Option<&str> {
     is_result_field(outer).then_some(outer)
 }
 
-/// The members that a model has not read beside a declared part of a result. A register takes such a result as a whole.
+/// The members that a model has not read within a declared output, or beside a declared part of a result. A register takes such a result as a whole.
 fn unread_results(arguments: &Arguments, reading: &Reading) -> Vec<String> {
-    let declared: Vec<_> = value_paths(arguments)
+    let mut declared: Vec<_> = value_paths(arguments)
         .into_iter()
         .filter_map(result_of)
         .collect();
+    declared.extend(
+        output_paths(arguments)
+            .any(|path| !path.contains('.'))
+            .then_some(OUTPUT),
+    );
     let unread = reading.model.iter().flat_map(|model| &model.unread);
     let is_beside = |path: &&String| result_of(path).is_some_and(|outer| declared.contains(&outer));
     unread.filter(is_beside).cloned().collect()
