@@ -187,6 +187,8 @@ fn the_result_of_an_append_is_a_length() {
     check([2, 3], "").expect(0, &[]);
     check([0, 2], "").expect(3, &["returns-old-value"]);
     check([0, 2], "--convention returns-old-value").expect(0, &[]);
+    check([1, 2], "").expect(3, &["versions-from-zero"]);
+    check([1, 2], "--convention versions-from-zero,usual").expect(0, &[]);
     check([2, 2], "").expect(3, &["returns-no-value"]);
     check([2, 2], "--convention usual").expect(1, &[]);
     check([2, 2], "--convention returns-no-value").expect(0, &[]);

@@ -41,13 +41,13 @@ pub enum Convention {
     StoreRevision,
     /// The response to a conditional write leaves out a flag that is false.
     OmitsFalse,
-    /// An addition or a write returns the value before it, and an append the length.
+    /// An addition or a write returns the value before it, and an append the version.
     ReturnsOldValue,
     /// A write has no old value if it has no result, or if its function only returns null, 0 or an empty text.
     FillsResults,
     /// A put if absent returns the value that its key has afterwards, as Go's `LoadOrStore` does.
     ReturnsStoredValue,
-    /// The result of an addition is not the counter's value, nor that of an append a length; that of a change does not say whether a set or a key has changed.
+    /// The result of an addition is not the counter's value, nor that of an append a version; that of a change does not say whether a set or a key has changed.
     ReturnsNoValue,
     /// An attempt on a lock that returns 0 has failed, and a set's change that always does has changed nothing.
     ZeroIsFalse,

@@ -301,7 +301,7 @@ fn new_length(event: &Event<'_>) -> Result<Option<i128>, String> {
         .map_or(Ok(None), |version| length_at(version, event))
 }
 
-/// The length that an append of `count` records has found, if its result is a number. That is the new length, as in Redis.
+/// The length that an append of `count` records has found, if its result is a number. That is the new version, which is usually the length.
 fn length_by_result(event: &Event<'_>, count: i128) -> Option<i128> {
     let result = event.response().and(event.result())?;
     let path = event
@@ -310,10 +310,11 @@ fn length_by_result(event: &Event<'_>, count: i128) -> Option<i128> {
     let is_outcome = event
         .outcomes()
         .any(|word| path.is_some_and(|path| word.is_at(path)) || word.matches(result));
-    let number = integer(result).ok().filter(|_| !is_outcome)?;
+    integer(result).ok().filter(|_| !is_outcome)?;
     let is_before = event.follows(Convention::ReturnsOldValue);
+    let length = length_at(result, event).ok()??;
     let is_ignored = event.follows(Convention::ReturnsNoValue);
-    (!is_ignored).then(|| number.saturating_sub(if is_before { 0 } else { count }))
+    (!is_ignored).then(|| length.saturating_sub(if is_before { 0 } else { count }))
 }
 
 impl Decode for Stream {
