@@ -1066,3 +1066,26 @@ fn tags_may_start_again_after_a_delete() {
     verify("restart", table, "--convention versions-restart").expect(0, &[]);
     verify("restart", table, "--convention usual").expect(1, &[]);
 }
+
+#[test]
+fn a_condition_of_null_may_require_an_absent_key() {
+    let nested = edn(
+        "1 put :value 1 :check {:stamp nil} > :ok :etag \"a\"; 1 put :value 2 :check {:stamp nil} > :ok :status X",
+    );
+    let plain = edn(
+        "1 put :value 1 :if-match nil > :ok :etag \"a\"; 1 put :value 2 :if-match nil > :ok :status 412; 1 put :value 3 :if-match nil > :ok :status X",
+    );
+    for (history, path, role) in [
+        (nested, "check.stamp", "--field condition=check.stamp"),
+        (plain, "if-match", ""),
+    ] {
+        let flags = format!("--model revisioned {role}");
+        let [absent, any] =
+            ["if-absent", "force"].map(|role| format!("--field {role}={path}=null"));
+        let (right, wrong) = (history.replace('X', "412"), history.replace('X', "200"));
+        verify("null", &right, &flags).expect(0, &[]);
+        verify("null", &wrong, &flags).expect(3, &[&absent, &any]);
+        verify("null", &wrong, &format!("{flags} {absent}")).expect(1, &[]);
+        verify("null", &wrong, &format!("{flags} {any}")).expect(0, &[]);
+    }
+}

@@ -10,8 +10,8 @@ use crate::{
     models::{
         Convention,
         conditions::{
-            declared_texts, is_declared_text, is_forced, is_if_absent, number_after_word,
-            number_within,
+            declared_texts, existence, is_declared_text, is_forced, is_if_absent,
+            number_after_word, number_within,
         },
         event::{Event, NULL, REQUEST, Value, Version, value},
         schema::Schema,
@@ -96,13 +96,19 @@ impl Versioned {
                     .is_some_and(|number| self.returned.contains(&Version::Number(number)));
             }
         }
-        // A put without a condition is not rejected. A declared field has no usual meaning.
-        if let Some((path, Raw("-1"))) = event.peek(REQUEST, Role::Condition)
-            && (event.is_rejected() && !event.is_missing() && path.name != "expected"
-                || event.schema.declares(Role::Condition))
-            && !is_declared_text(event, "-1")
+        let Some((path, Raw(text @ ("-1" | "null")))) = event.peek(REQUEST, Role::Condition) else {
+            return;
+        };
+        // A put without a condition is not rejected. A declared field has no usual meaning, but tables fill theirs with null.
+        let is_refused = event.is_rejected() && !event.is_missing() && path.name != "expected";
+        let is_declared =
+            event.schema.declares(Role::Condition) && (text == "-1" || path.depth > 0);
+        if (is_refused || is_declared)
+            && !is_declared_text(event, text)
+            && (text == "-1" || existence(event) == (false, false))
         {
-            self.minus_one.get_or_insert_with(|| path.text.clone());
+            self.sentinel
+                .get_or_insert_with(|| (path.text.clone(), text.to_owned()));
         }
     }
 
@@ -208,8 +214,8 @@ impl Versioned {
                 is_stricter: true,
             });
         }
-        if let Some(path) = &self.minus_one {
-            let flag = |role| vec![FieldRole::of_text(role, path, "-1")];
+        if let Some((path, text)) = &self.sentinel {
+            let flag = |role| vec![FieldRole::of_text(role, path, text)];
             return Some(OtherRoles {
                 assumed: flag(Role::Force),
                 other: flag(Role::IfAbsent),
