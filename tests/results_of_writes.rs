@@ -227,3 +227,14 @@ fn the_result_of_a_swap_is_not_dropped_from_events() {
     verify("swap", &history, "").expect(3, &[option]);
     verify("swap", &history, option).expect(0, &[]);
 }
+
+#[test]
+fn results_that_no_model_can_read_are_not_passed_over() {
+    for (found, code) in [("2", 0), ("1", 1)] {
+        let rows = format!("store,1, store,2, swap,3,{found} get,,3");
+        let flags = "--function put=store --function put=swap";
+        let option = "--field swap:replaced-value=result";
+        check("new,result", &rows, flags).expect(3, &["replaced-value=PATH"]);
+        check("new,result", &rows, &format!("{flags} {option}")).expect(code, &[]);
+    }
+}

@@ -77,6 +77,18 @@ fn unwritten_refusal(finding: &str) -> String {
     )
 }
 
+/// Why a valid register may be violated by a replaced value that the import could not apply.
+fn unfit_replaced_value(arguments: &Arguments, reading: &Reading) -> Option<String> {
+    if reading.outcome() != Outcome::Valid {
+        return None;
+    } else if reading.has(Remark::IGNORED_MISMATCH) {
+        return Some("a write was accepted although it replaced another value than it expected; either the store has ignored its condition, or the role replaced-value is not for that function".to_owned());
+    }
+    let mut remarks = reading.remarks.iter();
+    let remark = remarks.find(|remark| remark.kind == Remark::UNWRITTEN_REFUSAL)?;
+    (!arguments.preloaded).then(|| unwritten_refusal(&remark.text))
+}
+
 /// Why a violation may only show that conditional puts return what they have found. No role fits if the other puts have
 /// that field too, as in a table.
 fn unread_refusals(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<String> {
@@ -194,8 +206,8 @@ fn unchecked_results(
         Stricter::Skips(names) => {
             without_reading(arguments, reading, names.iter().map(String::as_str).collect())
         }
-        Stricter::Misreads { reports_existence: true, .. } if !arguments.declares(Role::ReplacedValue) => Some(
-            "the results of writes were not checked; give --model revisioned for that, or --object register to ignore them".to_owned(),
+        Stricter::Misreads { has_results: true, .. } if !arguments.declares(Role::ReplacedValue) => Some(
+            "the results of writes were not checked; give --model revisioned for that, --field FUNCTION:replaced-value=PATH for old values, or --object register to ignore them".to_owned(),
         ),
         _ => None,
     }
@@ -210,15 +222,8 @@ fn doubt(
     if reading.outcome() == Outcome::Violated && reading.may_lack_writes() {
         return Ok(Some("the lines after the error may have writes that explain what was read before it; correct the file".to_owned()));
     }
-    if reading.outcome() == Outcome::Valid && reading.has(Remark::IGNORED_MISMATCH) {
-        return Ok(Some("a write was accepted although it replaced another value than it expected; either the store has ignored its condition, or the role replaced-value is not for that function".to_owned()));
-    }
-    let mut remarks = reading.remarks.iter();
-    if reading.outcome() == Outcome::Valid
-        && !arguments.preloaded
-        && let Some(remark) = remarks.find(|remark| remark.kind == Remark::UNWRITTEN_REFUSAL)
-    {
-        return Ok(Some(unwritten_refusal(&remark.text)));
+    if let Some(why) = unfit_replaced_value(arguments, reading) {
+        return Ok(Some(why));
     }
     if let Some(why) = unread_values(arguments, input, reading)? {
         return Ok(Some(why));

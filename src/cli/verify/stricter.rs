@@ -25,8 +25,8 @@ pub(super) enum Stricter {
     /// It does not understand the file, in which it may have found a condition.
     Misreads {
         condition: Option<String>,
-        /// Whether results of writes seem to say whether their keys existed.
-        reports_existence: bool,
+        /// Whether results of writes seem to say something: whether their keys existed, or anything in a described file.
+        has_results: bool,
     },
     /// It finds none, without reading these parts of results.
     Skips(Vec<String>),
@@ -51,13 +51,14 @@ fn possible_condition(reading: &Reading) -> Option<String> {
 }
 
 /// What a model has noticed in a file that it does not understand.
-fn misreading(reading: &Reading) -> Stricter {
+fn misreading(reading: Option<&Reading>, has_open_results: bool) -> Stricter {
     use Convention::{DeletesReportExistence, ReturnsNoValue};
-    let mut conventions = reading.model.iter().flat_map(|model| &model.conventions);
+    let models = reading.iter().flat_map(|reading| &reading.model);
+    let mut conventions = models.flat_map(|model| &model.conventions);
     Stricter::Misreads {
-        condition: possible_condition(reading),
-        reports_existence: conventions
-            .any(|each| matches!(each, ReturnsNoValue | DeletesReportExistence)),
+        condition: reading.and_then(possible_condition),
+        has_results: has_open_results
+            || conventions.any(|each| matches!(each, ReturnsNoValue | DeletesReportExistence)),
     }
 }
 
@@ -146,10 +147,14 @@ pub(super) fn stricter_model(
     };
     let has_results =
         unused.iter().any(|name| is_result_field(name)) || reading.has(Remark::MISSED_DELETES);
+    let has_open_results = has_results && arguments.describes_file();
     // A convention may remove a violation, and a further field then show another.
     for is_first in [true, false] {
         let arguments = arguments.with(&alternative.other);
         let Some(mut stricter) = attempt(&arguments, input)? else {
+            if is_first && model == BuiltIn::Revisioned {
+                return Ok(misreading(None, has_open_results));
+            }
             break;
         };
         // What a register expects is a value.
@@ -163,7 +168,7 @@ pub(super) fn stricter_model(
             && stricter.outcome() != Outcome::Valid
             && !(agrees_without(false)? || has_results && agrees_without(true)?)
         {
-            return Ok(misreading(&stricter));
+            return Ok(misreading(Some(&stricter), has_open_results));
         }
         match (
             stricter.headline(),
