@@ -1081,7 +1081,7 @@ fn a_condition_of_null_may_require_an_absent_key() {
     ] {
         let flags = format!("--model revisioned {role}");
         let [absent, any] =
-            ["if-absent", "force"].map(|role| format!("--field {role}={path}=null"));
+            ["if-absent", "force"].map(|role| format!("--field {role}='{path}=null'"));
         let (right, wrong) = (history.replace('X', "412"), history.replace('X', "200"));
         verify("null", &right, &flags).expect(0, &[]);
         verify("null", &wrong, &flags).expect(3, &[&absent, &any]);

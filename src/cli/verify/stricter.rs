@@ -25,7 +25,7 @@ pub(super) enum Stricter {
     /// It does not understand the file, in which it may have found a condition.
     Misreads {
         condition: Option<String>,
-        /// Whether results of writes seem to say something: whether their keys existed, or anything in a described file.
+        /// Whether results of writes seem to say whether their keys existed, or are in a described file that it refuses.
         has_results: bool,
     },
     /// It finds none, without reading these parts of results.
@@ -51,14 +51,13 @@ fn possible_condition(reading: &Reading) -> Option<String> {
 }
 
 /// What a model has noticed in a file that it does not understand.
-fn misreading(reading: Option<&Reading>, has_open_results: bool) -> Stricter {
+fn misreading(reading: &Reading) -> Stricter {
     use Convention::{DeletesReportExistence, ReturnsNoValue};
-    let models = reading.iter().flat_map(|reading| &reading.model);
-    let mut conventions = models.flat_map(|model| &model.conventions);
+    let mut conventions = reading.model.iter().flat_map(|model| &model.conventions);
     Stricter::Misreads {
-        condition: reading.and_then(possible_condition),
-        has_results: has_open_results
-            || conventions.any(|each| matches!(each, ReturnsNoValue | DeletesReportExistence)),
+        condition: possible_condition(reading),
+        has_results: conventions
+            .any(|each| matches!(each, ReturnsNoValue | DeletesReportExistence)),
     }
 }
 
@@ -147,13 +146,16 @@ pub(super) fn stricter_model(
     };
     let has_results =
         unused.iter().any(|name| is_result_field(name)) || reading.has(Remark::MISSED_DELETES);
-    let has_open_results = has_results && arguments.describes_file();
     // A convention may remove a violation, and a further field then show another.
     for is_first in [true, false] {
         let arguments = arguments.with(&alternative.other);
         let Some(mut stricter) = attempt(&arguments, input)? else {
-            if is_first && model == BuiltIn::Revisioned {
-                return Ok(misreading(None, has_open_results));
+            if is_first && model == BuiltIn::Revisioned && has_results && arguments.describes_file()
+            {
+                return Ok(Stricter::Misreads {
+                    condition: None,
+                    has_results,
+                });
             }
             break;
         };
@@ -168,7 +170,7 @@ pub(super) fn stricter_model(
             && stricter.outcome() != Outcome::Valid
             && !(agrees_without(false)? || has_results && agrees_without(true)?)
         {
-            return Ok(misreading(Some(&stricter), has_open_results));
+            return Ok(misreading(&stricter));
         }
         match (
             stricter.headline(),

@@ -102,7 +102,7 @@ impl Versioned {
         // A put without a condition is not rejected. A declared field has no usual meaning, but tables fill theirs with null.
         let is_refused = event.is_rejected() && !event.is_missing() && path.name != "expected";
         let is_declared =
-            event.schema.declares(Role::Condition) && (text == "-1" || path.depth > 0);
+            event.schema.declares(Role::Condition) && (text == "-1" || path.text.contains('.'));
         if (is_refused || is_declared)
             && !is_declared_text(event, text)
             && (text == "-1" || existence(event) == (false, false))
@@ -197,6 +197,17 @@ impl Versioned {
         path.filter(|_| self.never_matches() && !self.compares_values())
     }
 
+    /// The reading in which -1 or null requires an absent key.
+    pub(super) fn absent_by_sentinel(&self) -> Option<OtherRoles> {
+        let (path, text) = self.sentinel.as_ref()?;
+        let flag = |role| vec![FieldRole::of_text(role, path, text)];
+        Some(OtherRoles {
+            assumed: flag(Role::Force),
+            other: flag(Role::IfAbsent),
+            is_stricter: true,
+        })
+    }
+
     /// The other roles that the field of conditions may have.
     pub(super) fn other_conditions(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
         if let Some(name) = self
@@ -211,14 +222,6 @@ impl Versioned {
                     of_cas(Role::Expected, "value.0"),
                     of_cas(Role::Value, "value.1"),
                 ],
-                is_stricter: true,
-            });
-        }
-        if let Some((path, text)) = &self.sentinel {
-            let flag = |role| vec![FieldRole::of_text(role, path, text)];
-            return Some(OtherRoles {
-                assumed: flag(Role::Force),
-                other: flag(Role::IfAbsent),
                 is_stricter: true,
             });
         }

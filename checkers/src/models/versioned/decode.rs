@@ -421,7 +421,9 @@ impl Decode for Versioned {
             .map(|word| OtherRoles::of_absent(Raw(word)))
             .or_else(|| self.other_conditions(schema))
             .or_else(|| self.results.other_outcomes());
-        first.into_iter().chain(self.filled_values())
+        [first, self.absent_by_sentinel(), self.filled_values()]
+            .into_iter()
+            .flatten()
     }
 
     fn untested(&self) -> Option<Untested> {
