@@ -953,3 +953,18 @@ fn a_timeout_in_a_declared_field_has_no_empty_result() {
         }
     }
 }
+
+#[test]
+fn a_rejected_read_may_have_found_no_value() {
+    let table = "op,start,end,value,errno\nget,0,1,,ENODATA\nput,2,3,a,\nget,4,5,a,\n";
+    let lost = format!("{table}get,6,7,,ENODATA\n");
+    let [missing, failed] =
+        ["missing", "failed"].map(|name| format!("--outcome 'get:{name}=errno=ENODATA'"));
+    for model in ["", "--model revisioned"] {
+        let flags = format!("{model} --outcome rejected=errno=ENODATA");
+        verify("read", table, &flags).expect(0, &[]);
+        verify("read", &lost, &flags).expect(3, &[&missing, &failed]);
+        verify("read", &lost, &format!("{flags} {missing}")).expect(1, &[]);
+        verify("read", &lost, &format!("{flags} {failed}")).expect(0, &[]);
+    }
+}

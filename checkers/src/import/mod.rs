@@ -114,7 +114,9 @@ pub use previous_values::{
     Declared, found_values, previous_values, swaps_return_versions, writes_with_values,
 };
 #[doc(hidden)]
-pub use read_signs::{absence_by_value, doubtful_rejections, other_read_outcomes};
+pub use read_signs::{
+    absence_by_value, doubtful_rejections, other_read_outcomes, rejections_of_reads,
+};
 #[doc(hidden)]
 pub use sibcheck_checkers_core::numbers::make_numbers_exact;
 #[doc(hidden)]

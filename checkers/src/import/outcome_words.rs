@@ -108,6 +108,13 @@ impl OutcomeWord {
         self.path == path
     }
 
+    /// Whether it is for one function, and about the same text as another word for all.
+    pub fn is_exception_to(&self, other: &Self) -> bool {
+        self.function.is_some()
+            && other.function.is_none()
+            && (&self.path, &self.text) == (&other.path, &other.text)
+    }
+
     /// The same text within another field, if it is about `field` or a part of it.
     pub fn moved(&self, field: &str, other: &str) -> Option<Self> {
         let rest = self.path.strip_prefix(field)?;

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
     nested_values::written_values,
@@ -135,4 +138,19 @@ pub fn doubtful_rejections(history: &History, doubted: Doubted<'_>) -> Vec<Outco
     };
     words.retain(|word| !is_usual(word));
     words
+}
+
+/// The declared rejections for all functions as signs of absence, if a read has one. It has no condition to be refused for.
+pub fn rejections_of_reads(history: &History, declared: &[OutcomeWord]) -> Vec<OutcomeWord> {
+    let mut exchanges = history.operations.iter().map(|operation| &operation.action);
+    let has_any = exchanges.any(|each| {
+        matches!(each.ending, Some(Ending::Rejected(why)) if why != Rejection::Missing)
+            && is_read(each)
+    });
+    let words = declared
+        .iter()
+        .filter(|word| has_any && word.is_rejection() && word.only_function().is_none());
+    words
+        .map(|word| OutcomeWord::absence(&word.path, &word.text).only_for("get"))
+        .collect()
 }

@@ -233,9 +233,15 @@ impl Arguments {
         .concat()
     }
 
-    /// The declared outcomes. Of two for one text, the later counts.
+    /// The declared outcomes. Of two for one text, the later counts, or that for one function.
     pub(super) fn outcomes(&self) -> impl Iterator<Item = &OutcomeWord> {
-        self.outcomes.iter().map(|word| {
+        let is_exception = |word: &&OutcomeWord| {
+            self.outcomes
+                .iter()
+                .any(|other| word.is_exception_to(other))
+        };
+        let (exceptions, others): (Vec<_>, Vec<_>) = self.outcomes.iter().partition(is_exception);
+        exceptions.into_iter().chain(others).map(|word| {
             let mut all = self.outcomes.iter();
             all.rfind(|other| other.as_success() == word.as_success())
                 .unwrap_or(word)

@@ -6,7 +6,7 @@ use sibcheck_checkers::{
         Declared, Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark,
         Role, absence_by_value, doubtful_rejections, found_values, is_result_field,
         missing_containers, names_field, other_outcomes, other_read_outcomes, previous_values,
-        swaps_return_versions, unused_paths, writes_with_values,
+        rejections_of_reads, swaps_return_versions, unused_paths, writes_with_values,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -439,6 +439,25 @@ pub(super) fn of_containers(
         assumed: words.iter().cloned().map(Flag::Outcome).collect(),
         needs_evidence: false,
     })
+}
+
+/// The readings in which a rejected read has found no value. They may show a violation.
+pub(super) fn of_rejected_reads(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+) -> Vec<Alternative> {
+    let is_open = reading.outcome() == Outcome::Valid && !arguments.outcomes.is_empty();
+    let Some(history) = is_open
+        .then(|| reading.all_fields(arguments, input))
+        .flatten()
+    else {
+        return Vec::new();
+    };
+    let words = rejections_of_reads(history, &arguments.outcomes).into_iter();
+    words
+        .map(|word| Alternative::new(Flag::Outcome(word.as_failure()), Flag::Outcome(word)))
+        .collect()
 }
 
 /// The alternatives that unused fields and the results of writes allow: other roles, and then other outcomes.

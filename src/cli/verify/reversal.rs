@@ -13,7 +13,7 @@ use super::{
     Arguments, Reading,
     alternatives::{Alternative, Flag, of_model, of_object, of_remarks, typed},
     input::Input,
-    of_fields::{is_lock, of_containers, of_fields},
+    of_fields::{is_lock, of_containers, of_fields, of_rejected_reads},
     prefix::Prefix,
 };
 use crate::cli::{Exit, Failure};
@@ -52,6 +52,7 @@ fn alternatives(arguments: &Arguments, input: &Input, reading: &Reading) -> Vec<
     let pairs: Vec<_> = pairs.collect();
     all.extend(of_import.into_iter().chain(pairs));
     all.extend(of_containers(arguments, input, reading));
+    all.extend(of_rejected_reads(arguments, input, reading));
     all.extend(of_fields(arguments, input, reading));
     if !is_violated {
         return all;
