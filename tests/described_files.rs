@@ -913,3 +913,14 @@ fn the_odd_function_of_a_cache_is_named() {
     let history = edn("1 add :value 1 > :ok; 1 delete > :ok; 1 put :value 2 > :ok");
     verify("cache", &history, "").expect(2, &["\"add\" is not an operation"]);
 }
+
+#[test]
+fn a_node_that_is_an_object_may_have_the_value() {
+    let records = r#"{"op":"put","value":"x","start":1,"end":2}
+        {"op":"get","node":{"seq":1,"value":"X"},"start":3,"end":4}"#;
+    let option = "--field output=node.value";
+    verify("node", &records.replace('X', "x"), "").expect(3, &[option]);
+    for (read, code) in [("x", 0), ("y", 1)] {
+        verify_confirmed("node", &records.replace('X', read), option).expect(code, &[]);
+    }
+}

@@ -2,6 +2,8 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use sibcheck_checkers_core::raw_json::Raw;
+
 use super::{
     Fault, ImportError,
     columns::{Column, Columns, Fields},
@@ -168,6 +170,10 @@ impl Batch {
         }
         if self.numbering.is_broken_by(fields.get(Column::Index)) {
             fields.ignore(Column::Index);
+        }
+        // That is no name of a server, and may be the entry of a tree.
+        if fields.get(Column::Node).is_some_and(Raw::is_object) {
+            fields.ignore(Column::Node);
         }
         self.note_error(fields);
         self.extras.columns |= fields.columns();

@@ -236,13 +236,14 @@ pub fn values_elsewhere(history: &History, unused: &[&str]) -> Option<String> {
             path.split('.').next() == Some(name) || is_result_field(path) && is_result_field(name)
         })
     };
-    let mut candidates = returned().filter(|(name, _)| is_unused(name) && !is_metadata(name));
-    candidates.find_map(|(name, value)| {
+    let candidates = returned().filter(|(name, _)| is_unused(name));
+    let mut paths = candidates.filter_map(|(name, value)| {
         Some(format!(
             "{name}{}",
             path_of_written(value, &written, MAX_DEPTH)?
         ))
-    })
+    });
+    paths.find(|path| !is_metadata(path))
 }
 
 /// The path of the value within a result, if a successful read has a written one there, whatever else its result says.
