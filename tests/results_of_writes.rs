@@ -238,3 +238,30 @@ fn results_that_no_model_can_read_are_not_passed_over() {
         check("new,result", &rows, &format!("{flags} {option}")).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_put_if_absent_that_always_returns_null_may_not_have_written() {
+    let history = edn(
+        "1 get > :ok :value nil; 1 setnx :value 1 > :ok :result nil; 1 setnx :value 2 > :ok :result nil; 1 get > :ok :value X",
+    );
+    let [written, open] =
+        ["ok", "unknown"].map(|name| format!("--outcome 'setnx:{name}=result=null'"));
+    let right = history.replace('X', "1");
+    for convention in ["", "--convention returns-no-value"] {
+        verify(
+            "silent",
+            &right,
+            &format!("--model revisioned {convention}"),
+        )
+        .expect(3, &[&open]);
+    }
+    for (read, flags, code) in [
+        ("1", &*open, 0),
+        ("7", &open, 1),
+        ("1", &written, 1),
+        ("1", "--convention returns-old-value", 1),
+    ] {
+        let flags = format!("--model revisioned --convention usual {flags}");
+        verify("silent", &history.replace('X', read), &flags).expect(code, &[]);
+    }
+}

@@ -340,6 +340,9 @@ impl Decode for Versioned {
             }
             "put" | "write" | "set" | "setnx" | "cas" | "txn" | "1" => {
                 self.note_pair(event);
+                if event.function() == "setnx" {
+                    self.results.note_create(event);
+                }
                 let written = self.unless_zeros(event, event.value(REQUEST)?);
                 self.put(event, written, returned)
             }
@@ -421,9 +424,14 @@ impl Decode for Versioned {
             .map(|word| OtherRoles::of_absent(Raw(word)))
             .or_else(|| self.other_conditions(schema))
             .or_else(|| self.results.other_outcomes());
-        [first, self.absent_by_sentinel(), self.filled_values()]
-            .into_iter()
-            .flatten()
+        [
+            first,
+            self.absent_by_sentinel(),
+            self.results.silent_creates(),
+            self.filled_values(),
+        ]
+        .into_iter()
+        .flatten()
     }
 
     fn untested(&self) -> Option<Untested> {

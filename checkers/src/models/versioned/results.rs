@@ -18,6 +18,9 @@ pub(super) struct Results {
     has_other: bool,
     /// The function and the path in which a put if absent has returned whether it has found its key.
     found: Option<(String, String)>,
+    /// The path in which a `setnx` has returned null, and whether one has returned anything else.
+    null_of_creates: Option<String>,
+    has_other_creates: bool,
 }
 
 /// Whether null at a path is a success: the status or the user says so, or the result is only a part of that field.
@@ -62,6 +65,38 @@ impl Results {
             other,
             is_stricter: false,
         })
+    }
+
+    /// The reading in which a `setnx` does not say whether it has written, since it always returns null.
+    pub(super) fn silent_creates(&self) -> Option<OtherRoles> {
+        let path = self
+            .null_of_creates
+            .as_ref()
+            .filter(|_| !self.has_other_creates)?;
+        let null = OutcomeWord::rejection(path, "null").only_for("setnx");
+        Some(OtherRoles {
+            assumed: vec![null.as_success().into()],
+            other: vec![null.as_unknown().into()],
+            is_stricter: false,
+        })
+    }
+
+    /// Notes the result of a `setnx`, unless the user or a status says what null means.
+    pub(super) fn note_create(&mut self, event: &Event<'_>) {
+        let Some((path, result)) = event.peek(RESPONSE, Role::Output) else {
+            self.has_other_creates |= event.is_rejected();
+            return;
+        };
+        let has = |convention| event.options.conventions.contains(&convention);
+        let is_declared = has(Convention::ReturnsOldValue)
+            || has(Convention::Usual) && !has(Convention::ReturnsNoValue)
+            || is_empty_body(event, &path.text);
+        if result.is_null() && !is_declared && !event.is_rejected() {
+            self.null_of_creates
+                .get_or_insert_with(|| path.text.clone());
+        } else {
+            self.has_other_creates = true;
+        }
     }
 
     /// Whether the result of a write is a refusal. `old` is the value that it has found, if it returns that.
