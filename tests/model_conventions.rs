@@ -800,3 +800,17 @@ fn a_lock_with_a_holder_needs_owners() {
     )
     .expect(3, &["ignores-other-releases"]);
 }
+
+#[test]
+fn a_preloaded_value_may_be_written_again() {
+    for last in [":ok", ":info"] {
+        let history = edn(&format!(
+            "1 get > :ok :value 7; 1 get > :ok :value X; 1 put :value 2 > :ok; 1 put :value 7 > {last}"
+        ));
+        let (right, wrong) = (history.replace('X', "7"), history.replace('X', "2"));
+        let flags = "--model revisioned --convention preloaded";
+        verify("again", &right, "--model revisioned").expect(3, &["preloaded"]);
+        verify("again", &right, flags).expect(0, &[]);
+        verify("again", &wrong, flags).expect(1, &[]);
+    }
+}

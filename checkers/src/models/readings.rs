@@ -65,7 +65,7 @@ pub enum Convention {
     Renewable,
     /// Registers start at 0, although some are read as empty.
     StartsAtZero,
-    /// A key may start with a value that no operation writes, and any version.
+    /// A key may start with any value and version.
     Preloaded,
     /// A condition on an absent key gives a 404 or the like, so another rejection shows that the key exists.
     ReportsMissing,

@@ -89,7 +89,7 @@ pub(super) struct Versioned {
     has_own_results: bool,
     has_null_results: bool,
     results: results::Results,
-    /// Whether a value was read that no operation writes.
+    /// Whether a value was read that no earlier operation writes.
     has_unwritten: bool,
     /// The first such value that is 0 or a word for none, and whether reads are known to have another sign for that.
     word_for_none: Option<Value>,
@@ -263,7 +263,7 @@ impl Versioned {
             return Ok(old);
         }
         if old.value == PRELOADED
-            && let Some(found) = self.unwritten(request)
+            && let Some(found) = request.value.as_ref().filter(|value| **value != NULL)
         {
             old.value.clone_from(found);
         }
@@ -421,7 +421,9 @@ impl Model for Versioned {
     }
 
     fn deadline(&self, request: &Request) -> Option<TimeNs> {
-        let (value, _) = request.put.as_ref().filter(|(value, _)| *value != NULL)?;
+        // A read may have found the same value preloaded.
+        let put = request.put.as_ref().filter(|_| !self.is_preloaded);
+        let (value, _) = put.filter(|(value, _)| *value != NULL)?;
         self.written.of(&(request.key, value.clone())).deadline()
     }
 }

@@ -96,8 +96,9 @@ impl Versioned {
         {
             request.at_most = request.version.take().and_then(|version| version.number());
         }
-        self.written
-            .read((event.key, found.clone()), event.completed);
+        let held = (event.key, found.clone());
+        self.has_unwritten |= found != NULL && self.written.of(&held).writes == 0;
+        self.written.read(held, event.completed);
         if is_zero(&found) {
             self.zeros_read.insert((event.key, found.clone()));
         }
