@@ -178,12 +178,15 @@ impl Functions {
         }
     }
 
-    /// The number of functions that an object lacks.
-    pub(super) fn misfits(&self, object: Object) -> usize {
-        let functions = self.first_lines.iter();
-        functions
-            .filter(|(function, _)| !object.has(*function))
-            .count()
+    /// Whether a register lacks some of them, but fewer than another object does.
+    pub(super) fn are_nearer_to_register(&self, other: Object) -> bool {
+        let [of_register, of_other] = [Object::Registers, other].map(|object| {
+            let functions = self.first_lines.iter();
+            functions
+                .filter(|(function, _)| !object.has(*function))
+                .count()
+        });
+        of_register > 0 && of_register < of_other
     }
 
     /// Checks that an object has all functions.

@@ -277,11 +277,7 @@ pub(super) fn read(
     let object = match object {
         Object::Calls(_) | Object::Transactions | Object::Bank if !any_object => Object::Registers,
         // Neither fits, and the error should name the odd function, such as a cache's `add`.
-        Object::Calls(_)
-            if named.is_none()
-                && (1..paired.functions.misfits(object))
-                    .contains(&paired.functions.misfits(Object::Registers)) =>
-        {
+        Object::Calls(_) if named.is_none() && paired.functions.are_nearer_to_register(object) => {
             Object::Registers
         }
         object => object,

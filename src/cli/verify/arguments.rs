@@ -22,6 +22,9 @@ use crate::{
     settings::Claimed,
 };
 
+/// The name that the import gives a declared output.
+pub(super) const OUTPUT: &str = "output";
+
 /// Check recorded histories
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "\
@@ -246,6 +249,24 @@ impl Arguments {
             all.rfind(|other| other.as_success() == word.as_success())
                 .unwrap_or(word)
         })
+    }
+
+    /// The paths that the user has named for results.
+    pub(super) fn output_paths(&self) -> impl Iterator<Item = &str> {
+        let fields = self.fields.iter();
+        fields.filter_map(|field| field.path_with(Role::Output))
+    }
+
+    /// Those for values and results.
+    pub(super) fn value_paths(&self) -> Vec<&str> {
+        let fields = self.fields.iter();
+        fields
+            .filter_map(|field| {
+                field
+                    .path_with(Role::Output)
+                    .or(field.path_with(Role::Value))
+            })
+            .collect()
     }
 
     /// Whether the user has said what registers hold at first.

@@ -7,6 +7,7 @@ mod explain;
 mod input;
 mod models;
 mod of_fields;
+mod of_results;
 mod prefix;
 mod reversal;
 mod stricter;

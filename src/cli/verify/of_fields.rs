@@ -3,10 +3,9 @@
 use sibcheck_checkers::{
     Outcome,
     import::{
-        Declared, Doubted, FieldRole, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark,
-        Role, absence_by_value, doubtful_rejections, found_values, is_result_field,
-        missing_containers, names_field, other_outcomes, other_read_outcomes, previous_values,
-        rejections_of_reads, swaps_return_versions, unused_paths, writes_with_values,
+        Doubted, FieldShape, Numbers, OtherOutcomes, OutcomeWord, Remark, Role, absence_by_value,
+        doubtful_rejections, is_result_field, missing_containers, other_outcomes,
+        other_read_outcomes, rejections_of_reads, swaps_return_versions, unused_paths,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -15,12 +14,11 @@ use sibcheck_checkers::{
 use super::{
     Arguments, Reading,
     alternatives::{Alternative, Flag},
+    arguments::OUTPUT,
     input::Input,
+    of_results::of_results,
     unused_fields,
 };
-
-/// The name that the import gives a declared output.
-pub(super) const OUTPUT: &str = "output";
 
 /// Whether a model of a lock has read the file.
 pub(super) fn is_lock(reading: &Reading) -> bool {
@@ -146,156 +144,6 @@ fn of_names(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<
     all
 }
 
-/// Whether the user has described the file.
-fn declared(arguments: &Arguments) -> Declared {
-    if arguments.describes_file() {
-        Declared::Names
-    } else {
-        Declared::Nothing
-    }
-}
-
-/// The flags with which a model takes the results of writes from a path.
-fn results_at(path: &str) -> [Flag; 2] {
-    ["put", "delete"].map(|name| Flag::Field(FieldRole::new(Role::Output, path).only_for(name)))
-}
-
-/// The first of some fields in which writes return old values.
-fn field_of_old_values(
-    arguments: &Arguments,
-    history: &History,
-    known: Declared,
-    is_candidate: impl Fn(&str) -> bool,
-) -> Option<String> {
-    let roles = previous_values(history, &arguments.functions, known, is_candidate)?;
-    Some(roles.first()?.path_with(Role::ReplacedValue)?.to_owned())
-}
-
-/// The readings of a violated model in which the declared old values are in an unused field.
-fn of_misplaced_old_values(
-    arguments: &Arguments,
-    reading: &Reading,
-    history: &History,
-) -> Vec<Alternative> {
-    if reading.outcome() != Outcome::Violated
-        || !arguments.conventions.contains(&Convention::ReturnsOldValue)
-    {
-        return Vec::new();
-    }
-    let paths = unused_fields(&reading.remarks)
-        .into_iter()
-        .filter_map(|field| {
-            field_of_old_values(arguments, history, Declared::OldValues, |name| {
-                name == field
-            })
-        });
-    paths
-        .map(|path| Alternative {
-            assumed: vec![Flag::field(Role::Ignore, &path)],
-            other: results_at(&path).into(),
-            needs_evidence: false,
-        })
-        .collect()
-}
-
-/// The reading of a model in which writes return old values.
-fn of_old_values(
-    arguments: &Arguments,
-    reading: &Reading,
-    history: &History,
-) -> Option<Alternative> {
-    let model = reading.model.as_ref()?.model;
-    if reading.outcome() != Outcome::Valid
-        || model != BuiltIn::Revisioned
-        || !arguments
-            .model_options()
-            .leaves_open(Convention::ReturnsOldValue)
-    {
-        return None;
-    }
-    // A completion may have its result as its value.
-    let is_result = |name: &str| name == "value" || is_result_field(name);
-    let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
-    let mut alternative = Alternative::new(usual, other);
-    let Some(path) = field_of_old_values(arguments, history, declared(arguments), is_result) else {
-        let functions = writes_with_values(history, &arguments.functions, &arguments.outcomes);
-        return (arguments.describes_file() && !functions.is_empty()).then_some(alternative);
-    };
-    // The convention is about a whole result.
-    if !is_result(&path) {
-        alternative.other.extend(results_at(&path));
-    }
-    Some(alternative)
-}
-
-/// The reading of a register in which its writes have found the values that they return.
-fn of_previous_values(
-    arguments: &Arguments,
-    reading: &Reading,
-    history: &History,
-) -> Option<Alternative> {
-    if arguments.object.is_some() || reading.judged()?.object() != "register" {
-        return None;
-    }
-    let unused = unused_fields(&reading.remarks);
-    let is_unused = |name: &str| unused.iter().any(|word| names_field(word, name));
-    let replaced = match reading.outcome() {
-        Outcome::Valid => {
-            let is_candidate = |name: &str| name != "value" && is_unused(name);
-            previous_values(
-                history,
-                &arguments.functions,
-                declared(arguments),
-                is_candidate,
-            )
-            .or_else(|| is_unused(OUTPUT).then(|| of_unfitting_results(arguments, history))?)?
-        }
-        Outcome::Violated => found_values(history, is_unused)?,
-        Outcome::Unknown => return None,
-    };
-    let roles = replaced
-        .into_iter()
-        .flat_map(|role| options_for(arguments, role));
-    Some(Alternative {
-        assumed: vec![Flag::Object("register")],
-        other: roles.map(Flag::Field).collect(),
-        needs_evidence: false,
-    })
-}
-
-/// The roles of a declared output for the writes that return values in it, although none fits.
-fn of_unfitting_results(arguments: &Arguments, history: &History) -> Option<Vec<FieldRole>> {
-    output_paths(arguments).next()?;
-    let functions = writes_with_values(history, &arguments.functions, &arguments.outcomes);
-    let role = |name: &String| FieldRole::new(Role::ReplacedValue, OUTPUT).only_for(name);
-    (!functions.is_empty()).then(|| functions.iter().map(role).collect())
-}
-
-/// The options that give a role for a replaced value. They name the paths that a declared output has in the file, and
-/// functions if the user has: a role for all would then not count.
-fn options_for(arguments: &Arguments, role: FieldRole) -> Vec<FieldRole> {
-    let mut fields = arguments.fields.iter();
-    let is_narrowed = role.only_function().is_none()
-        && fields.any(|field| {
-            field
-                .path_with(Role::ReplacedValue)
-                .and(field.only_function())
-                .is_some()
-        });
-    if is_narrowed {
-        let of_one = |name| options_for(arguments, role.clone().only_for(name));
-        ["put", "delete"].into_iter().flat_map(of_one).collect()
-    } else if role.path_with(Role::ReplacedValue) == Some(OUTPUT)
-        && arguments.declares(Role::Output)
-    {
-        output_paths(arguments)
-            .map(|path| role.clone().at(path))
-            .collect()
-    } else {
-        vec![role]
-    }
-}
-
 /// The reading of a violated register in which a compare-and-set expects a version.
 fn of_versions(arguments: &Arguments, reading: &Reading, history: &History) -> Option<Alternative> {
     let is_open = reading.outcome() == Outcome::Violated
@@ -306,28 +154,12 @@ fn of_versions(arguments: &Arguments, reading: &Reading, history: &History) -> O
         .then(|| Alternative::new(Flag::Object("register"), Flag::Model(BuiltIn::Revisioned)))
 }
 
-/// The paths that the user has named for values and results.
-pub(super) fn value_paths(arguments: &Arguments) -> Vec<&str> {
-    let fields = arguments.fields.iter();
-    fields
-        .filter_map(|field| {
-            field
-                .path_with(Role::Output)
-                .or(field.path_with(Role::Value))
-        })
-        .collect()
-}
-
-/// Those for results alone.
-pub(super) fn output_paths(arguments: &Arguments) -> impl Iterator<Item = &str> {
-    let fields = arguments.fields.iter();
-    fields.filter_map(|field| field.path_with(Role::Output))
-}
-
 /// The other outcomes, first under the paths that a declared output has in the file. It may have a field `output` too.
 fn in_file(arguments: &Arguments, ways: Vec<OtherOutcomes>) -> Vec<OtherOutcomes> {
     let paths_in_file = |word: &OutcomeWord| {
-        let moved = output_paths(arguments).filter_map(|path| word.moved(OUTPUT, path));
+        let moved = arguments
+            .output_paths()
+            .filter_map(|path| word.moved(OUTPUT, path));
         let moved: Vec<_> = moved.collect();
         if moved.is_empty() {
             vec![word.clone()]
@@ -361,10 +193,11 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
         judged.outcome() == Outcome::Violated && judged.object() != "transactions"
     });
     // The import has renamed a declared output, but options name the fields of the file.
-    let renamed = arguments
-        .outcomes
-        .iter()
-        .flat_map(|word| output_paths(arguments).filter_map(|path| word.moved(path, OUTPUT)));
+    let renamed = arguments.outcomes.iter().flat_map(|word| {
+        arguments
+            .output_paths()
+            .filter_map(|path| word.moved(path, OUTPUT))
+    });
     let declared: Vec<_> = arguments.outcomes.iter().cloned().chain(renamed).collect();
     let doubted = Doubted {
         unused: &unused,
@@ -400,7 +233,7 @@ fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> V
                 needs_evidence: false,
             }
         }));
-        for way in absence_by_value(history, &value_paths(arguments)) {
+        for way in absence_by_value(history, &arguments.value_paths()) {
             let mut absence = alternative(&way, Clone::clone);
             // The user may have taken that value for the initial one.
             let initial = arguments.initial.as_ref().map(|_| "null".to_owned());
@@ -478,12 +311,7 @@ pub(super) fn of_fields(
         return Vec::new();
     };
     let mut all = of_names(arguments, reading, history);
-    if reading.model.is_some() {
-        all.extend(of_misplaced_old_values(arguments, reading, history));
-        all.extend(of_old_values(arguments, reading, history));
-    } else {
-        all.extend(of_previous_values(arguments, reading, history));
-    }
+    all.extend(of_results(arguments, reading, history));
     all.extend(of_versions(arguments, reading, history));
     if reading.outcome() != Outcome::Unknown {
         all.extend(of_outcomes(arguments, reading, history));

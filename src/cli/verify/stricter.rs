@@ -9,8 +9,8 @@ use sibcheck_checkers::{
 use super::{
     Arguments, Reading,
     alternatives::{Alternative, Flag},
+    arguments::OUTPUT,
     input::Input,
-    of_fields::{OUTPUT, output_paths, value_paths},
     reversal::{attempt, reversal},
     unused_fields,
 };
@@ -69,12 +69,14 @@ fn result_of(path: &str) -> Option<&str> {
 
 /// The members that a model has not read within a declared output, or beside a declared part of a result. A register takes such a result as a whole.
 fn unread_results(arguments: &Arguments, reading: &Reading) -> Vec<String> {
-    let mut declared: Vec<_> = value_paths(arguments)
+    let mut declared: Vec<_> = arguments
+        .value_paths()
         .into_iter()
         .filter_map(result_of)
         .collect();
     declared.extend(
-        output_paths(arguments)
+        arguments
+            .output_paths()
             .any(|path| !path.contains('.'))
             .then_some(OUTPUT),
     );

@@ -5,7 +5,7 @@ use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 use super::{
     ABSENT, Request, UNREAD, Versioned,
     conditions::{MAX_RETURNED, demand_one_condition},
-    old_values::{is_zero, unwrapped},
+    old_values::{field_of_value, is_zero, unwrapped},
     responses::Responses,
 };
 use crate::{
@@ -203,15 +203,7 @@ impl Versioned {
         let is_data = |own: &Value| !is_yes_or_no && of_result(Raw(own)).is_none();
         if open_result.own.as_ref().is_some_and(is_data) {
             responses.has_own_values = true;
-            let mut fields = event.options.fields.iter();
-            let declared = fields.find_map(|field| field.path_with(Role::Value));
-            // The import has copied a value that has another name.
-            let paths = event.fields(REQUEST).map(|(path, _)| path);
-            let usual = paths
-                .filter(|path| path.has_role(Role::Value))
-                .min_by_key(|path| path.name == "value");
-            let usual = usual.map(|path| &*path.text);
-            self.field_of_deleted = declared.or(usual).map(str::to_owned);
+            self.field_of_deleted = field_of_value(event).map(str::to_owned);
         }
         match result.filter(|_| is_yes_or_no && !event.follows(Convention::ReturnsNoValue)) {
             Some(Raw("true")) => open_result.is_true = true,

@@ -32,6 +32,17 @@ pub(super) fn unwrapped<'r>(result: Raw<'r>, event: &Event<'_>) -> Raw<'r> {
     within(result).filter(|_| !is_value()).unwrap_or(result)
 }
 
+/// The path of a request's value in its file. The import has copied one with another name to `value`.
+pub(super) fn field_of_value<'e>(event: &Event<'e>) -> Option<&'e str> {
+    let mut fields = event.options.fields.iter();
+    let declared = fields.find_map(|field| field.path_with(Role::Value));
+    let paths = event.fields(REQUEST).map(|(path, _)| path);
+    let usual = paths
+        .filter(|path| path.has_role(Role::Value))
+        .min_by_key(|path| path.name == "value");
+    declared.or(usual.map(|path| &*path.text))
+}
+
 /// The result of a write, unless that is only an object around the place of one: Porcupine's output, or a response that
 /// lacks the declared path.
 fn own_result<'e>(event: &Event<'e>) -> Option<Raw<'e>> {
