@@ -924,3 +924,20 @@ fn a_node_that_is_an_object_may_have_the_value() {
         verify_confirmed("node", &records.replace('X', read), option).expect(code, &[]);
     }
 }
+
+#[test]
+fn the_records_of_a_stream_may_be_within_pairs() {
+    let history = edn(
+        "1 append :value 7 > :ok; 1 append :value 8 > :ok; 1 read > :ok :reply [[100 7] [101 X]]",
+    );
+    let (model, option) = ("--model stream", "--field read:output=reply.*.1");
+    verify("pairs", &history.replace('X', "8"), model).expect(3, &[option]);
+    for (read, code) in [("8", 0), ("7", 1)] {
+        verify_confirmed(
+            "pairs",
+            &history.replace('X', read),
+            &format!("{model} {option}"),
+        )
+        .expect(code, &[]);
+    }
+}

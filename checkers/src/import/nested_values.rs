@@ -68,7 +68,7 @@ fn values(event: &str) -> impl Iterator<Item = Raw<'_>> {
     value.items().chain(single)
 }
 
-/// Whether no read returns a value as it was written, but some return an object that contains one.
+/// Whether no read returns a value as it was written, but some return an object or a pair that contains one.
 /// A model finds the `value` in a result itself, unless that is within Porcupine's output.
 pub fn reads_wrap_values(history: &History, is_model: bool) -> bool {
     let (reads, writes) = reads_and_writes(history);
@@ -85,7 +85,7 @@ pub fn reads_wrap_values(history: &History, is_model: bool) -> bool {
         let closed = reads.iter().filter(|read| !is_opened(read));
         closed.flat_map(|read| values(read.response.as_deref().unwrap_or("null")))
     };
-    if !read().all(Raw::is_object) {
+    if !read().all(has_parts) {
         return false;
     }
     let written = written_values(&writes);
