@@ -224,7 +224,7 @@ fn the_result_of_a_swap_is_not_dropped_from_events() {
         "1 put :value 5 > :ok; 1 cas :value [7 1] > :ok :result 5; 1 cas :value [5 2] > :ok :result 5; 1 get > :ok :value 2",
     );
     let option = "--field cas:replaced-value=result";
-    verify("swap", &history, "").expect(3, &[option]);
+    verify("swap", &history, "").expect(3, &[option, "--object says that"]);
     verify("swap", &history, option).expect(0, &[]);
 }
 

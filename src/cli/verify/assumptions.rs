@@ -213,6 +213,40 @@ fn unchecked_results(
     }
 }
 
+/// The choice between a reading and an alternative that reverses its verdict.
+fn question(
+    arguments: &Arguments,
+    reading: &Reading,
+    alternative: Alternative,
+    violation: &str,
+) -> String {
+    let third = if alternative.guesses_outcome() {
+        ", or if that field has no outcomes, name its role with --field, such as key or ignore"
+    } else {
+        ""
+    };
+    let Alternative { assumed, other, .. } = alternative;
+    let [violated, valid] = if reading.headline().is_some() {
+        [assumed, other]
+    } else {
+        [other, assumed]
+    }
+    .map(|flags| typed(&flags));
+    let conflict = if arguments.declares_initial() && violated.contains("--model") {
+        "; a model takes no --initial or --preloaded"
+    } else {
+        ""
+    };
+    let effect = if violated.contains("--object") || valid.contains("--object") {
+        "; --object says that the results and conditions of writes do not matter"
+    } else {
+        ""
+    };
+    format!(
+        "violated with {violated} ({violation}), but not with {valid}; give one of the two{third}{conflict}{effect}"
+    )
+}
+
 /// Why a verdict cannot stand, if it cannot.
 fn doubt(
     arguments: &Arguments,
@@ -245,26 +279,7 @@ fn doubt(
         _ => None,
     };
     if let Some((alternative, violation)) = reversed {
-        let third = if alternative.guesses_outcome() {
-            ", or if that field has no outcomes, name its role with --field, such as key or ignore"
-        } else {
-            ""
-        };
-        let Alternative { assumed, other, .. } = alternative;
-        let [violated, valid] = if reading.headline().is_some() {
-            [assumed, other]
-        } else {
-            [other, assumed]
-        }
-        .map(|flags| typed(&flags));
-        let conflict = if arguments.declares_initial() && violated.contains("--model") {
-            "; a model takes no --initial or --preloaded"
-        } else {
-            ""
-        };
-        return Ok(Some(format!(
-            "violated with {violated} ({violation}), but not with {valid}; give one of the two{third}{conflict}"
-        )));
+        return Ok(Some(question(arguments, reading, alternative, &violation)));
     }
     if let Some(why) = untested(reading).or_else(|| unread_refusals(arguments, input, reading)) {
         return Ok(Some(why));
