@@ -152,6 +152,9 @@ fn a_declared_output_may_have_what_a_register_has_found() {
 
 #[test]
 fn a_role_for_swaps_does_not_hide_the_results_of_puts() {
+    let flags = "--function put=swap --field cas:replaced-value=result --field swap:replaced-value=result --object register";
+    let rows = "swap,a,, swap,b,,a put,c,, cas,x,z,c get,,,c";
+    check("value,expected,result", rows, flags).expect(0, &[]);
     for (found, code) in [("b", 0), ("a", 3)] {
         let rows = format!("put,a,, put,b,,a cas,x,z,b put,c,,{found} get,,,c");
         check(
@@ -224,7 +227,7 @@ fn the_result_of_a_swap_is_not_dropped_from_events() {
         "1 put :value 5 > :ok; 1 cas :value [7 1] > :ok :result 5; 1 cas :value [5 2] > :ok :result 5; 1 get > :ok :value 2",
     );
     let option = "--field cas:replaced-value=result";
-    verify("swap", &history, "").expect(3, &[option, "--object says that"]);
+    verify("swap", &history, "").expect(3, &[option, "--object leaves"]);
     verify("swap", &history, option).expect(0, &[]);
 }
 
@@ -263,5 +266,30 @@ fn a_put_if_absent_that_always_returns_null_may_not_have_written() {
     ] {
         let flags = format!("--model revisioned --convention usual {flags}");
         verify("silent", &history.replace('X', read), &flags).expect(code, &[]);
+    }
+}
+
+#[test]
+fn naming_the_object_of_a_described_file_does_not_ignore_old_values() {
+    for (name, output) in [("result", ""), ("ret", "--field output=ret")] {
+        let flags =
+            format!("--function cas=exchange --function put=swap --object register {output}");
+        let check = |rows, more: &str| {
+            check(
+                &format!("value,expected,{name}"),
+                rows,
+                &format!("{flags} {more}"),
+            )
+        };
+        let [of_swaps, without] =
+            ["replaced-value", "ignore"].map(|role| format!("--field cas:{role}={name}"));
+        let right = "put,a,, exchange,b,z,a exchange,c,a,a get,,,c";
+        check(right, "").expect(3, &[&of_swaps, &without]);
+        check(right, &of_swaps).expect(0, &[]);
+        check(right, &without).expect(1, &[]);
+        let wrong = "swap,a,, swap,b,,a exchange,d,b,true swap,c,,a get,,,c";
+        let without = format!("--field put:ignore={name} --field delete:ignore={name}");
+        check(wrong, "").expect(3, &[&without]);
+        check(wrong, &without).expect(0, &[]);
     }
 }

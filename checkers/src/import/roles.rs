@@ -315,10 +315,9 @@ impl FromStr for FieldRole {
             let (function, role) = role
                 .rsplit_once(':')
                 .map_or((None, role), |(function, role)| (Some(function), role));
-            let role = role
-                .parse()
-                .ok()
-                .filter(|role: &Role| function.is_none() || role.is_of_data())?;
+            let role = role.parse().ok().filter(|role: &Role| {
+                function.is_none() || role.is_of_data() || *role == Role::Ignore
+            })?;
             let flag = path
                 .split_once('=')
                 .filter(|_| matches!(role, Role::IfAbsent | Role::IfPresent | Role::Force));
@@ -332,7 +331,7 @@ impl FromStr for FieldRole {
             .filter(|field| !field.path.is_empty())
             .ok_or_else(|| {
                 format!(
-                    "expected ROLE=PATH, such as version=header.revision; the roles are {}; value, output, expected and replaced-value may follow FUNCTION:",
+                    "expected ROLE=PATH, such as version=header.revision; the roles are {}; value, output, expected, replaced-value and ignore may follow FUNCTION:",
                     Self::ROLES.join(", ")
                 )
             })

@@ -238,7 +238,7 @@ fn question(
         ""
     };
     let effect = if violated.contains("--object") || valid.contains("--object") {
-        "; --object says that the results and conditions of writes do not matter"
+        "; --object leaves the other fields of writes unchecked"
     } else {
         ""
     };

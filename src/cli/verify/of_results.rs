@@ -105,7 +105,9 @@ fn of_previous_values(
     reading: &Reading,
     history: &History,
 ) -> Option<Alternative> {
-    if arguments.object.is_some() || reading.judged()?.object() != "register" {
+    // In a described file, only an option for the field itself says that it does not matter.
+    let is_settled = arguments.object.is_some() && !arguments.describes_file();
+    if is_settled || reading.judged()?.object() != "register" {
         return None;
     }
     let unused = unused_fields(&reading.remarks);
@@ -126,12 +128,32 @@ fn of_previous_values(
     };
     let roles = replaced
         .into_iter()
-        .flat_map(|role| options_for(arguments, role));
-    Some(Alternative {
-        assumed: vec![Flag::Object("register")],
-        other: roles.map(Flag::Field).collect(),
+        .flat_map(|role| options_for(arguments, history, role));
+    let is_open = |role: &FieldRole| !ignoring(role).all(|field| arguments.fields.contains(&field));
+    let roles: Vec<_> = roles.filter(is_open).collect();
+    let ignored = roles
+        .iter()
+        .flat_map(ignoring)
+        .filter(|_| arguments.describes_file());
+    (!roles.is_empty()).then_some(Alternative {
+        assumed: [Flag::Object("register")]
+            .into_iter()
+            .chain(ignored.map(Flag::Field))
+            .collect(),
+        other: roles.into_iter().map(Flag::Field).collect(),
         needs_evidence: false,
     })
+}
+
+/// The options that ignore the field of a replaced value in the functions that would have it.
+fn ignoring(role: &FieldRole) -> impl Iterator<Item = FieldRole> {
+    let path = role.path_with(Role::ReplacedValue).unwrap_or_default();
+    let functions = role
+        .only_function()
+        .map_or(vec!["put", "delete"], |name| vec![name]);
+    functions
+        .into_iter()
+        .map(move |name| FieldRole::new(Role::Ignore, path).only_for(name))
 }
 
 /// The roles of a declared output for the writes that return values in it, although none fits.
@@ -144,7 +166,7 @@ fn of_unfitting_results(arguments: &Arguments, history: &History) -> Option<Vec<
 
 /// The options that give a role for a replaced value. They name the paths that a declared output has in the file, and
 /// functions if the user has: a role for all would then not count.
-fn options_for(arguments: &Arguments, role: FieldRole) -> Vec<FieldRole> {
+fn options_for(arguments: &Arguments, history: &History, role: FieldRole) -> Vec<FieldRole> {
     let mut fields = arguments.fields.iter();
     let is_narrowed = role.only_function().is_none()
         && fields.any(|field| {
@@ -154,8 +176,9 @@ fn options_for(arguments: &Arguments, role: FieldRole) -> Vec<FieldRole> {
                 .is_some()
         });
     if is_narrowed {
-        let of_one = |name| options_for(arguments, role.clone().only_for(name));
-        ["put", "delete"].into_iter().flat_map(of_one).collect()
+        let of_one = |name: &String| options_for(arguments, history, role.clone().only_for(name));
+        let functions = writes_with_values(history, &arguments.functions, &arguments.outcomes);
+        functions.iter().flat_map(of_one).collect()
     } else if role.path_with(Role::ReplacedValue) == Some(OUTPUT)
         && arguments.declares(Role::Output)
     {
