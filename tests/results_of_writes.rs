@@ -293,3 +293,12 @@ fn naming_the_object_of_a_described_file_does_not_ignore_old_values() {
         check(wrong, &without).expect(0, &[]);
     }
 }
+
+#[test]
+fn a_filled_flag_does_not_hide_the_old_value_of_a_put() {
+    for (found, code) in [("2", 0), ("3", 1)] {
+        let rows = format!("put,2,,false swap,6,{found},false get,6,,false");
+        let flags = "--function put=swap --field swap:replaced-value=prev";
+        check("value,prev,swapped", &rows, flags).expect(code, &[]);
+    }
+}

@@ -170,6 +170,12 @@ pub(super) fn apply(
 ) {
     let reads_empty = reads_empty(list);
     for operation in list {
+        // Typed languages fill the flag of a compare-and-set in other functions too.
+        if matches!(operation.function, Function::Write | Function::Delete)
+            && operation.marks.ending == Ending::Rejected(Rejection::NotSwapped)
+        {
+            operation.marks.ending = Ending::Succeeded;
+        }
         let old = found(operation, reads_empty)
             .or_else(|| replacing.has_omitted_null(operation)?.then_some(Raw::NULL));
         let swap = old.and_then(|old| keys::swap_of(operation, old, are_pairs));
