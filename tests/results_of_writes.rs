@@ -302,3 +302,17 @@ fn a_filled_flag_does_not_hide_the_old_value_of_a_put() {
         check("value,prev,swapped", &rows, flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_delete_without_a_result_may_still_report_a_missing_key() {
+    let history = edn(
+        "1 delete > :ok :status 404; 1 setnx :value 1 > :ok :result nil; 1 delete > :ok :result nil; 1 delete > :ok :status X",
+    );
+    let (right, wrong) = (history.replace('X', "404"), history.replace('X', "200"));
+    let flags = "--model revisioned --convention returns-no-value";
+    verify("void", &right, flags).expect(0, &[]);
+    verify("void", &wrong, flags).expect(3, &["deletes-report-existence"]);
+    verify("void", &wrong, &format!("{flags},usual")).expect(0, &[]);
+    let declared = format!("{flags},deletes-report-existence --outcome setnx:ok=result=null");
+    verify("void", &wrong, &declared).expect(1, &[]);
+}

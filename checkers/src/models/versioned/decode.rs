@@ -213,9 +213,10 @@ impl Versioned {
                 responses.results[usize::from(is_one)] = true;
                 open_result.has_deleted = Some(is_one != is_inverted);
             }
-            None if is_plain && has_responded && !event.follows(Convention::ReturnsNoValue) => {
+            None if is_plain && has_responded && !is_yes_or_no => {
                 responses.misses |= event.is_missing();
-                open_result.has_not_missed = true;
+                open_result.has_not_missed = !event.follows(Convention::ReturnsNoValue)
+                    || event.follows(Convention::DeletesReportExistence);
             }
             None => {}
         }
@@ -453,7 +454,11 @@ impl Decode for Versioned {
                 .iter()
                 .any(|each| each.are_filled() || self.omits_null(each)),
             Convention::DeletesReportExistence => {
-                self.responses.iter().any(Responses::may_show_existence)
+                // The user may have declared `returns-no-value` only for the empty results.
+                let may_miss = |each: &Responses| each.misses && self.results.are_empty();
+                self.responses
+                    .iter()
+                    .any(|each| each.may_show_existence() || may_miss(each))
             }
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
