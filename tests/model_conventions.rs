@@ -814,3 +814,9 @@ fn a_preloaded_value_may_be_written_again() {
         verify("again", &wrong, flags).expect(1, &[]);
     }
 }
+
+#[test]
+fn a_violated_counter_names_its_start() {
+    let history = edn("1 add :value 2 > :ok; 1 read > :ok :value 3");
+    verify("start", &history, "--model counter").expect(1, &["starts at 0"]);
+}

@@ -168,6 +168,12 @@ fn limits(model: BuiltIn, checked: &Checked) -> Vec<Remark> {
             "the holder may not acquire again; if it may, give --convention reentrant or renewable",
         );
     }
+    if is_violated && model == BuiltIn::Counter {
+        assume(
+            "starts_at_zero",
+            "the counter starts at 0; if not, record an addition before all other operations",
+        );
+    }
     if !is_violated && model == BuiltIn::Mutex && !checked.has_owners {
         assume(
             "any_release",
