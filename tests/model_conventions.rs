@@ -803,6 +803,18 @@ fn a_lock_with_a_holder_needs_owners() {
 
 #[test]
 fn a_preloaded_value_may_be_written_again() {
+    for (first, flags) in [
+        ("cas :value 2 :expected 7 > :ok", ""),
+        (
+            "put :value 2 > :ok :result 7",
+            "--convention returns-old-value",
+        ),
+    ] {
+        let history = edn(&format!(
+            "1 {first}; 1 put :value 7 > :ok :result 2; 1 get > :ok :value 7"
+        ));
+        verify("again", &history, &format!("--model revisioned {flags}")).expect(3, &["preloaded"]);
+    }
     for last in [":ok", ":info"] {
         let history = edn(&format!(
             "1 get > :ok :value 7; 1 get > :ok :value X; 1 put :value 2 > :ok; 1 put :value 7 > {last}"

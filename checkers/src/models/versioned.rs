@@ -254,6 +254,16 @@ impl Versioned {
         (self.written.of(&(request.key, found.clone())).writes == 0).then_some(found)
     }
 
+    /// Whether an operation has found a value that none of those so far writes.
+    fn finds_before_write(&self, request: &Request) -> bool {
+        let expected = request.expected.as_deref();
+        let accepted = expected.filter(|(_, is_refused)| !is_refused && self.compares_values());
+        let found = request.value.as_ref().or(accepted.map(|(value, _)| value));
+        found.is_some_and(|value| {
+            *value != NULL && self.written.of(&(request.key, value.clone())).writes == 0
+        })
+    }
+
     fn apply(&self, state: &State, request: &Request) -> Result<State, &'static str> {
         if request.has_reused_tag {
             return Err("its tag is also that of another value");

@@ -96,9 +96,8 @@ impl Versioned {
         {
             request.at_most = request.version.take().and_then(|version| version.number());
         }
-        let held = (event.key, found.clone());
-        self.has_unwritten |= found != NULL && self.written.of(&held).writes == 0;
-        self.written.read(held, event.completed);
+        self.written
+            .read((event.key, found.clone()), event.completed);
         if is_zero(&found) {
             self.zeros_read.insert((event.key, found.clone()));
         }
@@ -364,6 +363,7 @@ impl Decode for Versioned {
         let response = event.response().or(request.may_be_rejected.then_some(()));
         let has_content = request != Request::default();
         request.key = event.key;
+        self.has_unwritten |= self.finds_before_write(&request);
         Ok(has_content.then_some((request, response)))
     }
 
