@@ -290,12 +290,12 @@ impl Event {
             |function: Function| function.returns_nothing() || function == Function::CompareAndSet;
         let is_ignored = event.function.is_some_and(is_change)
             && output.is_some_and(|result| outcome::is_ignored(result, fields, is_delete));
-        let may_be_refusal = output == Some(Raw("false"))
+        let may_be_rejection = output == Some(Raw("false"))
             && ending == Ending::Succeeded
             && matches!(event.function, None | Some(Function::CompareAndSet))
             && fields.spelling(Column::Output) != Some("found");
         if is_ignored
-            || may_be_refusal
+            || may_be_rejection
             || is_shadowed && fields.spelling(Column::Output) != Some("found")
         {
             fields.ignore(Column::Output);

@@ -26,8 +26,8 @@ const SAMPLE_SIZE: usize = 1_000;
 /// The fewest distinct integers that look like a count.
 const MIN_COUNTS: usize = 8;
 
-/// The fewest refusals that show a condition.
-const MIN_REFUSALS: usize = 8;
+/// The fewest rejections that show a condition.
+const MIN_REJECTIONS: usize = 8;
 
 /// The most paths that stand for one object.
 const MAX_MEMBERS: usize = 8;
@@ -86,7 +86,7 @@ pub struct FieldShape {
     pub answers_vary: bool,
     /// Some writes have a true flag in it.
     pub may_force: bool,
-    /// Puts say in it that their key must be absent. Or many writes were refused, but none without it, or none with one of
+    /// Puts say in it that their key must be absent. Or many writes were rejected, but none without it, or none with one of
     /// its common values.
     pub may_be_condition: bool,
 }
@@ -138,7 +138,7 @@ impl FieldShape {
             may_be_condition: writes
                 .clone()
                 .any(|write| demands_absence(&write.action, path))
-                || sets_refusals_apart(writes, path),
+                || sets_rejections_apart(writes, path),
         }
     }
 }
@@ -153,11 +153,11 @@ fn demands_absence(write: &Exchange, path: &str) -> bool {
 }
 
 /// See [`FieldShape::may_be_condition`].
-fn sets_refusals_apart<'h>(
+fn sets_rejections_apart<'h>(
     writes: impl Iterator<Item = &'h Operation<Exchange>>,
     path: &str,
 ) -> bool {
-    let (mut refused, mut accepted) = (Vec::new(), BTreeMap::new());
+    let (mut rejected, mut accepted) = (Vec::new(), BTreeMap::new());
     let (mut last_values, mut is_chosen) = (BTreeMap::new(), false);
     for write in writes {
         let value = find(Raw(&write.action.request), path).filter(|value| value != "null");
@@ -166,20 +166,20 @@ fn sets_refusals_apart<'h>(
         is_chosen |= last.is_some_and(|last| last != value);
         match write.action.ending {
             Some(Ending::Rejected(Rejection::Condition | Rejection::Version) | Ending::Failed) => {
-                refused.push(value);
+                rejected.push(value);
             }
             Some(Ending::Succeeded) => *accepted.entry(value).or_insert(0) += 1,
             _ => {}
         }
     }
-    let have_one_value = refused.iter().all(|each| *each == refused[0]);
+    let have_one_value = rejected.iter().all(|each| *each == rejected[0]);
     let is_always_accepted = |(value, count): (&Option<_>, &usize)| {
-        (value.is_none() || *count >= MIN_REFUSALS || have_one_value) && !refused.contains(value)
+        (value.is_none() || *count >= MIN_REJECTIONS || have_one_value) && !rejected.contains(value)
     };
-    refused.len() >= MIN_REFUSALS
+    rejected.len() >= MIN_REJECTIONS
         && is_chosen
         && !is_metadata(path)
-        && refused.iter().any(Option::is_some)
+        && rejected.iter().any(Option::is_some)
         && accepted.len() > 1
         && accepted.iter().any(is_always_accepted)
 }

@@ -44,9 +44,9 @@ impl Remark {
     /// The kind of the remark that a write was accepted although it has replaced another value than it expected.
     #[doc(hidden)]
     pub const IGNORED_MISMATCH: &str = "ignored_mismatch";
-    /// The kind of the remark that a refused write has found a value which no operation writes.
+    /// The kind of the remark that a rejected write has found a value which no operation writes.
     #[doc(hidden)]
-    pub const UNWRITTEN_REFUSAL: &str = "unwritten_refusal";
+    pub const UNWRITTEN_REJECTION: &str = "unwritten_refusal";
 
     /// The kind of the remark that an error about a bucket or the like counts as an absent key.
     #[doc(hidden)]

@@ -23,17 +23,17 @@ use crate::shown;
 /// The most errors that are kept. Keys are absent at the beginning of a history.
 const MAX_ERRORS: usize = 64;
 
-/// The most words for refusals that are kept, and parts of such words.
-const MAX_REFUSALS: usize = 4;
-const REFUSALS: &str = "already concurrency condition conflict duplicate mismatch wrongexpected";
+/// The most words for rejections that are kept, and parts of such words.
+const MAX_REJECTIONS: usize = 4;
+const REJECTIONS: &str = "already concurrency condition conflict duplicate mismatch wrongexpected";
 
 /// The errors of a file whose meaning is not known.
 #[derive(Debug, Default)]
 pub(super) struct OpenErrors {
     /// The first that has words for absence. They may also be about a host or a table.
     worded: Option<OutcomeWord>,
-    /// The first that have words for a refusal, and have left the outcome open.
-    refusals: Vec<OutcomeWord>,
+    /// The first that have words for a rejection, and have left the outcome open.
+    rejections: Vec<OutcomeWord>,
     /// Whether one that was read as absence names a container.
     lacks_container: bool,
     /// The first others, by their lines.
@@ -48,10 +48,10 @@ fn words(error: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The word of an error that speaks of a false condition.
-fn word_of_refusal(error: &str) -> Option<&str> {
+fn word_of_rejection(error: &str) -> Option<&str> {
     words(error).find(|word| {
         let word = plain(word);
-        REFUSALS.split(' ').any(|part| word.contains(part))
+        REJECTIONS.split(' ').any(|part| word.contains(part))
     })
 }
 
@@ -114,8 +114,8 @@ impl OpenErrors {
             return;
         };
         let is_open = ending == Ending::Unknown && !is_of_transport(error.0);
-        let refusal = word_of_refusal(error.0).filter(|_| is_open);
-        self.add_refusal(refusal.map(|word| OutcomeWord::rejection(name, word)));
+        let rejection = word_of_rejection(error.0).filter(|_| is_open);
+        self.add_rejection(rejection.map(|word| OutcomeWord::rejection(name, word)));
         if let Some(words) = words_of_absence(error.0) {
             self.worded
                 .get_or_insert_with(|| OutcomeWord::absence(name, words));
@@ -134,10 +134,10 @@ impl OpenErrors {
                     .is_some_and(|error| container_word(error).is_some());
     }
 
-    fn add_refusal(&mut self, word: Option<OutcomeWord>) {
-        let has_room = self.refusals.len() < MAX_REFUSALS;
-        let new = word.filter(|word| has_room && !self.refusals.contains(word));
-        self.refusals.extend(new);
+    fn add_rejection(&mut self, word: Option<OutcomeWord>) {
+        let has_room = self.rejections.len() < MAX_REJECTIONS;
+        let new = word.filter(|word| has_room && !self.rejections.contains(word));
+        self.rejections.extend(new);
     }
 
     /// Adds those of a later part of the file.
@@ -148,8 +148,8 @@ impl OpenErrors {
             .take()
             .or_else(|| later.unexplained.clone());
         self.lacks_container |= later.lacks_container;
-        for word in &later.refusals {
-            self.add_refusal(Some(word.clone()));
+        for word in &later.rejections {
+            self.add_rejection(Some(word.clone()));
         }
         self.flags.add(&later.flags);
         let room = MAX_ERRORS - self.others.len();
@@ -162,7 +162,7 @@ impl OpenErrors {
     pub(super) fn remarks(&self, operations: &Operations) -> Vec<Remark> {
         let absence = self.worded.as_ref();
         let absence = absence.or_else(|| suggested_absence(&self.others, operations));
-        let refusals = remark("possible_refusal", &self.refusals);
+        let rejections = remark("possible_refusal", &self.rejections);
         let absence = remark("possible_absence", absence.map_or(&[], slice::from_ref));
         let container = self.lacks_container.then(|| {
             let text = "a 404 about a bucket or the like shows an absent key".to_owned();
@@ -180,7 +180,7 @@ impl OpenErrors {
             };
             Remark::assumption(Remark::UNEXPLAINED_ERROR, text, roles)
         });
-        refusals
+        rejections
             .into_iter()
             .chain(absence)
             .chain(remark(

@@ -179,7 +179,7 @@ pub(super) fn has_timed_out(fields: &Fields, is_lost: impl Fn(&str) -> bool) -> 
     said_within(fields, says_so).is_some()
 }
 
-/// Whether a flag with this name is true after a timeout, so that false is no refusal.
+/// Whether a flag with this name is true after a timeout, so that false is no rejection.
 pub(crate) fn names_timeout(name: &str) -> bool {
     matches!(Column::named(name), Some((Column::TimedOut, _)))
 }
@@ -199,7 +199,7 @@ pub(super) fn is_error(error: Raw<'_>) -> bool {
 
 /// Parses an error as Maelstrom records it: a keyword, or a vector of a keyword and a text.
 ///
-/// Stores that compare versions refuse with the same keyword although the register holds the expected value. So in
+/// Stores that compare versions reject with the same keyword although the register holds the expected value. So in
 /// Jepsen's formats a failed precondition needs a text that speaks of the value.
 pub(super) fn of_maelstrom(error: Raw<'_>, needs_text: bool) -> Option<Rejection> {
     let mut items = error.items();

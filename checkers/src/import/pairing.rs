@@ -322,7 +322,7 @@ impl Operations {
                 .value
                 .filter(|_| !operation.function.returns_nothing());
         }
-        // A refused write may say what it has found.
+        // A rejected write may say what it has found.
         let has_found = |fields: &str| {
             matches!(marks.ending, Ending::Rejected(_)) && Raw(fields).field("replaced").is_some()
         };

@@ -249,7 +249,7 @@ fn has_expected(exchange: &Exchange) -> bool {
 }
 
 /// The roles for an unused field in which a compare-and-set has returned its expected value, one for each name of that
-/// function. Another value there may be a refusal.
+/// function. Another value there may be a rejection.
 pub fn found_values(history: &History, is_unused: impl Fn(&str) -> bool) -> Option<Vec<FieldRole>> {
     let exchanges = history.operations.iter().map(|operation| &operation.action);
     let swaps = exchanges.filter(|each| is_swap(each) || has_expected(each));

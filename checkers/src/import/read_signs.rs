@@ -35,7 +35,7 @@ pub fn other_read_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<Other
                 || is_unused && matches!(value.0, "true" | "false");
             let is_error = || {
                 let form = sign(&name, value, &doubted);
-                matches!(form, Some(Sign::Error | Sign::Refusal | Sign::Status))
+                matches!(form, Some(Sign::Error | Sign::Rejection | Sign::Status))
             };
             if doubted
                 .declared
@@ -140,7 +140,7 @@ pub fn doubtful_rejections(history: &History, doubted: Doubted<'_>) -> Vec<Outco
     words
 }
 
-/// The declared rejections for all functions as signs of absence, if a read has one. It has no condition to be refused for.
+/// The declared rejections for all functions as signs of absence, if a read has one. It has no condition to be rejected for.
 pub fn rejections_of_reads(history: &History, declared: &[OutcomeWord]) -> Vec<OutcomeWord> {
     let mut exchanges = history.operations.iter().map(|operation| &operation.action);
     let has_any = exchanges.any(|each| {

@@ -1,4 +1,4 @@
-//! Applies the value that a write has found: a put or a delete expects it, and a compare-and-set may have been refused by it.
+//! Applies the value that a write has found: a put or a delete expects it, and a compare-and-set may have been rejected by it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,7 +17,7 @@ use super::{
     keys,
     outcome::of_result,
     pairing::{Operation, Operations},
-    refusals::{may_be_found, remark_on_unwritten},
+    rejections::{may_be_found, remark_on_unwritten},
 };
 use crate::{history::Status, outside::Outside, shown};
 
@@ -199,16 +199,16 @@ pub(super) struct Swaps<'a> {
 }
 
 impl Swaps<'_> {
-    /// What a refused compare-and-set may have found.
-    fn result_of_refusal<'o>(&self, swap: &'o Operation) -> Option<Raw<'o>> {
-        let is_refused =
+    /// What a rejected compare-and-set may have found.
+    fn result_of_rejection<'o>(&self, swap: &'o Operation) -> Option<Raw<'o>> {
+        let is_rejected =
             matches!(swap.marks.ending, Ending::Rejected(why) if why != Rejection::Missing);
         replaced(swap)
-            .filter(|value| is_refused && may_be_found(*value, self.outcomes.iter().copied()))
+            .filter(|value| is_rejected && may_be_found(*value, self.outcomes.iter().copied()))
     }
 
-    /// Refuses each compare-and-set that has found another value than it expected, and keeps that value. If the store reports refusals itself,
-    /// returns a remark on the first such operation that it has accepted, or else on a refusal that has found an unwritten value.
+    /// Rejects each compare-and-set that has found another value than it expected, and keeps that value. If the store reports rejections itself,
+    /// returns a remark on the first such operation that it has accepted, or else on a rejection that has found an unwritten value.
     pub(super) fn apply(&self, operations: &mut Operations, are_pairs: bool) -> Option<Remark> {
         let reads_empty = reads_empty(&operations.list);
         let written = written_values(&operations.list, are_pairs);
@@ -221,9 +221,9 @@ impl Swaps<'_> {
             each.function == Function::CompareAndSet
                 && (self.return_values || is_conditional_put(each))
         };
-        let is_refusal = |each: &Operation| matches!(each.marks.ending, Ending::Rejected(_));
+        let is_rejection = |each: &Operation| matches!(each.marks.ending, Ending::Rejected(_));
         let mut swaps = operations.list.iter().filter(|each| returns_value(each));
-        let reports_refusals = self.have_flags || swaps.any(is_refusal);
+        let reports_rejections = self.have_flags || swaps.any(is_rejection);
         let mut unwritten = None;
         for swap in operations
             .list
@@ -238,7 +238,7 @@ impl Swaps<'_> {
                     .filter(|value| !value.is_null() && Some(value) != self.absent)
             };
             let is_asked = |old| held(old) == held(expected) || held(old) == held(new);
-            if let Some(old) = self.result_of_refusal(swap).filter(|old| !is_asked(*old)) {
+            if let Some(old) = self.result_of_rejection(swap).filter(|old| !is_asked(*old)) {
                 if written.contains(old.0) {
                     swap.answered = Some(old.0.into());
                     (swap.status, swap.marks.ending) =
@@ -254,15 +254,15 @@ impl Swaps<'_> {
             let is_old = |value| held(old) == held(value);
             // After a success, some stores return nothing or the new value.
             let shows_success = if old.is_null() {
-                reports_refusals
+                reports_rejections
                     || is_conditional_put(swap) && !puts_fill_field && !self.return_values
             } else {
-                reports_refusals && is_old(new)
+                reports_rejections && is_old(new)
             };
             if is_old(expected) || shows_success {
                 continue;
             }
-            if reports_refusals {
+            if reports_rejections {
                 let [old, expected] = [old, expected].map(|value| shown::value(&value.0));
                 let position = swap.completed;
                 let text = format!(
@@ -278,6 +278,6 @@ impl Swaps<'_> {
             swap.answered = Some(old.0.into());
             swap.marks.ending = Ending::Rejected(Rejection::NotSwapped);
         }
-        unwritten.map(|text| Remark::new(Remark::UNWRITTEN_REFUSAL, Remark::NOT_CHECKED, text))
+        unwritten.map(|text| Remark::new(Remark::UNWRITTEN_REJECTION, Remark::NOT_CHECKED, text))
     }
 }

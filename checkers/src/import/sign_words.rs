@@ -18,7 +18,7 @@ const SUCCESSES: &str = "accepted acquired added appended applied changed create
     inserted modified new ok released removed replaced saved stored succeeded success updated written";
 
 /// Parts of words that say that it was not.
-const REFUSALS: &str =
+const REJECTIONS: &str =
     "abort conflict denied duplicate error exception exists fail invalid mismatch refus reject";
 
 /// What is known about the reading that is doubted.
@@ -45,7 +45,7 @@ impl Doubted<'_> {
     }
 
     /// Whether the user has declared some outcomes of a field, but no success.
-    pub(super) fn names_only_refusals(&self, path: &str) -> bool {
+    pub(super) fn names_only_rejections(&self, path: &str) -> bool {
         let words = || self.declared.iter().filter(|word| word.path == path);
         words().next().is_some() && words().all(|word| *word != word.as_success())
     }
@@ -73,8 +73,8 @@ pub(super) enum Sign {
     NoEffect,
     /// A value in a field for errors.
     Error,
-    /// A word for a refusal.
-    Refusal,
+    /// A word for a rejection.
+    Rejection,
     /// Another word without digits.
     Word,
     /// A word with digits: the code of an error, or a tag.
@@ -90,17 +90,17 @@ fn says_success(word: &str) -> bool {
     SUCCESSES.split(' ').any(|success| word == success)
 }
 
-fn says_refusal(word: &str) -> bool {
+fn says_rejection(word: &str) -> bool {
     let word = plain(word);
     word.strip_prefix("not").is_some_and(says_success)
         || word.starts_with("err")
-        || REFUSALS.split(' ').any(|part| word.contains(part))
+        || REJECTIONS.split(' ').any(|part| word.contains(part))
 }
 
-/// Whether a text speaks of a timeout or a connection, and of no refusal.
+/// Whether a text speaks of a timeout or a connection, and of no rejection.
 pub(super) fn leaves_outcome_open(text: &str) -> bool {
-    let refusals = ["conflict", "denied", "refus", "reject"];
-    is_of_transport(text) && !refusals.iter().any(|part| plain(text).contains(part))
+    let rejections = ["conflict", "denied", "refus", "reject"];
+    is_of_transport(text) && !rejections.iter().any(|part| plain(text).contains(part))
 }
 
 /// Whether the numbers of a field may be statuses of HTTP.
@@ -121,11 +121,11 @@ pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<
         // A model may have read this flag.
         "false" if is_result => doubted.unused.contains(&path).then_some(Sign::Weak),
         "true" if is_result => None,
-        "true" if says_refusal(&name) && !name.starts_with("if") => Some(Sign::NoEffect),
+        "true" if says_rejection(&name) && !name.starts_with("if") => Some(Sign::NoEffect),
         "false" if says_success(&name) => Some(Sign::NoEffect),
         "true" | "false" => Some(Sign::Weak),
         "0" if is_count => Some(Sign::NoEffect),
-        word if is_unknown_word(value) && !says_refusal(word) => {
+        word if is_unknown_word(value) && !says_rejection(word) => {
             let has_digit = word.contains(|c: char| c.is_ascii_digit());
             // Some hashes have no digit.
             let is_hash = word.len() >= 8
@@ -139,7 +139,7 @@ pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<
                 Sign::Word
             })
         }
-        _ if is_unknown_word(value) || of_result(value).is_some() => Some(Sign::Refusal),
+        _ if is_unknown_word(value) || of_result(value).is_some() => Some(Sign::Rejection),
         "null" if is_result => Some(Sign::Empty),
         _ if is_in_result && doubted.numbers == Numbers::Known => None,
         "0" if is_in_result => (doubted.numbers == Numbers::Unknown).then_some(Sign::Weak),
@@ -158,7 +158,7 @@ pub(super) fn is_success(path: &str, value: Raw<'_>) -> bool {
         || may_be_status(path) && matches!(value.0, "200" | "201" | "202" | "204")
 }
 
-/// Whether a word only acknowledges a function, as `locked` or `PUT_OK` do. Beside other words, `locked` may be a refusal.
+/// Whether a word only acknowledges a function, as `locked` or `PUT_OK` do. Beside other words, `locked` may be a rejection.
 pub(super) fn acknowledges(word: &str, function: &str) -> bool {
     let word = plain(word);
     let rest = word.strip_prefix(&*plain(function)).unwrap_or(&word);

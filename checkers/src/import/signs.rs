@@ -240,7 +240,7 @@ impl<'h> Responses<'h> {
                     && value.0 == "false"
                     && Function::is_swap(&Raw(write.function).as_name()) =>
             {
-                Some(Sign::Refusal)
+                Some(Sign::Rejection)
             }
             form => form,
         };
@@ -291,10 +291,12 @@ impl<'h> Responses<'h> {
             Sign::Weak => sets_apart && is_answer,
             Sign::Empty => sets_apart && has_outcomes,
             Sign::NoEffect | Sign::Error => sets_apart,
-            Sign::Refusal => sets_apart || is_result || path == "value",
-            // If the user has named the refusals, what all other writes say is the success.
+            Sign::Rejection => sets_apart || is_result || path == "value",
+            // If the user has named the rejections, what all other writes say is the success.
             Sign::Word
-                if !sets_apart && !field.has_success && self.doubted.names_only_refusals(path) =>
+                if !sets_apart
+                    && !field.has_success
+                    && self.doubted.names_only_rejections(path) =>
             {
                 false
             }
@@ -314,7 +316,7 @@ impl<'h> Responses<'h> {
             Sign::Word => true,
             _ => field.has_codes() || marked.form == Sign::Code && self.has_others(&field.worded),
         };
-        let is_text = matches!(marked.form, Sign::Refusal | Sign::Word | Sign::Code);
+        let is_text = matches!(marked.form, Sign::Rejection | Sign::Word | Sign::Code);
         if field.count(marked.form) > MAX_SIGNS || is_text && marked.is_data {
             None
         } else if is_strong {
@@ -337,16 +339,16 @@ impl<'h> Responses<'h> {
                 }
             }
         }
-        let may_all_refuse = self.has_outcomes(path, field)
+        let may_all_reject = self.has_outcomes(path, field)
             || self.has_others(&responses)
             || all.len() == 1
-            || all.iter().all(|(_, form)| *form == Sign::Refusal);
+            || all.iter().all(|(_, form)| *form == Sign::Rejection);
         let frequency = |text: &&str| field.signs[*text].responses.values().sum::<usize>();
         Some(Signs {
             path,
             rarest: all.iter().map(|(text, _)| *text).min_by_key(frequency)?,
             all,
-            may_all_refuse,
+            may_all_reject,
         })
     }
 
@@ -361,8 +363,8 @@ struct Signs<'s> {
     path: &'s str,
     all: Vec<(&'s str, Sign)>,
     rarest: &'s str,
-    /// Whether they may all be refusals. Otherwise one of them is how the store reports a success.
-    may_all_refuse: bool,
+    /// Whether they may all be rejections. Otherwise one of them is how the store reports a success.
+    may_all_reject: bool,
 }
 
 impl Signs<'_> {
@@ -383,10 +385,10 @@ impl Signs<'_> {
 
     /// The sets of signs that may be the rejections: all, all but one, or one.
     fn choices(&self) -> impl Iterator<Item = Vec<OutcomeWord>> {
-        let all = self.may_all_refuse.then(|| self.rejections(|_, _| true));
+        let all = self.may_all_reject.then(|| self.rejections(|_, _| true));
         let texts = || self.all.iter().map(|(text, _)| *text);
         let but_one = texts().map(|success| self.rejections(|text, _| text != success));
-        let one = texts().map(|refusal| self.rejections(|text, _| text == refusal));
+        let one = texts().map(|rejection| self.rejections(|text, _| text == rejection));
         // One of several values that nothing marks is probably the success.
         let is_guess = self.all.iter().all(|(_, form)| *form == Sign::Weak);
         let (first, last) = if is_guess { (None, all) } else { (all, None) };
@@ -408,7 +410,7 @@ pub struct OtherOutcomes {
 pub fn other_outcomes(history: &History, doubted: Doubted<'_>) -> Vec<OtherOutcomes> {
     let responses = Responses::of(history, doubted, None);
     let mut all = outcomes_of(&responses);
-    // A value that several functions return may be a refusal of only one.
+    // A value that several functions return may be a rejection of only one.
     let is_shared = |word: &OutcomeWord| {
         let marked = responses
             .fields
@@ -448,7 +450,7 @@ fn outcomes_of(responses: &Responses<'_>) -> Vec<OtherOutcomes> {
         let has_success = |signs: &Signs<'_>| signs.all.iter().any(|(_, form)| !keep(*form));
         let fields = fields
             .iter()
-            .filter(|signs| signs.may_all_refuse || has_success(signs));
+            .filter(|signs| signs.may_all_reject || has_success(signs));
         fields
             .flat_map(|signs| signs.rejections(|_, form| keep(form)))
             .collect()
@@ -463,10 +465,10 @@ fn outcomes_of(responses: &Responses<'_>) -> Vec<OtherOutcomes> {
     // After an error such as a timeout, some writes have taken effect and others have not.
     let errors = of_all_fields(|form| !matches!(form, Sign::Weak | Sign::Empty | Sign::NoEffect));
     let unknown = errors.iter().map(OutcomeWord::as_unknown).collect();
-    // A flag such as `existed` may be a refusal of only those writes that have a condition.
+    // A flag such as `existed` may be a rejection of only those writes that have a condition.
     let open = strong.iter().filter(|_| responses.doubted.tries_weak_signs);
     let open = open.map(OutcomeWord::as_unknown).collect();
-    // Each kind of refusal may have a flag of its own.
+    // Each kind of rejection may have a flag of its own.
     let rarest = fields.iter().map(|signs| signs.outcome(signs.rarest));
     let mut sets = Vec::new();
     for set in single()

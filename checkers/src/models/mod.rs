@@ -105,8 +105,8 @@ pub enum Untested {
     Unread,
     /// A lock has a holder, but operations have neither owners nor clients.
     NoOwners,
-    /// A refused write has found a value that no operation writes. This is the text that says so.
-    UnwrittenRefusal(String),
+    /// A rejected write has found a value that no operation writes. This is the text that says so.
+    UnwrittenRejection(String),
 }
 
 /// A verdict, and the fields that it does not depend on.

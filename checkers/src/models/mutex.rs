@@ -45,7 +45,7 @@ pub(super) struct State {
 pub(super) struct Request {
     acquires: bool,
     /// Whether it is an attempt that has found the lock held.
-    is_refused: bool,
+    is_rejected: bool,
     /// Whether it is a release that does nothing unless its owner holds the lock.
     may_be_idle: bool,
     /// By how much the holder's acquisition raises the depth, if it is allowed.
@@ -113,8 +113,8 @@ impl Model for Mutex {
             return Step::Next(state.clone());
         }
         let mut next = match (request.acquires, state.depth) {
-            (_, 0) if request.is_refused => return Step::refuse("the lock is free"),
-            _ if request.is_refused => return Step::Next(state.clone()),
+            (_, 0) if request.is_rejected => return Step::refuse("the lock is free"),
+            _ if request.is_rejected => return Step::Next(state.clone()),
             (true, 0) => State {
                 depth: 1,
                 owner: request.owner.clone(),
@@ -169,7 +169,7 @@ impl Model for Mutex {
     }
 
     fn is_read_only(&self, request: &Request, _: Option<&()>) -> Option<bool> {
-        Some(request.is_refused)
+        Some(request.is_rejected)
     }
 
     fn is_too_late(&self, state: &State, request: &Request, _: Option<&()>) -> bool {
@@ -226,19 +226,19 @@ impl Decode for Mutex {
             let is_null = !has_output && roles.any(|role| event.peek(RESPONSE, role).is_some());
             event.reject_if(is_null && event.follows(Convention::NullIsFalse));
         }
-        let is_refused = event.is_rejected();
-        if is_refused
+        let is_rejected = event.is_rejected();
+        if is_rejected
             && !(acquires && !event.is_missing() && event.follows(Convention::FailsOnlyIfHeld))
         {
             return Ok(None);
         }
         let request = Request {
             acquires,
-            is_refused,
+            is_rejected,
             may_be_idle: self.may_be_idle(event, acquires, named),
             reentry,
             owner: owner.map(value),
-            token: token.filter(|_| !is_refused).map(Version::of),
+            token: token.filter(|_| !is_rejected).map(Version::of),
         };
         Ok(Some((request, event.response())))
     }

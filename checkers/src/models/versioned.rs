@@ -110,8 +110,8 @@ pub(super) struct Versioned {
     /// The undeclared field with the old values of writes, and that in which a delete without a result has a value.
     field_of_results: Option<String>,
     field_of_deleted: Option<String>,
-    /// The remark on the first refused write that has found a value which no operation writes.
-    unwritten_refusal: Option<String>,
+    /// The remark on the first rejected write that has found a value which no operation writes.
+    unwritten_rejection: Option<String>,
     reuses_tags: bool,
     written: Written<(u32, Value)>,
     tags: tags::Tags,
@@ -168,7 +168,7 @@ pub(super) struct Request {
     open_result: Option<Box<responses::OpenResult>>,
     /// A value that it has not found.
     other_value: Option<Value>,
-    /// What a condition has that may be a value, and whether that was refused, until the whole file shows if it is a value or a version.
+    /// What a condition has that may be a value, and whether that was rejected, until the whole file shows if it is a value or a version.
     expected: Option<Box<(Value, bool)>>,
 }
 
@@ -257,7 +257,7 @@ impl Versioned {
     /// Whether an operation has found a value that none of those so far writes.
     fn finds_before_write(&self, request: &Request) -> bool {
         let expected = request.expected.as_deref();
-        let accepted = expected.filter(|(_, is_refused)| !is_refused && self.compares_values());
+        let accepted = expected.filter(|(_, is_rejected)| !is_rejected && self.compares_values());
         let found = request.value.as_ref().or(accepted.map(|(value, _)| value));
         found.is_some_and(|value| {
             *value != NULL && self.written.of(&(request.key, value.clone())).writes == 0

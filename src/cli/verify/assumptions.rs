@@ -33,7 +33,7 @@ fn is_condition(name: &str) -> bool {
         || name == "overwrite"
 }
 
-/// An unused field of a valid history that may be a condition: its name says so, or only writes that have it are refused.
+/// An unused field of a valid history that may be a condition: its name says so, or only writes that have it are rejected.
 fn condition(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<String> {
     let unused = unused_fields(&reading.remarks);
     let named = unused.iter().find(|name| is_condition(name));
@@ -62,7 +62,7 @@ fn untested(reading: &Reading) -> Option<String> {
     Some(match model.untested.as_ref()? {
         Untested::Unread => "no cas has a condition; name it with --field condition=PATH for a version or --field expected=PATH for a value, or give --function put=NAME".to_owned(),
         Untested::NoOwners => "operations have neither an owner nor a client, so all count as those of the holder; name one with --field owner=PATH".to_owned(),
-        Untested::UnwrittenRefusal(finding) => unwritten_refusal(finding),
+        Untested::UnwrittenRejection(finding) => unwritten_rejection(finding),
         Untested::NeverMatch(path) => format!(
             "all conditions are texts and all versions are numbers, so none could match; record them alike, or confirm that with {}",
             Flag::field(Role::Condition, path)
@@ -70,10 +70,10 @@ fn untested(reading: &Reading) -> Option<String> {
     })
 }
 
-/// Adds the possible meanings to the finding that a refused write has returned an unwritten value.
-fn unwritten_refusal(finding: &str) -> String {
+/// Adds the possible meanings to the finding that a rejected write has returned an unwritten value.
+fn unwritten_rejection(finding: &str) -> String {
     format!(
-        "{finding}; that is a violation, unless it is the store's sign for a refusal (--outcome rejected=PATH=TEXT) or for no value (--absent)"
+        "{finding}; that is a violation, unless it is the store's sign for a rejection (--outcome rejected=PATH=TEXT) or for no value (--absent)"
     )
 }
 
@@ -85,13 +85,13 @@ fn unfit_replaced_value(arguments: &Arguments, reading: &Reading) -> Option<Stri
         return Some("a write was accepted although it replaced another value than it expected; either the store has ignored its condition, or the role replaced-value is not for that function".to_owned());
     }
     let mut remarks = reading.remarks.iter();
-    let remark = remarks.find(|remark| remark.kind == Remark::UNWRITTEN_REFUSAL)?;
-    (!arguments.preloaded).then(|| unwritten_refusal(&remark.text))
+    let remark = remarks.find(|remark| remark.kind == Remark::UNWRITTEN_REJECTION)?;
+    (!arguments.preloaded).then(|| unwritten_rejection(&remark.text))
 }
 
 /// Why a violation may only show that conditional puts return what they have found. No role fits if the other puts have
 /// that field too, as in a table.
-fn unread_refusals(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<String> {
+fn unread_rejections(arguments: &Arguments, input: &Input, reading: &Reading) -> Option<String> {
     let unused = unused_fields(&reading.remarks);
     let is_open = reading.outcome() == Outcome::Violated
         && reading.judged()?.object() == "register"
@@ -281,7 +281,7 @@ fn doubt(
     if let Some((alternative, violation)) = reversed {
         return Ok(Some(question(arguments, reading, alternative, &violation)));
     }
-    if let Some(why) = untested(reading).or_else(|| unread_refusals(arguments, input, reading)) {
+    if let Some(why) = untested(reading).or_else(|| unread_rejections(arguments, input, reading)) {
         return Ok(Some(why));
     }
     let is_register = arguments.object.is_none()

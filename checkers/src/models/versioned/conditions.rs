@@ -100,10 +100,10 @@ impl Versioned {
             return;
         };
         // A put without a condition is not rejected. A declared field has no usual meaning, but tables fill theirs with null.
-        let is_refused = event.is_rejected() && !event.is_missing() && path.name != "expected";
+        let is_rejected = event.is_rejected() && !event.is_missing() && path.name != "expected";
         let is_declared =
             event.schema.declares(Role::Condition) && (text == "-1" || path.text.contains('.'));
-        if (is_refused || is_declared)
+        if (is_rejected || is_declared)
             && !is_declared_text(event, text)
             && (text == "-1" || existence(event) == (false, false))
         {

@@ -223,7 +223,7 @@ impl Versioned {
             responses.has_flag_or_count = true;
             event.follows(Convention::DeletesReportExistence);
         }
-        let is_open = has_deleted || open_result.found_by_refusal.is_some();
+        let is_open = has_deleted || open_result.found_by_rejection.is_some();
         request.open_result = is_open.then_some(open_result);
         request
     }
@@ -241,10 +241,10 @@ impl Versioned {
             && old.as_ref() == Some(&written)
             && event.follows(Convention::ReturnsStoredValue);
         let needs_key = expected.is_some() || if_present || written == NULL;
-        let is_refused = self
+        let is_rejected = self
             .results
-            .is_refusal(event, if_absent, needs_key, old.as_ref());
-        event.reject_if(is_refused && !may_find_own);
+            .is_rejection(event, if_absent, needs_key, old.as_ref());
+        event.reject_if(is_rejected && !may_find_own);
         if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
             self.demand_flag(event, &written);
         }
@@ -296,7 +296,7 @@ impl Versioned {
         }
         request.value = request.value.or(old);
         request.open_result =
-            open_result.filter(|open| request.put.is_some() || open.found_by_refusal.is_some());
+            open_result.filter(|open| request.put.is_some() || open.found_by_rejection.is_some());
         request.expected = self.bare_expected(event).map(Box::new);
         request
     }
@@ -380,8 +380,8 @@ impl Decode for Versioned {
                 (value, false) => request.value = Some(value),
             }
         }
-        if let Some(finding) = self.apply_refusal(request) {
-            self.unwritten_refusal.get_or_insert(finding);
+        if let Some(finding) = self.apply_rejection(request) {
+            self.unwritten_rejection.get_or_insert(finding);
         }
         self.apply_result(request);
         if let Some(found) = self.unwritten(request) {
@@ -431,8 +431,8 @@ impl Decode for Versioned {
     fn untested(&self) -> Option<Untested> {
         if self.has_cas && !self.has_conditional_cas {
             return Some(Untested::Unread);
-        } else if let Some(finding) = &self.unwritten_refusal {
-            return Some(Untested::UnwrittenRefusal(finding.clone()));
+        } else if let Some(finding) = &self.unwritten_rejection {
+            return Some(Untested::UnwrittenRejection(finding.clone()));
         }
         let path = self
             .field_without_match()

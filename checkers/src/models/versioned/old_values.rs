@@ -10,7 +10,7 @@ use crate::{
     import::{
         FieldRole, OtherRoles,
         outcome::of_result,
-        refusals::{may_be_found, remark_on_unwritten},
+        rejections::{may_be_found, remark_on_unwritten},
         roles::Role,
     },
     models::{
@@ -85,7 +85,7 @@ impl Versioned {
     }
 
     /// The value that a rejected write may have found, unless it only repeats the request.
-    fn result_of_refusal(event: &Event<'_>, result: Raw<'_>) -> Option<Value> {
+    fn result_of_rejection(event: &Event<'_>, result: Raw<'_>) -> Option<Value> {
         let repeats = |role| {
             event
                 .peek(REQUEST, role)
@@ -97,8 +97,8 @@ impl Versioned {
     }
 
     /// Lets a rejected write read the value that it has found, if some operation writes that. Otherwise returns a remark on it.
-    pub(super) fn apply_refusal(&self, request: &mut Request) -> Option<String> {
-        let found = request.open_result.as_mut()?.found_by_refusal.take()?;
+    pub(super) fn apply_rejection(&self, request: &mut Request) -> Option<String> {
+        let found = request.open_result.as_mut()?.found_by_rejection.take()?;
         request.open_result = None;
         if self.written.of(&(request.key, found.clone())).writes == 0 {
             return remark_on_unwritten(Raw(&found)).filter(|_| !self.is_preloaded);
@@ -122,13 +122,13 @@ impl Versioned {
             return (None, open_result);
         };
         if self.returns_old_values && event.is_rejected() && !event.is_missing() {
-            let Some(found) = Self::result_of_refusal(event, result) else {
+            let Some(found) = Self::result_of_rejection(event, result) else {
                 return (None, None);
             };
             self.written
                 .read((event.key, found.clone()), event.completed);
             let open_result = OpenResult {
-                found_by_refusal: Some(found),
+                found_by_rejection: Some(found),
                 ..OpenResult::default()
             };
             return (None, Some(Box::new(open_result)));

@@ -92,7 +92,7 @@ pub(super) struct OpenResult {
     /// The value of such an operation, unless that can only be the written one. It may stand in the place of the result.
     pub(super) own: Option<Value>,
     /// What a rejected write has returned, which is the key's value if some operation writes it.
-    pub(super) found_by_refusal: Option<Value>,
+    pub(super) found_by_rejection: Option<Value>,
 }
 
 impl OpenResult {

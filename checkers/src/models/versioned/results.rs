@@ -1,4 +1,4 @@
-//! Works out whether the result of a write is a refusal.
+//! Works out whether the result of a write is a rejection.
 
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
 
@@ -25,7 +25,7 @@ pub(super) struct Results {
 
 /// Whether null at a path is a success: the status or the user says so, or the result is only a part of that field.
 fn is_empty_body(event: &Event<'_>, path: &str) -> bool {
-    // A 200 may also carry a refusal.
+    // A 200 may also carry a rejection.
     if matches!(
         event.peek(RESPONSE, Role::Status),
         Some((_, Raw("201" | "204")))
@@ -99,8 +99,8 @@ impl Results {
         }
     }
 
-    /// Whether the result of a write is a refusal. `old` is the value that it has found, if it returns that.
-    pub(super) fn is_refusal(
+    /// Whether the result of a write is a rejection. `old` is the value that it has found, if it returns that.
+    pub(super) fn is_rejection(
         &mut self,
         event: &Event<'_>,
         if_absent: bool,

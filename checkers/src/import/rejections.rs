@@ -1,6 +1,6 @@
-//! What the result of a refused write says, in a store whose writes return the value that they have found.
+//! What the result of a rejected write says, in a store whose writes return the value that they have found.
 //!
-//! If some operation writes that value, the refusal is a read of it. Any other may be the store's sign for a refusal, or the
+//! If some operation writes that value, the rejection is a read of it. Any other may be the store's sign for a rejection, or the
 //! violation, so the user is asked.
 
 use sibcheck_checkers_core::raw_json::Raw;
@@ -25,7 +25,7 @@ pub(crate) fn remark_on_unwritten(result: Raw<'_>) -> Option<String> {
         && !is_word_for_none(result);
     is_open.then(|| {
         format!(
-            "a refused write has found {}, which no operation writes",
+            "a rejected write has found {}, which no operation writes",
             shown::value(&result.0)
         )
     })
