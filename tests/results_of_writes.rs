@@ -316,3 +316,32 @@ fn a_delete_without_a_result_may_still_report_a_missing_key() {
     let declared = format!("{flags},deletes-report-existence --outcome setnx:ok=result=null");
     verify("void", &wrong, &declared).expect(1, &[]);
 }
+
+#[test]
+fn an_unwritten_value_of_any_form_is_a_question() {
+    let flags = "--field cas:replaced-value=prev --field function=f";
+    for found in ["7.5", r#""c d""#, "[7 8]"] {
+        let history = edn(&format!(
+            "1 put :value 1 > :ok; 1 cas :value [2 3] > :ok :swapped false :prev {found}; 1 get > :ok :value 1"
+        ));
+        verify("form", &history, flags).expect(3, &["which no operation writes"]);
+    }
+    let history = edn(
+        r#"1 put :value 1 > :ok; 1 cas :value [2 3] > :ok :swapped false :prev "has changed"; 1 get > :ok :value 1"#,
+    );
+    verify(
+        "form",
+        &history,
+        &format!("{flags} --outcome rejected=prev=changed"),
+    )
+    .expect(0, &[]);
+}
+
+#[test]
+fn a_rejected_put_has_found_a_value() {
+    let flags = "--field put:replaced-value=prev --outcome put:rejected=code=busy";
+    for (found, code) in [("3", 0), ("2", 1), ("7", 3), ("6", 0), ("", 0)] {
+        let rows = format!("put,2,, put,3,2, put,6,{found},busy get,3,,");
+        check("value,prev,code", &rows, flags).expect(code, &[]);
+    }
+}

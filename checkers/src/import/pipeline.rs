@@ -199,6 +199,7 @@ impl Paired {
                 outcomes: declared.iter().filter_map(FieldRole::outcome).collect(),
                 have_flags: extras.columns.has(Column::Swapped),
             };
+            remarks.extend(swaps.read_rejections(&mut operations.list, are_pairs));
             remarks.extend(swaps.apply(operations, are_pairs));
             replaced::apply(operations, &layout.replacing, are_pairs);
         } else if extras.columns.has(Column::Replaced) {

@@ -140,15 +140,18 @@ fn expected_and_new(swap: &Operation, are_pairs: bool) -> Option<[Raw<'_>; 2]> {
     }
 }
 
-/// The values that operations write.
-fn written_values(operations: &[Operation], are_pairs: bool) -> BTreeSet<String> {
-    let values = operations.iter().filter_map(|each| match each.function {
-        Function::CompareAndSet => expected_and_new(each, are_pairs).map(|[_, new]| new),
-        Function::Write if are_pairs => keys::split(each).map(|(_, [value, _])| value),
-        Function::Write => each.asked(),
+/// The value that an operation writes.
+fn written(operation: &Operation, are_pairs: bool) -> Option<Raw<'_>> {
+    match operation.function {
+        Function::CompareAndSet => expected_and_new(operation, are_pairs).map(|[_, new]| new),
+        Function::Write if are_pairs => keys::split(operation).map(|(_, [value, _])| value),
+        Function::Write => operation.asked(),
         _ => None,
-    });
-    values.map(|value| value.0.to_owned()).collect()
+    }
+}
+
+fn is_conditional_put(operation: &Operation) -> bool {
+    operation.request_field("expected").is_some()
 }
 
 /// What a successful operation has found.
@@ -199,59 +202,92 @@ pub(super) struct Swaps<'a> {
 }
 
 impl Swaps<'_> {
-    /// What a rejected compare-and-set may have found.
-    fn result_of_rejection<'o>(&self, swap: &'o Operation) -> Option<Raw<'o>> {
-        let is_rejected =
-            matches!(swap.marks.ending, Ending::Rejected(why) if why != Rejection::Missing);
-        replaced(swap)
-            .filter(|value| is_rejected && may_be_found(*value, self.outcomes.iter().copied()))
+    /// What a rejected write may have found.
+    fn result_of_rejection<'o>(&self, write: &'o Operation, are_pairs: bool) -> Option<Raw<'o>> {
+        let is_rejected = match write.marks.ending {
+            // A put counts as written in spite of that flag.
+            Ending::Rejected(Rejection::NotSwapped) => write.function == Function::CompareAndSet,
+            ending => matches!(ending, Ending::Rejected(why) if why != Rejection::Missing),
+        };
+        let swap = expected_and_new(write, are_pairs);
+        let expected = swap.filter(|_| write.function == Function::CompareAndSet);
+        let request = expected
+            .map(|[expected, _]| expected)
+            .into_iter()
+            .chain(written(write, are_pairs));
+        replaced(write).filter(|value| {
+            is_rejected && may_be_found(*value, request, self.outcomes.iter().copied())
+        })
+    }
+
+    /// A value as JSON, unless it stands for none.
+    fn held(&self, value: Raw<'_>) -> Option<Json> {
+        Some(value.to_json_with(true))
+            .filter(|value| !value.is_null() && Some(value) != self.absent)
+    }
+
+    /// Whether the response to an operation has the value that it has found, if it is a compare-and-set.
+    fn returns_value(&self, each: &Operation) -> bool {
+        each.function == Function::CompareAndSet && (self.return_values || is_conditional_put(each))
+    }
+
+    /// Lets each rejected write read the value that it has found. Returns a remark on the first such value that nobody writes.
+    pub(super) fn read_rejections(
+        &self,
+        list: &mut [Operation],
+        are_pairs: bool,
+    ) -> Option<Remark> {
+        let values = list.iter().filter_map(|each| written(each, are_pairs));
+        let values: BTreeSet<_> = values.map(|value| value.0.to_owned()).collect();
+        let mut unwritten = None;
+        for write in list {
+            let is_plain = matches!(write.function, Function::Write | Function::Delete);
+            let old = (is_plain || self.returns_value(write))
+                .then(|| self.result_of_rejection(write, are_pairs));
+            let Some(old) = old.flatten() else {
+                continue;
+            };
+            if values.contains(old.0) {
+                write.answered = Some(old.0.into());
+                // A compare-and-set that has found neither of its values is a read.
+                if let Some(swap) = keys::swap_of(write, Raw::NULL, are_pairs) {
+                    (write.asked, write.function) = (Some(swap), Function::CompareAndSet);
+                }
+                (write.status, write.marks.ending) =
+                    (Status::Ok, Ending::Rejected(Rejection::NotSwapped));
+            } else if self.held(old).is_some_and(|old| Some(&old) != self.initial) {
+                unwritten = unwritten.or_else(|| remark_on_unwritten(old));
+            }
+        }
+        unwritten.map(|text| Remark::new(Remark::UNWRITTEN_REJECTION, Remark::NOT_CHECKED, text))
     }
 
     /// Rejects each compare-and-set that has found another value than it expected, and keeps that value. If the store reports rejections itself,
-    /// returns a remark on the first such operation that it has accepted, or else on a rejection that has found an unwritten value.
+    /// returns a remark on the first such operation that it has accepted.
     pub(super) fn apply(&self, operations: &mut Operations, are_pairs: bool) -> Option<Remark> {
         let reads_empty = reads_empty(&operations.list);
-        let written = written_values(&operations.list, are_pairs);
-        let is_conditional_put = |each: &Operation| each.request_field("expected").is_some();
         let puts_fill_field = operations.list.iter().any(|each| {
             let old = found(each, reads_empty).filter(|old| !old.is_null());
             old.is_some() && old == each.request_field("expected")
         });
-        let returns_value = |each: &Operation| {
-            each.function == Function::CompareAndSet
-                && (self.return_values || is_conditional_put(each))
-        };
         let is_rejection = |each: &Operation| matches!(each.marks.ending, Ending::Rejected(_));
-        let mut swaps = operations.list.iter().filter(|each| returns_value(each));
+        let mut swaps = operations
+            .list
+            .iter()
+            .filter(|each| self.returns_value(each));
         let reports_rejections = self.have_flags || swaps.any(is_rejection);
-        let mut unwritten = None;
         for swap in operations
             .list
             .iter_mut()
-            .filter(|each| returns_value(each))
+            .filter(|each| self.returns_value(each))
         {
             let Some([expected, new]) = expected_and_new(swap, are_pairs) else {
                 continue;
             };
-            let held = |value: Raw<'_>| {
-                Some(value.to_json_with(true))
-                    .filter(|value| !value.is_null() && Some(value) != self.absent)
-            };
-            let is_asked = |old| held(old) == held(expected) || held(old) == held(new);
-            if let Some(old) = self.result_of_rejection(swap).filter(|old| !is_asked(*old)) {
-                if written.contains(old.0) {
-                    swap.answered = Some(old.0.into());
-                    (swap.status, swap.marks.ending) =
-                        (Status::Ok, Ending::Rejected(Rejection::NotSwapped));
-                } else if held(old).is_some_and(|old| Some(&old) != self.initial) {
-                    unwritten = unwritten.or_else(|| remark_on_unwritten(old));
-                }
-                continue;
-            }
             let Some(old) = found(swap, reads_empty || expected == EMPTY) else {
                 continue;
             };
-            let is_old = |value| held(old) == held(value);
+            let is_old = |value| self.held(old) == self.held(value);
             // After a success, some stores return nothing or the new value.
             let shows_success = if old.is_null() {
                 reports_rejections
@@ -278,6 +314,6 @@ impl Swaps<'_> {
             swap.answered = Some(old.0.into());
             swap.marks.ending = Ending::Rejected(Rejection::NotSwapped);
         }
-        unwritten.map(|text| Remark::new(Remark::UNWRITTEN_REJECTION, Remark::NOT_CHECKED, text))
+        None
     }
 }

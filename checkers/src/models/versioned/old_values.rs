@@ -86,14 +86,10 @@ impl Versioned {
 
     /// The value that a rejected write may have found, unless it only repeats the request.
     fn result_of_rejection(event: &Event<'_>, result: Raw<'_>) -> Option<Value> {
-        let repeats = |role| {
-            event
-                .peek(REQUEST, role)
-                .is_some_and(|(_, own)| own == result)
-        };
+        let request = [Role::Value, Role::Condition].map(|role| event.peek(REQUEST, role));
+        let request = request.into_iter().flatten().map(|(_, own)| own);
         let found = event.unless_absent(unwrapped(result, event));
-        let is_own = repeats(Role::Value) || repeats(Role::Condition);
-        (!is_own && may_be_found(Raw(&found), event.outcomes())).then_some(found)
+        may_be_found(Raw(&found), request, event.outcomes()).then_some(found)
     }
 
     /// Lets a rejected write read the value that it has found, if some operation writes that. Otherwise returns a remark on it.
