@@ -345,3 +345,25 @@ fn a_rejected_put_has_found_a_value() {
         check("value,prev,code", &rows, flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_put_that_has_not_swapped_may_be_rejected() {
+    for (role, [yes, no]) in [
+        ("", ["true", "false"]),
+        ("", ["1", "0"]),
+        ("--field put:replaced-value=prev", ["true", "false"]),
+    ] {
+        let [accepted, rejected] =
+            ["ok", "rejected"].map(|name| format!("--outcome 'put:{name}=swapped={no}'"));
+        let old = if role.is_empty() { "" } else { "2" };
+        for (read, codes) in [("2", [1, 0]), ("6", [0, 1])] {
+            let rows = format!("put,2,,{yes} put,6,{old},{no} get,{read},,{no}");
+            let check = |more: &str| check("value,prev,swapped", &rows, &format!("{role} {more}"));
+            check("").expect(3, &[&accepted, &rejected]);
+            check(&accepted).expect(codes[0], &[]);
+            check(&rejected).expect(codes[1], &[]);
+        }
+    }
+    check("value,swapped", "put,2,false put,6,false get,6,false", "").expect(0, &[]);
+    check("value,swapped", "put,2,false put,6,false get,2,false", "").expect(1, &[]);
+}

@@ -1,7 +1,7 @@
 //! Finds flags such as `ok` that are false without an error. They were read as timeouts, but Go's maps report an absent key
 //! so, and one structure for all results has the flag for writes too.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use sibcheck_checkers_core::{
     ending::{Ending, Rejection},
@@ -9,21 +9,27 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    OutcomeWord, Remark,
+    OtherRoles, OutcomeWord, Remark,
     access::{Access, suggested_absence},
     columns::{Column, Fields},
     event::Function,
+    function_names::FunctionNames,
     outcome::{Kind, has_flag_as_status, is_error, is_false, said_within},
-    pairing::Operations,
+    pairing::{Operation, Operations},
 };
 use crate::outside::Outside;
 
 /// The most flags that are kept.
 const MAX_FLAGS: usize = 64;
 
-/// The first such flags by their lines, each as a sign of absence.
+/// The false flags of a file.
 #[derive(Debug, Default)]
-pub(super) struct FalseFlags(BTreeMap<u64, OutcomeWord>);
+pub(super) struct FalseFlags {
+    /// The first such flags by their lines, each as a sign of absence.
+    first: BTreeMap<u64, OutcomeWord>,
+    /// The first false `swapped`, as a sign of a rejection.
+    not_swapped: Option<OutcomeWord>,
+}
 
 fn false_flag(fields: &Fields) -> Option<OutcomeWord> {
     let has_error = |fields: &Fields| {
@@ -47,30 +53,83 @@ fn false_flag(fields: &Fields) -> Option<OutcomeWord> {
 impl FalseFlags {
     /// Notes the flag of a completion that has shown nothing.
     pub(super) fn note(&mut self, line: u64, fields: &Fields, ending: Ending) {
+        if ending == Ending::Rejected(Rejection::NotSwapped) && self.not_swapped.is_none() {
+            let flag = fields.get(Column::Swapped);
+            self.not_swapped = flag.map(|flag| OutcomeWord::rejection("swapped", &flag.as_name()));
+        }
         let is_open = matches!(
             ending,
             Ending::Unknown | Ending::Rejected(Rejection::Condition)
         );
-        if is_open && self.0.len() < MAX_FLAGS {
-            self.0.extend(false_flag(fields).map(|word| (line, word)));
+        if is_open && self.first.len() < MAX_FLAGS {
+            self.first
+                .extend(false_flag(fields).map(|word| (line, word)));
         }
     }
 
     /// Adds those of a later part of the file.
     pub(super) fn add(&mut self, later: &Self) {
-        let first = later.0.iter().take(MAX_FLAGS - self.0.len());
-        self.0
+        self.not_swapped = self
+            .not_swapped
+            .take()
+            .or_else(|| later.not_swapped.clone());
+        let first = later.first.iter().take(MAX_FLAGS - self.first.len());
+        self.first
             .extend(first.map(|(line, word)| (*line, word.clone())));
+    }
+
+    /// Lets puts and deletes succeed in spite of a false `swapped`, which typed languages fill in for all functions.
+    /// Unless all have it, returns the other reading for each such function. That is stricter if its own flags differ.
+    pub(super) fn accept_unswapped(
+        &self,
+        operations: &mut Operations,
+        names: &FunctionNames,
+    ) -> Vec<Remark> {
+        let Some(word) = &self.not_swapped else {
+            return Vec::new();
+        };
+        let (mut unswapped, mut swapped) = (BTreeSet::new(), BTreeSet::new());
+        for Operation {
+            function, marks, ..
+        } in &mut operations.list
+        {
+            let usual = match function {
+                Function::Write => "put",
+                Function::Delete => "delete",
+                _ => continue,
+            };
+            let name = names.with_alias(marks.alias).unwrap_or(usual);
+            if marks.ending == Ending::Rejected(Rejection::NotSwapped) {
+                marks.ending = Ending::Succeeded;
+                unswapped.insert(name);
+            } else if marks.ending == Ending::Succeeded {
+                swapped.insert(name);
+            }
+        }
+        if swapped.is_empty() {
+            return Vec::new();
+        }
+        let remark = |name: &str| {
+            let rejection = word.clone().only_for(name);
+            let text = format!("a {} has written although swapped is false", Outside(name));
+            let roles = OtherRoles {
+                assumed: vec![rejection.as_success().into()],
+                other: vec![rejection.into()],
+                is_stricter: swapped.contains(name),
+            };
+            Remark::assumption("filled_flag", text, roles)
+        };
+        unswapped.into_iter().map(remark).collect()
     }
 
     /// The remark on the first that was read as a timeout.
     pub(super) fn remark(&self, operations: &Operations) -> Option<Remark> {
-        self.0.first_key_value()?;
+        self.first.first_key_value()?;
         let mut unknown = operations
             .list
             .iter()
             .filter(|each| each.marks.ending == Ending::Unknown);
-        let word = unknown.find_map(|each| self.0.get(&operations.line(each.completed)))?;
+        let word = unknown.find_map(|each| self.first.get(&operations.line(each.completed)))?;
         let [path, text] = [&word.path, &word.text].map(Outside);
         let text = format!(
             "{path} {text} without an error is a timeout; confirm that with --outcome unknown={path}={text}, or say for each function what it means, as in --outcome get:missing={path}={text} (also ok, rejected)"
@@ -80,7 +139,7 @@ impl FalseFlags {
 
     /// What they may say, unless only some puts have one: that reads have found nothing, and that writes leave it unset.
     pub(super) fn other_outcomes(&self, operations: &Operations) -> Vec<OutcomeWord> {
-        if self.0.is_empty() {
+        if self.first.is_empty() {
             return Vec::new();
         }
         let (mut of_reads, mut of_writes, mut flagged_puts) = (Vec::new(), Vec::new(), 0);
@@ -90,7 +149,7 @@ impl FalseFlags {
                 function, found, ..
             } = Access::of(operations, operation);
             let ending = operation.marks.ending;
-            let flag = self.0.get(&operations.line(operation.completed));
+            let flag = self.first.get(&operations.line(operation.completed));
             let Some(flag) = flag.filter(|_| ending != Ending::Succeeded) else {
                 has_found_nothing |= function == Some(Function::Read) && found == Some(Raw::NULL);
                 has_put |= function == Some(Function::Write) && ending == Ending::Succeeded;
@@ -115,7 +174,7 @@ impl FalseFlags {
         if !has_put && flagged_puts > 1 {
             of_writes.extend(of_reads.into_iter().filter(|_| !has_found_nothing));
             of_writes
-        } else if flagged_puts == 0 && suggested_absence(&self.0, operations).is_some() {
+        } else if flagged_puts == 0 && suggested_absence(&self.first, operations).is_some() {
             of_reads
         } else {
             Vec::new()

@@ -40,7 +40,7 @@ pub(super) struct OpenErrors {
     others: BTreeMap<u64, OutcomeWord>,
     /// The first that has left its outcome open, without speaking of a timeout.
     unexplained: Option<OutcomeWord>,
-    flags: FalseFlags,
+    pub(super) flags: FalseFlags,
 }
 
 fn words(error: &str) -> impl Iterator<Item = &str> {

@@ -186,6 +186,8 @@ impl Paired {
         let declared: Vec<_> = layout.declared().cloned().collect();
         remarks.extend(conditions::late_conditions(operations, &declared));
         remarks.extend(conditions::apply(operations, expects_absent, are_pairs));
+        let flags = &extras.errors.flags;
+        remarks.extend(flags.accept_unswapped(operations, &layout.names));
         if declared
             .iter()
             .any(|field| field.role == Role::ReplacedValue)

@@ -173,12 +173,6 @@ pub(super) fn apply(
 ) {
     let reads_empty = reads_empty(list);
     for operation in list {
-        // Typed languages fill the flag of a compare-and-set in other functions too.
-        if matches!(operation.function, Function::Write | Function::Delete)
-            && operation.marks.ending == Ending::Rejected(Rejection::NotSwapped)
-        {
-            operation.marks.ending = Ending::Succeeded;
-        }
         let old = found(operation, reads_empty)
             .or_else(|| replacing.has_omitted_null(operation)?.then_some(Raw::NULL));
         let swap = old.and_then(|old| keys::swap_of(operation, old, are_pairs));
@@ -204,11 +198,8 @@ pub(super) struct Swaps<'a> {
 impl Swaps<'_> {
     /// What a rejected write may have found.
     fn result_of_rejection<'o>(&self, write: &'o Operation, are_pairs: bool) -> Option<Raw<'o>> {
-        let is_rejected = match write.marks.ending {
-            // A put counts as written in spite of that flag.
-            Ending::Rejected(Rejection::NotSwapped) => write.function == Function::CompareAndSet,
-            ending => matches!(ending, Ending::Rejected(why) if why != Rejection::Missing),
-        };
+        let is_rejected =
+            matches!(write.marks.ending, Ending::Rejected(why) if why != Rejection::Missing);
         let swap = expected_and_new(write, are_pairs);
         let expected = swap.filter(|_| write.function == Function::CompareAndSet);
         let request = expected
