@@ -161,7 +161,11 @@ fn a_sign_of_a_refusal_is_tried_for_every_object_and_format() {
             ("append", "--model stream", ["[1,2]", "[1,2,3]"]),
         ] {
             let option = format!("--outcome 'rejected={word}'");
-            let declared = format!("{flags} {option}");
+            let mut declared = format!("{flags} {option}");
+            // A 1 as the result of an append may also be a length.
+            if function == "append" && word == "result=0" {
+                declared += " --convention returns-no-value";
+            }
             for correct in three_writes(function, signs, unseen) {
                 verify("signs", &correct, flags).expect(3, &[&option]);
                 verify("signs", &correct, &declared).expect(0, &[]);

@@ -367,3 +367,22 @@ fn a_put_that_has_not_swapped_may_be_rejected() {
     check("value,swapped", "put,2,false put,6,false get,6,false", "").expect(0, &[]);
     check("value,swapped", "put,2,false put,6,false get,2,false", "").expect(1, &[]);
 }
+
+#[test]
+fn an_outcome_among_the_results_of_appends_leaves_their_lengths() {
+    for (outcome, sign) in [("unknown", "timeout"), ("rejected", "-1")] {
+        let flags = format!("--model stream --convention usual --outcome {outcome}=result={sign}");
+        for (second, code) in [(2, 0), (1, 1)] {
+            let rows = format!("append,a,1 append,b,{second} length,,2 append,c,{sign}");
+            check("value,result", &rows, &flags).expect(code, &[]);
+        }
+    }
+}
+
+#[test]
+fn the_results_of_appends_may_be_status_codes() {
+    let check = |rows: &str| check("value,result", rows, "--model stream --convention usual");
+    check("append,a,201 append,b,200 length,,2").expect(0, &[]);
+    check("append,a,201 append,b,200 length,,1").expect(1, &[]);
+    check("append,a,1 append,b,200 length,,2").expect(1, &[]);
+}

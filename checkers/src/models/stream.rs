@@ -26,6 +26,9 @@ use crate::{
 /// How the refusal of an append begins that a read contradicts.
 pub(super) const READ_LATER: &str = "a read shows";
 
+/// The codes with which HTTP acknowledges a write. If all appends return these, none has returned the first length.
+const SUCCESS_CODES: [i64; 3] = [200, 201, 204];
+
 #[derive(Default)]
 pub(super) struct Stream {
     /// The record at each key and offset, according to the first read of it.
@@ -35,6 +38,8 @@ pub(super) struct Stream {
     written: Written<(u32, Value)>,
     /// The keys with an append of no records, which may create an empty stream.
     may_be_empty: BTreeSet<u32>,
+    /// Whether some append has returned a number that is no status code.
+    has_lengths: bool,
 }
 
 #[derive(PartialEq, Eq, Hash)]
@@ -47,6 +52,8 @@ pub(super) struct Append {
     expected: Option<i128>,
     returned: Option<i128>,
     read_at: Option<i128>,
+    /// Whether the returned one follows from a result that may be a status code.
+    may_be_code: bool,
 }
 
 #[derive(PartialEq, Eq, Hash)]
@@ -170,12 +177,21 @@ impl Stream {
         let count = records.len() as i128;
         let before = new_length(event)?.map(|length| length.saturating_sub(count));
         let returned = offset(event, RESPONSE, Role::Offset)?.or(before);
+        let by_result = returned
+            .is_none()
+            .then(|| length_by_result(event, count))
+            .flatten();
+        let code = by_result.and(event.result()).and_then(Raw::as_i64);
+        let may_be_code =
+            code.is_some_and(|code| SUCCESS_CODES.contains(&code) && count < code.into());
+        self.has_lengths |= by_result.is_some() && !may_be_code;
         Ok(Some(Request::Append(Append {
             key: event.key,
             records,
             if_present,
             expected,
-            returned: returned.or_else(|| length_by_result(event, count)),
+            returned: returned.or(by_result),
+            may_be_code,
             read_at: None,
         })))
     }
@@ -304,12 +320,7 @@ fn new_length(event: &Event<'_>) -> Result<Option<i128>, String> {
 /// The length that an append of `count` records has found, if its result is a number. That is the new version, which is usually the length.
 fn length_by_result(event: &Event<'_>, count: i128) -> Option<i128> {
     let result = event.response().and(event.result())?;
-    let path = event
-        .peek(RESPONSE, Role::Output)
-        .map(|(path, _)| &path.text);
-    let is_outcome = event
-        .outcomes()
-        .any(|word| path.is_some_and(|path| word.is_at(path)) || word.matches(result));
+    let is_outcome = event.outcomes().any(|word| word.matches(result));
     integer(result).ok().filter(|_| !is_outcome)?;
     let is_before = event.follows(Convention::ReturnsOldValue);
     let length = length_at(result, event).ok()??;
@@ -377,6 +388,8 @@ impl Decode for Stream {
             Request::Append(Append {
                 key,
                 records,
+                returned,
+                may_be_code,
                 read_at,
                 ..
             }),
@@ -385,6 +398,7 @@ impl Decode for Stream {
         else {
             return;
         };
+        returned.take_if(|_| *may_be_code && !self.has_lengths);
         for (at, record) in (0..).zip(records) {
             let place = (*key, record.clone());
             match self.offsets.get(&place) {

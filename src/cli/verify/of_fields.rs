@@ -181,9 +181,11 @@ fn in_file(arguments: &Arguments, ways: Vec<OtherOutcomes>) -> Vec<OtherOutcomes
 fn of_outcomes(arguments: &Arguments, reading: &Reading, history: &History) -> Vec<Alternative> {
     let (unused, model) = (unused_fields(&reading.remarks), reading.model.as_ref());
     let has_read_results = model.is_none() && !unused.iter().any(|name| is_result_field(name));
+    let skips_lengths = model.is_some_and(|reading| reading.model == BuiltIn::Stream)
+        && arguments.conventions.contains(&Convention::ReturnsNoValue);
     let numbers = if has_read_results || is_counter(reading) || unused.contains(&Remark::SUMS) {
         Numbers::Known
-    } else if arguments.conventions.is_empty() {
+    } else if arguments.conventions.is_empty() || skips_lengths {
         Numbers::Unknown
     } else {
         Numbers::ZeroIsKnown
