@@ -386,3 +386,22 @@ fn the_results_of_appends_may_be_status_codes() {
     check("append,a,201 append,b,200 length,,1").expect(1, &[]);
     check("append,a,1 append,b,200 length,,2").expect(1, &[]);
 }
+
+#[test]
+fn tags_start_again_only_after_a_delete_of_their_key() {
+    let flags = "--model revisioned --convention versions-restart,usual";
+    for (rows, code) in [
+        ("put,k,a,x put,k,b,y delete,k,, put,k,c,x get,k,c,x", 0),
+        ("put,k,a,x put,k,b,y put,k,c,x delete,k,,", 1),
+        ("put,k,a,x put,k,b,y delete,l,, put,k,c,x", 1),
+        ("put,k,a,x delete,k,, put,k,b,x put,k,c,y put,k,d,x", 1),
+    ] {
+        check("key,value,etag", rows, flags).expect(code, &[]);
+    }
+    // The delete overlaps a put, or has timed out long before.
+    for delete in ["5,7,delete,,", "0,,delete,,"] {
+        let table =
+            format!("start,end,op,value,etag\n1,2,put,a,x\n3,6,put,b,x\n{delete}\n8,9,get,b,x");
+        verify("overlap", &table, flags).expect(0, &[]);
+    }
+}

@@ -162,8 +162,8 @@ pub(super) struct Request {
     may_be_rejected: bool,
     /// Whether it does nothing if it finds the value that it writes.
     may_find_own: bool,
-    /// Whether another response has shown its tag with another value.
-    has_reused_tag: bool,
+    /// The span of it and another operation that has shown its tag with another value.
+    reused_tag: Option<Box<tags::Span>>,
     /// What a write has returned, until the whole file shows what that means.
     open_result: Option<Box<responses::OpenResult>>,
     /// A value that it has not found.
@@ -265,7 +265,7 @@ impl Versioned {
     }
 
     fn apply(&self, state: &State, request: &Request) -> Result<State, &'static str> {
-        if request.has_reused_tag {
+        if request.reused_tag.is_some() {
             return Err("its tag is also that of another value");
         }
         let mut old = state.clone();

@@ -274,6 +274,9 @@ impl Versioned {
         } else {
             if written == NULL {
                 self.has_deletes = true;
+                if self.restarts && !self.counts {
+                    self.tags.note_restart(event);
+                }
                 event.follows(if returned.is_some() {
                     Convention::DeletesHaveVersions
                 } else {
@@ -356,10 +359,7 @@ impl Decode for Versioned {
             }
             _ => return unknown("get, put, cas, setnx (a put if absent) and delete"),
         };
-        if self.has_tags && !self.counts && event.response().is_some() && !self.tags.note(&request)
-        {
-            request.has_reused_tag = !event.follows(Convention::ReusesTags);
-        }
+        request.reused_tag = self.note_tag(event, &request).map(Box::new);
         let response = event.response().or(request.may_be_rejected.then_some(()));
         let has_content = request != Request::default();
         request.key = event.key;
