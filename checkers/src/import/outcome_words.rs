@@ -99,7 +99,8 @@ impl OutcomeWord {
         self.function.as_deref()
     }
 
-    pub(crate) fn is_rejection(&self) -> bool {
+    /// Whether it is a sign of a false condition.
+    pub fn is_rejection(&self) -> bool {
         self.outcome == OUTCOMES[1]
     }
 

@@ -248,19 +248,13 @@ impl Versioned {
         state.version.as_ref() != Some(version)
     }
 
-    /// The value that an operation has found, if none writes it.
+    /// The value that an operation has found, if none of those so far writes it.
     fn unwritten<'r>(&self, request: &'r Request) -> Option<&'r Value> {
-        let found = request.value.as_ref().filter(|value| **value != NULL)?;
-        (self.written.of(&(request.key, found.clone())).writes == 0).then_some(found)
-    }
-
-    /// Whether an operation has found a value that none of those so far writes.
-    fn finds_before_write(&self, request: &Request) -> bool {
         let expected = request.expected.as_deref();
         let accepted = expected.filter(|(_, is_rejected)| !is_rejected && self.compares_values());
         let found = request.value.as_ref().or(accepted.map(|(value, _)| value));
-        found.is_some_and(|value| {
-            *value != NULL && self.written.of(&(request.key, value.clone())).writes == 0
+        found.filter(|value| {
+            **value != NULL && self.written.of(&(request.key, (*value).clone())).writes == 0
         })
     }
 

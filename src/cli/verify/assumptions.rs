@@ -230,18 +230,20 @@ fn question(
         [assumed, other]
     } else {
         [other, assumed]
-    }
-    .map(|flags| typed(&flags));
-    let conflict = if arguments.declares_initial() && violated.contains("--model") {
+    };
+    let names_model = violated.iter().any(|flag| matches!(flag, Flag::Model(_)));
+    let conflict = if arguments.declares_initial() && names_model {
         "; a model takes no --initial or --preloaded"
     } else {
         ""
     };
-    let effect = if violated.contains("--object") || valid.contains("--object") {
+    let mut flags = violated.iter().chain(&valid);
+    let effect = if flags.any(|flag| matches!(flag, Flag::Object(_))) {
         "; --object leaves the other fields of writes unchecked"
     } else {
         ""
     };
+    let [violated, valid] = [violated, valid].map(|flags| typed(&flags));
     format!(
         "violated with {violated} ({violation}), but not with {valid}; give one of the two{third}{conflict}{effect}"
     )

@@ -282,7 +282,8 @@ pub(super) fn of_rejected_reads(
     input: &Input,
     reading: &Reading,
 ) -> Vec<Alternative> {
-    let is_open = reading.outcome() == Outcome::Valid && !arguments.outcomes.is_empty();
+    let is_open = reading.outcome() == Outcome::Valid
+        && arguments.outcomes.iter().any(OutcomeWord::is_rejection);
     let Some(history) = is_open
         .then(|| reading.all_fields(arguments, input))
         .flatten()

@@ -89,8 +89,8 @@ fn of_old_values(
     let [usual, other] = [Convention::Usual, Convention::ReturnsOldValue].map(Flag::Convention);
     let mut alternative = Alternative::new(usual, other);
     let Some(path) = field_of_old_values(arguments, history, declared(arguments), is_result) else {
-        let functions = writes_with_values(history, &arguments.functions, &arguments.outcomes);
-        return (arguments.describes_file() && !functions.is_empty()).then_some(alternative);
+        let functions = || writes_with_values(history, &arguments.functions, &arguments.outcomes);
+        return (arguments.describes_file() && !functions().is_empty()).then_some(alternative);
     };
     // The convention is about a whole result.
     if !is_result(&path) {

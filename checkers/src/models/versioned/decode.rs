@@ -363,7 +363,7 @@ impl Decode for Versioned {
         let response = event.response().or(request.may_be_rejected.then_some(()));
         let has_content = request != Request::default();
         request.key = event.key;
-        self.has_unwritten |= self.finds_before_write(&request);
+        self.has_unwritten |= self.unwritten(&request).is_some();
         Ok(has_content.then_some((request, response)))
     }
 
