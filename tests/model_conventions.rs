@@ -828,7 +828,18 @@ fn a_preloaded_value_may_be_written_again() {
 }
 
 #[test]
-fn a_violated_counter_names_its_start() {
+fn a_counter_may_be_preloaded() {
     let history = edn("1 add :value 2 > :ok; 1 read > :ok :value 3");
-    verify("start", &history, "--model counter").expect(1, &["starts at 0"]);
+    verify("start", &history, "--model counter")
+        .expect(1, &["starts at 0", "--convention preloaded"]);
+    let preloaded = "--model counter --convention preloaded";
+    verify("start", &history, preloaded).expect(0, &[]);
+    for (last, open, code) in [(12, 3, 0), (11, 1, 1)] {
+        let results = (2..12).chain([last]);
+        let steps = results.map(|result| format!("1 increment-and-get > :ok :value {result}"));
+        let history = edn(&steps.collect::<Vec<_>>().join("; "));
+        verify("start", &history, "--model counter").expect(open, &["preloaded"]);
+        verify("start", &history, preloaded).expect(code, &[]);
+        verify("start", &history, "--model counter --convention usual").expect(1, &[]);
+    }
 }

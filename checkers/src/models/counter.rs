@@ -1,9 +1,11 @@
-//! A counter that starts at 0, with the operations of Java's `AtomicLong` and Redis's `INCR`.
+//! A counter that starts at 0 unless it was preloaded, with the operations of Java's `AtomicLong` and Redis's `INCR`.
 //!
 //! An addition that returns a number returns the new value, unless all of them only repeat their amounts.
 
+use std::collections::BTreeSet;
+
 use super::{
-    Convention, Decode,
+    Convention, Decode, Options,
     event::{Event, REQUEST, RESPONSE, integer, unknown},
     schema::Schema,
 };
@@ -12,8 +14,15 @@ use crate::{
     sequential::{Call, Model, Step},
 };
 
+/// The fewest observations for each key that may show it to have been preloaded. Fewer would explain a lost addition.
+const MIN_FOR_PRELOADED: usize = 10;
+
 #[derive(Default)]
 pub(super) struct Counter {
+    is_preloaded: bool,
+    /// The number of responses that show a value, and the keys that have one.
+    observations: usize,
+    observed_keys: BTreeSet<u32>,
     /// The first field for results that had another number than the value of its response.
     other_result: Option<String>,
     has_decrements: bool,
@@ -31,22 +40,34 @@ pub(super) enum Found {
 }
 
 impl Model for Counter {
-    type State = i128;
+    /// `None` until a response has shown the value of a preloaded counter.
+    type State = Option<i128>;
     /// The amount that is added.
     type Request = i128;
     type Response = Found;
 
-    fn initial(&mut self) -> i128 {
-        0
+    fn initial(&mut self) -> Option<i128> {
+        (!self.is_preloaded).then_some(0)
     }
 
-    fn step(&mut self, state: &i128, amount: &i128, found: Option<&Found>) -> Step<i128> {
-        match found {
-            Some(Found::Value(found)) if found != state => {
-                Step::refuse("the counter has another value")
+    fn step(
+        &mut self,
+        state: &Option<i128>,
+        amount: &i128,
+        found: Option<&Found>,
+    ) -> Step<Option<i128>> {
+        let value = match found {
+            Some(Found::Value(found)) if state.is_some_and(|value| value != *found) => {
+                return Step::refuse("the counter has another value");
             }
-            _ => Step::Next(state.saturating_add(*amount)),
-        }
+            Some(Found::Value(found)) => Some(*found),
+            _ => *state,
+        };
+        Step::Next(value.map(|value| value.saturating_add(*amount)))
+    }
+
+    fn describe(&mut self, state: &Option<i128>) -> String {
+        state.map_or_else(|| "an unknown value".to_owned(), |value| value.to_string())
     }
 
     fn is_read_only(&self, amount: &i128, _: Option<&Found>) -> Option<bool> {
@@ -57,12 +78,19 @@ impl Model for Counter {
         *found != Found::Nothing
     }
 
-    fn is_too_late(&self, state: &i128, _: &i128, found: Option<&Found>) -> bool {
-        !self.has_decrements && matches!(found, Some(Found::Value(found)) if found < state)
+    fn is_too_late(&self, state: &Option<i128>, _: &i128, found: Option<&Found>) -> bool {
+        !self.has_decrements && matches!(found, Some(Found::Value(found)) if Some(*found) < *state)
     }
 }
 
 impl Counter {
+    pub(super) fn new(options: &Options) -> Self {
+        Self {
+            is_preloaded: options.conventions.contains(&Convention::Preloaded),
+            ..Self::default()
+        }
+    }
+
     /// The number that an addition has returned. A result beside its value may be a code, unless the user has named it.
     fn returned(&mut self, event: &Event<'_>) -> Result<i128, String> {
         let value = event.value(RESPONSE).and_then(integer);
@@ -124,17 +152,7 @@ impl Decode for Counter {
         };
         let amount = match &*function {
             "read" | "get" if !event.has_read() => return Ok(None),
-            "read" | "get" => {
-                let is_empty = event.is_missing() || event.value(RESPONSE)?.is_null();
-                return Ok(Some((
-                    0,
-                    Some(Found::Value(if is_empty {
-                        0
-                    } else {
-                        integer(event.value(RESPONSE)?)?
-                    })),
-                )));
-            }
+            "read" | "get" => 0,
             "add" | "increment" | "incr" | "inc" | "incrby" | "addandget" | "getandadd"
             | "fetchadd" => given()?,
             "decrement" | "decr" | "dec" | "decrby" => given()?.saturating_neg(),
@@ -144,6 +162,10 @@ impl Decode for Counter {
         };
         self.has_decrements |= amount < 0;
         let found = match &*function {
+            "read" | "get" if event.is_missing() || event.value(RESPONSE)?.is_null() => {
+                Found::Value(0)
+            }
+            "read" | "get" => Found::Value(integer(event.value(RESPONSE)?)?),
             _ if event.is_rejected() => return Ok(None),
             _ if event.response().is_none() => return Ok(Some((amount, None))),
             "addandget" | "incrementandget" | "decrementandget" => {
@@ -154,6 +176,11 @@ impl Decode for Counter {
             }
             _ => self.found_by(amount, event),
         };
+        if matches!(found, Found::Value(_)) {
+            event.follows(Convention::Preloaded);
+            self.observations += 1;
+            self.observed_keys.insert(event.key);
+        }
         Ok(Some((amount, Some(found))))
     }
 
@@ -175,6 +202,9 @@ impl Decode for Counter {
     }
 
     fn allows(&self, convention: Convention) -> bool {
+        if convention == Convention::Preloaded {
+            return self.observations >= MIN_FOR_PRELOADED * self.observed_keys.len();
+        }
         self.results.is_some_and(|(least, greatest)| {
             convention != Convention::ReturnsNoValue || least == greatest
         })

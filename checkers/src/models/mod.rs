@@ -208,7 +208,7 @@ impl BuiltIn {
             Self::Mutex | Self::OwnedMutex | Self::FencedMutex => {
                 self.run(mutex::Mutex::new(self), history, budget, options)
             }
-            Self::Counter => self.run(counter::Counter::default(), history, budget, options),
+            Self::Counter => self.run(counter::Counter::new(options), history, budget, options),
             Self::Set => self.run(set::Set::new(&history), history, budget, options),
             Self::Stream => self.run(stream::Stream::default(), history, budget, options),
             Self::MultiRegister => self.run(

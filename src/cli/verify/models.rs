@@ -10,7 +10,7 @@ use sibcheck_checkers::{
         self, Format, OtherRoles, Remark, Role, Verbatim, import_verbatim,
         import_verbatim_with_roles,
     },
-    models::{BuiltIn, Checked, Convention, Untested},
+    models::{BuiltIn, Checked, Convention, Options, Untested},
     outside::{self, Outside},
 };
 use sibcheck_reports::{Found, Judgement, Source};
@@ -128,7 +128,7 @@ pub(super) fn check_detected(
 }
 
 /// The remarks on what a built-in model allows or demands by its definition, where that bears on a file.
-fn limits(model: BuiltIn, checked: &Checked) -> Vec<Remark> {
+fn limits(model: BuiltIn, options: &Options, checked: &Checked) -> Vec<Remark> {
     let mut remarks = Vec::new();
     let mut assume = |kind, text: &str| remarks.push(Remark::new(kind, "assumed", text.to_owned()));
     let operations = checked.judged.history.operations.iter();
@@ -168,10 +168,10 @@ fn limits(model: BuiltIn, checked: &Checked) -> Vec<Remark> {
             "the holder may not acquire again; if it may, give --convention reentrant or renewable",
         );
     }
-    if is_violated && model == BuiltIn::Counter {
+    if is_violated && model == BuiltIn::Counter && options.leaves_open(Convention::Preloaded) {
         assume(
             "starts_at_zero",
-            "the counter starts at 0; if not, record an addition before all other operations",
+            "the counter starts at 0; if not, give --convention preloaded, or record an addition before all other operations",
         );
     }
     if !is_violated && model == BuiltIn::Mutex && !checked.has_owners {
@@ -224,7 +224,7 @@ fn judge(
                 .check_with(history, arguments.budget(), &options)
                 .map_err(|error| input.refuse(format!("model {model}: {error}")))?;
             remarks.extend(Remark::unused_fields(checked.unused.iter().map(Outside)));
-            remarks.extend(limits(*model, &checked));
+            remarks.extend(limits(*model, &options, &checked));
             built_in = Some(ModelReading {
                 model: *model,
                 fails_at_once: checked.fails_at_once(),
