@@ -405,3 +405,24 @@ fn tags_start_again_only_after_a_delete_of_their_key() {
         verify("overlap", &table, flags).expect(0, &[]);
     }
 }
+
+#[test]
+fn a_read_may_return_only_a_version() {
+    let check = |rows: &str, more: &str| {
+        let flags = format!("--model revisioned --function get=head {more}");
+        check("value,version", rows, &flags)
+    };
+    let declared = "--convention reads-omit-values";
+    let right = "head,, put,a,1 head,,1 put,b,2 get,b,2 head,,2";
+    check(right, "").expect(3, &[declared]);
+    check(right, declared).expect(0, &[]);
+    check(right, "--convention usual").expect(1, &[]);
+    for wrong in [
+        "put,a,1 put,b,2 head,,1",
+        "put,a,1 delete,, head,,1",
+        "put,a,1 head,,",
+    ] {
+        check(wrong, declared).expect(1, &[]);
+    }
+    check("put,a,1 get,a,1 get,,1", "").expect(1, &[]);
+}

@@ -39,6 +39,8 @@ pub enum Convention {
     DeletesReportExistence,
     /// The `revision` of a read is that of the whole store.
     StoreRevision,
+    /// A read with a version and no value has found its key, as a `HEAD` request has.
+    ReadsOmitValues,
     /// The response to a conditional write leaves out a flag that is false.
     OmitsFalse,
     /// An addition or a write returns the value before it, and an append the version.

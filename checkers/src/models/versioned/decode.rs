@@ -73,7 +73,14 @@ impl Versioned {
         } else {
             event.unless_absent(event.value(RESPONSE)?)
         };
+        let function = Responses::position(&mut self.responses, event);
+        self.responses[function].reads_values |= found != NULL;
+        let has_version = returned.as_ref().is_some_and(|version| *version != ABSENT);
+        let is_omitted = !is_absent && has_version && event.value(RESPONSE)?.is_null();
+        self.responses[function].reads_versions |= is_omitted;
+        let is_omitted = is_omitted && event.follows(Convention::ReadsOmitValues);
         if let Some(tag @ Version::Tag(_)) = &returned
+            && !is_omitted
             && found == NULL
             && self.tags_of_absence.len() < 2
             && !self.tags_of_absence.contains(tag)
@@ -84,7 +91,8 @@ impl Versioned {
         self.has_read_null |= found == NULL || event.options.absent.is_some();
         let mut request = Request {
             key: event.key,
-            version: returned.filter(|_| found != NULL),
+            version: returned.filter(|_| found != NULL || is_omitted),
+            is_present: is_omitted,
             ..Request::default()
         };
         if request.version == Some(ABSENT) {
@@ -101,7 +109,7 @@ impl Versioned {
         if is_zero(&found) {
             self.zeros_read.insert((event.key, found.clone()));
         }
-        request.value = Some(found);
+        request.value = (!is_omitted).then_some(found);
         Ok(request)
     }
 
@@ -460,6 +468,10 @@ impl Decode for Versioned {
                     .iter()
                     .any(|each| each.may_show_existence() || may_miss(each))
             }
+            Convention::ReadsOmitValues => self
+                .responses
+                .iter()
+                .any(|each| each.reads_versions && !each.reads_values),
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
             Convention::Preloaded => self.has_unwritten && !self.counts,
