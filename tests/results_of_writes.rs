@@ -426,3 +426,26 @@ fn a_read_may_return_only_a_version() {
     }
     check("put,a,1 get,a,1 get,,1", "").expect(1, &[]);
 }
+
+#[test]
+fn an_empty_condition_may_require_an_absent_key() {
+    for (name, role) in [("if_match", ""), ("cond", "--field condition=cond")] {
+        let check = |rows: &str, more: &str| {
+            let flags = format!("--model revisioned {role} {more}");
+            check(&format!("value,{name},etag,status"), rows, &flags)
+        };
+        let [absent, any] = ["if-absent", "force"].map(|role| format!("--field {role}={name}="));
+        let right = "put,a,,x,200 put,b,,,412 put,c,x,y,200 delete,,,,200 put,d,,z,200";
+        check(right, "").expect(0, &[]);
+        check(right, &absent).expect(0, &[]);
+        let wrong = "put,a,,x,200 put,b,,,412 put,c,,y,200 put,d,y,z,200";
+        check(wrong, "--convention usual").expect(3, &["if-absent", "force"]);
+        check(wrong, &absent).expect(1, &[]);
+        check(wrong, &any).expect(0, &[]);
+        // Without a rejection, only a declared field leaves it open.
+        let never = "put,a,,x,200 put,c,,y,200 put,d,y,z,200";
+        check(never, "").expect(if role.is_empty() { 0 } else { 3 }, &[]);
+        check(never, "--convention usual").expect(0, &[]);
+        check(never, &absent).expect(1, &[]);
+    }
+}

@@ -299,7 +299,7 @@ impl Layout {
                     && !given.columns().has(Column::Value);
                 (is_record || is_left_out).then(|| "null".into())
             })?;
-            if field.has_text(Raw(&value)) != Some(false) {
+            if field.has_text(Raw(&value)) != Some(false) || field.names_empty_text() {
                 is_found.store(true, Ordering::Relaxed);
             }
             Some((field, value))

@@ -191,6 +191,11 @@ impl FieldRole {
         })
     }
 
+    /// Whether it gives a role to an empty text, which a file may leave out.
+    pub(crate) fn names_empty_text(&self) -> bool {
+        self.when.as_deref() == Some("")
+    }
+
     /// The function that its name stands for, if it declares one.
     #[doc(hidden)]
     pub fn meant_function(&self) -> Option<&str> {

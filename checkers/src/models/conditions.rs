@@ -6,7 +6,7 @@ use super::{
     Convention,
     event::{Event, REQUEST, Version},
 };
-use crate::import::{FieldRole, outcome::is_false, roles::Role};
+use crate::import::{FieldRole, event::Function, outcome::is_false, roles::Role};
 
 /// The texts that the user has named as signs of a role.
 pub(super) fn declared_texts<'a>(event: &Event<'a>, role: Role) -> impl Iterator<Item = &'a str> {
@@ -46,8 +46,23 @@ pub(super) fn is_forced(event: &Event<'_>) -> bool {
     is_set(event, Role::Force)
 }
 
+/// Whether a request lacks a field, or has it empty, of which the user has said that it then requires an absent key.
+fn has_empty_flag(event: &Event<'_>) -> bool {
+    let fields = event.options.fields.iter();
+    let mut flags = fields.filter(|field| field.role == Role::IfAbsent && field.names_empty_text());
+    flags.any(|flag| {
+        event
+            .fields(REQUEST)
+            .all(|(path, own)| !flag.is_at(&path.text) || own.0 == "\"\"")
+    })
+}
+
 /// Whether the function or a flag of a put requires that its key is absent.
 pub(super) fn is_if_absent(event: &Event<'_>) -> bool {
+    if has_empty_flag(event) {
+        let function = event.function();
+        return Function::is_put(&function) || matches!(&*function, "cas" | "setnx" | "append");
+    }
     let has_flag = match event.given(REQUEST, Role::IfAbsent) {
         Some(flag) if !event.schema.declares(Role::IfAbsent) => {
             matches!(flag.0, "\"*\"" | "true" | "1" | "\"NX\"")

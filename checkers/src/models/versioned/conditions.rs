@@ -76,8 +76,8 @@ impl Versioned {
         Ok(())
     }
 
-    /// Notes a condition that may be the store's way to require an absent key.
-    pub(super) fn note_sentinel(&mut self, event: &Event<'_>, expected: Option<&Version>) {
+    /// Notes whether a condition is a tag that no response has returned, a number, or another text.
+    pub(super) fn note_condition(&mut self, event: &Event<'_>, expected: Option<&Version>) {
         if let Some(tag @ Version::Tag(_)) = expected
             && !event.is_rejected()
             && self.returned.len() < MAX_RETURNED
@@ -96,19 +96,37 @@ impl Versioned {
                     .is_some_and(|number| self.returned.contains(&Version::Number(number)));
             }
         }
-        let Some((path, Raw(text @ ("-1" | "null")))) = event.peek(REQUEST, Role::Condition) else {
-            return;
+    }
+
+    /// Notes a write whose condition is -1, null, empty or left out, if that may require an absent key.
+    pub(super) fn note_sentinel(
+        &mut self,
+        event: &Event<'_>,
+        expected: Option<&Version>,
+        is_put: bool,
+    ) {
+        let condition = event.peek(REQUEST, Role::Condition);
+        let (if_absent, if_present) = existence(event);
+        self.expects_absence |= if_absent || expected == Some(&ABSENT);
+        let text = match condition.map(|(_, condition)| condition) {
+            Some(Raw(text @ ("-1" | "null"))) => text,
+            Some(Raw("\"\"")) | None if is_put && expected.is_none() && !is_forced(event) => "",
+            _ => return,
         };
-        // A put without a condition is not rejected. A declared field has no usual meaning, but tables fill theirs with null.
-        let is_rejected = event.is_rejected() && !event.is_missing() && path.name != "expected";
-        let is_declared =
-            event.schema.declares(Role::Condition) && (text == "-1" || path.text.contains('.'));
-        if (is_rejected || is_declared)
-            && !is_declared_text(event, text)
-            && (text == "-1" || existence(event) == (false, false))
-        {
-            self.sentinel
-                .get_or_insert_with(|| (path.text.clone(), text.to_owned()));
+        if is_declared_text(event, text) || text != "-1" && (if_absent || if_present) {
+            return;
+        }
+        let path = condition.map(|(path, _)| path);
+        // A put without a condition is not rejected.
+        let is_rejected = event.is_rejected() && !event.is_missing();
+        // A declared field has no usual meaning, but recorders fill one at the top for all functions.
+        let is_declared = event.schema.declares(Role::Condition);
+        let is_nested = !text.is_empty() && path.is_some_and(|path| path.text.contains('.'));
+        if is_rejected || is_declared && (text == "-1" || is_nested) {
+            self.sentinel.get_or_insert_with(|| text.into());
+        } else if is_declared && is_put && event.options.leaves_open(Convention::Usual) {
+            self.filler.get_or_insert_with(|| text.into());
+            self.has_filled_cas |= event.function() == "cas";
         }
     }
 
@@ -197,10 +215,22 @@ impl Versioned {
         path.filter(|_| self.never_matches() && !self.compares_values())
     }
 
-    /// The reading in which -1 or null requires an absent key.
-    pub(super) fn absent_by_sentinel(&self) -> Option<OtherRoles> {
-        let (path, text) = self.sentinel.as_ref()?;
-        let flag = |role| vec![FieldRole::of_text(role, path, text)];
+    /// The reading in which a condition of -1, null or nothing requires an absent key.
+    pub(super) fn absent_by_sentinel(&self, schema: &Schema<'_>) -> Option<OtherRoles> {
+        // Beside another way to require that, or a function for conditions, an empty one is only filled in.
+        let is_open = !self.expects_absence && (self.has_filled_cas || !self.has_conditional_cas);
+        let text = self
+            .sentinel
+            .as_ref()
+            .or(self.filler.as_ref().filter(|_| is_open))?;
+        let mut paths = schema.paths.iter();
+        let path =
+            paths.find(|path| path.has_role(Role::Condition) && path.is_read[REQUEST].get())?;
+        // That name may also be for a value.
+        if path.name == "expected" && !schema.declares(Role::Condition) {
+            return None;
+        }
+        let flag = |role| vec![FieldRole::of_text(role, &path.text, text)];
         Some(OtherRoles {
             assumed: flag(Role::Force),
             other: flag(Role::IfAbsent),

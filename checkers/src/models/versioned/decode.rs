@@ -256,7 +256,8 @@ impl Versioned {
         if (expected.is_some() || if_absent) && event.ending.get() == Ending::Succeeded {
             self.demand_flag(event, &written);
         }
-        self.note_sentinel(event, expected.as_ref());
+        self.note_condition(event, expected.as_ref());
+        self.note_sentinel(event, expected.as_ref(), written != NULL);
         let mut request = Request::default();
         let has_two_conditions = if_present && (if_absent || expected.is_some());
         if event.is_rejected() && !event.is_missing() && has_two_conditions {
@@ -428,7 +429,7 @@ impl Decode for Versioned {
             .or_else(|| self.results.other_outcomes());
         [
             first,
-            self.absent_by_sentinel(),
+            self.absent_by_sentinel(schema),
             self.results.silent_creates(),
             self.filled_values(),
         ]
