@@ -449,3 +449,18 @@ fn an_empty_condition_may_require_an_absent_key() {
         check(never, &absent).expect(1, &[]);
     }
 }
+
+#[test]
+fn a_version_may_be_ignored_for_one_function() {
+    for (path, [open, close]) in [("ver", [":ver ", ""]), ("meta.ver", [":meta {:ver ", "}"])] {
+        let flags = format!("--model revisioned --field version={path}");
+        let ignored = format!("{flags} --field get:ignore={path}");
+        for (second, code) in [(2, 0), (1, 1)] {
+            let history = edn(&format!(
+                "1 put :value 5 > :ok {open}1{close}; 1 put :value 6 > :ok {open}{second}{close}; 1 get > :ok :value 6 {open}9{close}"
+            ));
+            verify("ignored", &history, &ignored).expect(code, &[]);
+            verify("ignored", &history, &flags).expect(1, &[]);
+        }
+    }
+}

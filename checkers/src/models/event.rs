@@ -184,18 +184,42 @@ impl<'a> Event<'a> {
         self.peek(REQUEST, Role::Start).is_some()
     }
 
+    /// Whether an option for one function applies to it.
+    fn is_of(&self, function: &str) -> bool {
+        let own = FieldRole::name_with_alias(&self.options.functions, self.alias);
+        let name = || Some(self.peek(REQUEST, Role::Function)?.1.as_name());
+        let name = own.map(Into::into).or_else(name);
+        name.is_some_and(|name| self.schema.functions.includes(function, &name))
+    }
+
     /// The declared outcomes that are for its function.
     pub(super) fn outcomes(&self) -> impl Iterator<Item = &'a OutcomeWord> {
-        let includes = |only| {
-            let own = FieldRole::name_with_alias(&self.options.functions, self.alias);
-            let name = || Some(self.peek(REQUEST, Role::Function)?.1.as_name());
-            let name = own.map(Into::into).or_else(name);
-            name.is_some_and(|name| self.schema.functions.includes(only, &name))
+        let outcomes = self.options.outcomes.iter();
+        outcomes.filter(|word| word.only_function().is_none_or(|only| self.is_of(only)))
+    }
+
+    /// Its sides without the fields that the user ignores for its function, if it has such. The import has only left out those
+    /// at the top that have no other role.
+    pub(super) fn without_ignored(&self) -> Option<[Vec<Field<'a>>; 2]> {
+        let fields = self.options.fields.iter();
+        let mut ignored = fields
+            .filter(|field| {
+                field.role == Role::Ignore
+                    && field.only_function().is_some_and(|only| self.is_of(only))
+            })
+            .peekable();
+        ignored.peek()?;
+        let is_kept = |field: &&Field<'a>| {
+            let path = &self.schema.paths[field.path];
+            // The import may have given another field that name.
+            let is_renamed = path.depth == 0 && Role::of_column(&path.text).is_some();
+            is_renamed || !ignored.clone().any(|field| field.is_at(&path.text))
         };
-        self.options
-            .outcomes
-            .iter()
-            .filter(move |word| word.only_function().is_none_or(includes))
+        Some(
+            self.sides
+                .each_ref()
+                .map(|side| side.iter().filter(is_kept).copied().collect()),
+        )
     }
 
     /// What it has returned, unless that only repeats the request's value.

@@ -423,6 +423,8 @@ impl<'o> Reader<'o> {
                 invoked: operation.invoked,
                 completed: operation.completed,
             };
+            let kept = event.without_ignored();
+            event.sides = kept.as_ref().unwrap_or(&sides);
             if ending != Ending::Failed {
                 let [asked, returned] =
                     [REQUEST, RESPONSE].map(|side| event.given(side, Role::Key).map(Raw::as_name));

@@ -102,6 +102,7 @@ impl Path {
 }
 
 /// A field of one event.
+#[derive(Clone, Copy)]
 pub(super) struct Field<'t> {
     /// Its position in [`Schema::paths`].
     pub(super) path: usize,
