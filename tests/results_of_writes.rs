@@ -464,3 +464,16 @@ fn a_version_may_be_ignored_for_one_function() {
         }
     }
 }
+
+#[test]
+fn a_set_that_returns_nothing_may_still_reject() {
+    let flags = "--model set --convention returns-no-value --outcome rejected=error=Exists";
+    for (rows, code) in [
+        ("add,a, add,a,Exists remove,a, remove,a,404", 0),
+        ("add,a, add,a, add,a,Exists", 1),
+        ("add,a,Exists contains,a,,false", 1),
+        ("add,a, remove,a, remove,a, remove,a,404", 1),
+    ] {
+        check("value,error,result", rows, flags).expect(code, &[]);
+    }
+}

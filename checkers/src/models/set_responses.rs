@@ -7,7 +7,10 @@
 use std::collections::BTreeMap;
 
 use compact_str::CompactString;
-use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
+use sibcheck_checkers_core::{
+    ending::{Ending, Rejection},
+    raw_json::Raw,
+};
 
 use super::{
     Convention,
@@ -28,6 +31,8 @@ struct Said {
     has_results: bool,
     /// Whether one is a rejection. Then a success without a result is a yes.
     rejects: bool,
+    /// Whether one is a 404 or the like.
+    misses: bool,
     is_ever_false: bool,
     /// Whether a result is null or an element that is no count, and whether one is anything but null or its element.
     has_elements: bool,
@@ -64,6 +69,7 @@ impl Responses {
             said.is_ever_false |= response.fields().any(|(_, value)| value.0 == "false");
             if matches!(exchange.ending, Some(Ending::Rejected(_))) {
                 said.rejects = true;
+                said.misses |= exchange.ending == Some(Ending::Rejected(Rejection::Missing));
                 continue;
             }
             said.has_results |= result.is_some()
@@ -79,8 +85,23 @@ impl Responses {
         Self(all)
     }
 
-    /// Whether an operation says yes, if it says either.
+    /// Whether an operation says yes, if it says either. Even if its result says nothing, a known outcome may.
     pub(super) fn read(&self, event: &Event<'_>) -> Option<bool> {
+        self.by_result(event).or_else(|| {
+            let function = event.function();
+            let said = event.response().and(self.0.get(&function))?;
+            let is_declared = || said.rejects && event.outcomes().any(OutcomeWord::is_rejection);
+            let is_known = match &*function {
+                "add" | "insert" => is_declared(),
+                "remove" | "delete" => said.misses || is_declared(),
+                _ => false,
+            };
+            is_known.then(|| !event.is_rejected())
+        })
+    }
+
+    /// The same, unless the store's results say nothing.
+    fn by_result(&self, event: &Event<'_>) -> Option<bool> {
         let (function, result) = (event.function(), event.get(RESPONSE, Role::Output));
         if let Some(flag) = event.flag().filter(|_| event.has_read()) {
             let convention = Convention::ReturnsNoValue;
