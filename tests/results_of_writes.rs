@@ -477,3 +477,15 @@ fn a_set_that_returns_nothing_may_still_reject() {
         check("value,error,result", rows, flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_store_may_say_whether_it_has_a_key() {
+    for [yes, no] in [["true", "false"], ["1", "0"]] {
+        for (answers, code) in [([no, yes, no], 0), ([no, no, no], 1), ([no, yes, yes], 1)] {
+            let [first, second, third] = answers;
+            let rows = format!("has,k,,{first} set,k,a, has,k,,{second} delete,k,, has,k,,{third}");
+            check("key,value,result", &rows, "--function contains=has")
+                .expect(code, &["revisioned"]);
+        }
+    }
+}

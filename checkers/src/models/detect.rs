@@ -9,7 +9,7 @@ use super::{
     event::{Event, REQUEST, RESPONSE},
 };
 use crate::{
-    import::{outcome::plain, roles::Role},
+    import::{event::Function, outcome::plain, roles::Role},
     sequential::History,
 };
 
@@ -49,7 +49,14 @@ impl BuiltIn {
             })
             .is_some()
         });
+        // Then `contains` is about a key, and not the element of a set.
+        let has_puts = LazyCell::new(|| {
+            find(&|event| Function::is_put(&event.function()).then_some(Self::Revisioned)).is_some()
+        });
         find(&|event| {
+            if event.function() == "contains" && *has_puts {
+                return Some(Self::Revisioned);
+            }
             let is_of_stream = || event.function() == "append" && *has_lists;
             shown_by(event)
                 .filter(|model| *model != Self::Versioned || !*has_value_at_zero)

@@ -151,7 +151,6 @@ impl State {
 
 /// What an operation found, and what it wrote.
 #[derive(Default, PartialEq, Eq, Hash)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Request {
     key: u32,
     value: Option<Value>,

@@ -36,6 +36,27 @@ fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
         .is_some_and(|(_, tag)| tag.0.starts_with("\"W/"))
 }
 
+/// What a test of whether a key exists has found.
+fn contains(event: &Event<'_>) -> Result<Request, String> {
+    let is_present = match event.result() {
+        _ if event.is_missing() => false,
+        Some(Raw("true" | "1")) => true,
+        Some(Raw("false" | "0")) => false,
+        _ => {
+            return Err(
+                "expected true or false as the result; --field output=PATH names it".to_owned(),
+            );
+        }
+    };
+    // The import has copied the result there.
+    event.get(RESPONSE, Role::Value);
+    Ok(Request {
+        value: (!is_present).then_some(NULL),
+        is_present,
+        ..Request::default()
+    })
+}
+
 impl Versioned {
     /// The version with a role, unless it stands for any.
     fn version(&mut self, event: &Event<'_>, side: usize, role: Role) -> Option<Version> {
@@ -334,8 +355,9 @@ impl Decode for Versioned {
             self.returned.extend(returned.clone());
         }
         let mut request = match &*event.function() {
-            "get" | "read" | "range" | "0" if !event.has_read() => return Ok(None),
+            "get" | "read" | "range" | "0" | "contains" if !event.has_read() => return Ok(None),
             "get" | "read" | "range" | "0" => self.get(event, returned)?,
+            "contains" => contains(event)?,
             "txn"
                 if event
                     .fields(REQUEST)
@@ -366,7 +388,7 @@ impl Decode for Versioned {
                 }
                 request
             }
-            _ => return unknown("get, put, cas, setnx (a put if absent) and delete"),
+            _ => return unknown("get, contains, put, cas, setnx (a put if absent) and delete"),
         };
         request.reused_tag = self.note_tag(event, &request).map(Box::new);
         let response = event.response().or(request.may_be_rejected.then_some(()));
