@@ -489,3 +489,18 @@ fn a_store_may_say_whether_it_has_a_key() {
         }
     }
 }
+
+#[test]
+fn the_members_of_records_that_a_read_returns_are_used() {
+    for (read, code) in [(1, 0), (2, 1)] {
+        let history = edn(&format!(
+            "1 insert :value {{:n 1}} > :ok; 1 read > :ok :result [{{:n {read}}}]"
+        ));
+        verify(
+            "members",
+            &history,
+            "--model stream --function append=insert",
+        )
+        .expect(code, &[]);
+    }
+}

@@ -374,7 +374,7 @@ pub fn names_field(word: &str, field: &str) -> bool {
 }
 
 /// The value at a path of names and positions. A `*` stands for each item of a list, and gives a list.
-pub(super) fn find<'t>(within: Raw<'t>, path: &str) -> Option<Cow<'t, str>> {
+pub(crate) fn find<'t>(within: Raw<'t>, path: &str) -> Option<Cow<'t, str>> {
     if let Some(rest) = path.strip_prefix("*.").filter(|_| within.is_array()) {
         let items: Option<Vec<_>> = within.items().map(|item| find(item, rest)).collect();
         return Some(format!("[{}]", items?.join(",")).into());

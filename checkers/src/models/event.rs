@@ -18,8 +18,12 @@ use super::{
 use crate::{
     history::TimeNs,
     import::{
-        FieldRole, OutcomeWord, event::Function, outcome::plain, outcome_words::DECLARED_SUCCESS,
-        roles::Role,
+        FieldRole, OutcomeWord,
+        event::Function,
+        is_result_field,
+        outcome::plain,
+        outcome_words::DECLARED_SUCCESS,
+        roles::{Role, find},
     },
     shown,
 };
@@ -290,6 +294,24 @@ impl<'a> Event<'a> {
         self.options.conventions.contains(&convention)
     }
 
+    /// Whether a field is part of the first item of a result that was read as a whole list.
+    fn is_within_list(&self, path: &Path, value: Raw<'_>) -> bool {
+        let Some((_, name)) = path
+            .text
+            .split_once(".0.")
+            .filter(|(outer, _)| is_result_field(outer))
+        else {
+            return false;
+        };
+        let list = self
+            .peek(RESPONSE, Role::Value)
+            .filter(|(own, _)| own.is_read[RESPONSE].get());
+        let first = list.and_then(|(_, list)| list.items().next());
+        first
+            .and_then(|first| find(first, name))
+            .is_some_and(|own| own == value.0)
+    }
+
     /// Notes the fields that say something which was not read.
     pub(super) fn note_skipped(&self) {
         use Role::{
@@ -317,6 +339,7 @@ impl<'a> Event<'a> {
                     )
                     || matches!(value.0, "null" | "\"\"" | "\"ok\"" | "\"OK\"" | "[]")
                     || path.name == "input"
+                    || self.is_within_list(path, value)
                     || self.outcomes().any(|word| word.explains(&path.text, value));
                 let repeats = |side| {
                     self.fields(side).any(|(other, its)| {
