@@ -480,6 +480,16 @@ fn a_set_that_returns_nothing_may_still_reject() {
 
 #[test]
 fn a_store_may_say_whether_it_has_a_key() {
+    for model in ["", "--model revisioned"] {
+        let flags = format!("--function get=has {model}");
+        check("value,result", "set,a, has,,true", &flags).expect(3, &["--function contains=has"]);
+        check(
+            "value,result",
+            "set,true, set,false, has,,true",
+            &format!("{flags} --field output=result"),
+        )
+        .expect(1, &[]);
+    }
     for [yes, no] in [["true", "false"], ["1", "0"]] {
         for (answers, code) in [([no, yes, no], 0), ([no, no, no], 1), ([no, yes, yes], 1)] {
             let [first, second, third] = answers;
@@ -502,5 +512,17 @@ fn the_members_of_records_that_a_read_returns_are_used() {
             "--model stream --function append=insert",
         )
         .expect(code, &[]);
+    }
+}
+
+#[test]
+fn the_old_values_of_one_delete_do_not_hide_the_counts_of_another() {
+    let register = "--function delete=take --field take:replaced-value=result";
+    let model = "--function delete=take --model revisioned --convention returns-old-value,deletes-report-existence,usual";
+    for (count, open, code) in [(0, 0, 0), (1, 3, 1)] {
+        let rows = format!("set,a, take,,a del,,{count} set,b, del,,1");
+        check("value,result", &rows, register)
+            .expect(open, &["the results of del"][..usize::from(open > 0)]);
+        check("value,result", &rows, model).expect(code, &[]);
     }
 }

@@ -41,6 +41,7 @@ pub(crate) mod event;
 mod false_flags;
 pub(crate) mod field_shapes;
 mod finals;
+mod flag_results;
 pub(crate) mod function_names;
 #[doc(hidden)]
 pub mod initial;
@@ -99,6 +100,8 @@ pub use described::Described;
 pub use encoding::open;
 #[doc(hidden)]
 pub use field_shapes::{FieldShape, unused_paths};
+#[doc(hidden)]
+pub use flag_results::{delete_with_flags, read_with_flags};
 #[doc(hidden)]
 pub use nested_values::{
     expects_no_value, field_with_written_value, reads_list_values, reads_share_parts,

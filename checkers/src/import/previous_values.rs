@@ -36,7 +36,7 @@ pub enum Declared {
 }
 
 /// The name that the function of a write has in its file.
-fn own_name<'h>(write: &'h Exchange, declared: &'h [FieldRole]) -> Option<Cow<'h, str>> {
+pub(super) fn own_name<'h>(write: &'h Exchange, declared: &'h [FieldRole]) -> Option<Cow<'h, str>> {
     match FieldRole::name_with_alias(declared, write.alias) {
         Some(name) => Some(name.into()),
         None => Some(Raw(write_function(write)?).as_name()),

@@ -206,7 +206,11 @@ fn unchecked_results(
         Stricter::Skips(names) => {
             without_reading(arguments, reading, names.iter().map(String::as_str).collect())
         }
-        Stricter::Misreads { has_results: true, .. } if !arguments.declares(Role::ReplacedValue) => Some(
+        Stricter::DoubtsDelete(name) => Some(format!(
+            "violated if the results of {} say whether its key existed; to check that, replace the role replaced-value by --model revisioned --convention returns-old-value,deletes-report-existence, or else give --object register",
+            Outside(name)
+        )),
+        Stricter::Misreads { has_results: true, .. } => Some(
             "the results of writes were not checked; give --model revisioned for that, --field FUNCTION:replaced-value=PATH for old values, or --object register to ignore them".to_owned(),
         ),
         _ => None,

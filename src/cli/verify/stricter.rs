@@ -2,7 +2,7 @@
 
 use sibcheck_checkers::{
     Outcome,
-    import::{FieldRole, Note, OtherRoles, Remark, Role, is_result_field},
+    import::{FieldRole, Note, OtherRoles, Remark, Role, delete_with_flags, is_result_field},
     models::{BuiltIn, Convention},
 };
 
@@ -30,6 +30,8 @@ pub(super) enum Stricter {
     },
     /// It finds none, without reading these parts of results.
     Skips(Vec<String>),
+    /// It cannot read the declared replaced values, and without them does not accept the results of this delete.
+    DoubtsDelete(String),
 }
 
 /// Whether some roles would replace that of an expected value.
@@ -85,6 +87,29 @@ fn unread_results(arguments: &Arguments, reading: &Reading) -> Vec<String> {
     unread.filter(is_beside).cloned().collect()
 }
 
+/// What a model says of the flags and counts of deletes, if it leaves out the values that other writes have replaced.
+fn beside_replaced_values(
+    arguments: &Arguments,
+    input: &Input,
+    reading: &Reading,
+) -> Result<Stricter, Failure> {
+    let history = reading.all_fields(arguments, input);
+    let Some(name) = history.and_then(|history| delete_with_flags(history, &arguments.functions))
+    else {
+        return Ok(Stricter::Agrees);
+    };
+    let mut plain = arguments.with(&[Flag::Convention(Convention::DeletesReportExistence)]);
+    plain
+        .fields
+        .retain(|field| field.path_with(Role::ReplacedValue).is_none());
+    let is_valid = attempt(&plain, input)?.is_some_and(|model| model.outcome() == Outcome::Valid);
+    Ok(if is_valid {
+        Stricter::Agrees
+    } else {
+        Stricter::DoubtsDelete(name)
+    })
+}
+
 /// Asks the model that reads more of a file than `reading` has.
 pub(super) fn stricter_model(
     arguments: &Arguments,
@@ -95,11 +120,8 @@ pub(super) fn stricter_model(
     let preloaded = arguments
         .declares_initial()
         .then_some(Flag::Convention(Convention::Preloaded));
-    let arguments = &Arguments {
-        preloaded: false,
-        initial: None,
-        ..arguments.clone()
-    };
+    let mut arguments = arguments.clone();
+    (arguments.preloaded, arguments.initial) = (false, None);
     let unused = unused_fields(&reading.remarks);
     let (Some(judged), Some(source)) = (reading.judged(), &reading.judgement.source) else {
         return Ok(Stricter::Agrees);
@@ -122,14 +144,11 @@ pub(super) fn stricter_model(
     alternative
         .other
         .extend(preloaded.filter(|_| model == BuiltIn::Revisioned));
-    let arguments = &Arguments {
-        absent: arguments
-            .absent
-            .clone()
-            .filter(|_| model == BuiltIn::Revisioned),
-        ..arguments.clone()
-    };
+    arguments.absent.take_if(|_| model != BuiltIn::Revisioned);
     let plain = arguments.with(&alternative.other);
+    if arguments.declares(Role::ReplacedValue) && model == BuiltIn::Revisioned {
+        return beside_replaced_values(&plain, input, reading);
+    }
     // Without these fields the model has to agree, or it has misread something else.
     // Reads may need their results, though.
     let agrees_without = |keeps_results: bool| -> Result<bool, Failure> {

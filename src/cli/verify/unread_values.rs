@@ -4,10 +4,11 @@ use sibcheck_checkers::{
     Outcome,
     import::{
         FieldRole, Remark, Role, expects_no_value, field_with_written_value, is_result_field,
-        reads_list_values, reads_share_parts, reads_wrap_values, result_beside_values,
-        results_wrap_values, values_elsewhere, writes_wrap_values,
+        read_with_flags, reads_list_values, reads_share_parts, reads_wrap_values,
+        result_beside_values, results_wrap_values, values_elsewhere, writes_wrap_values,
     },
     models::{BuiltIn, Convention},
+    outside::Outside,
     sequential::History,
 };
 
@@ -95,6 +96,16 @@ pub(super) fn unread_values(
         return Ok(None);
     }
     let model = reading.model.as_ref().map(|reading| reading.model);
+    if !arguments.functions.is_empty()
+        && (model.is_none() || has_one_value(model))
+        && let Some(history) = reading.all_fields(arguments, input)
+        && let Some(name) = read_with_flags(history, &arguments.functions)
+    {
+        let name = Outside(shell_words::quote(name));
+        return Ok(Some(format!(
+            "{name} only returns true or false; if that says whether its key exists, declare it as --function contains={name} instead, or else name its value with --field output=PATH"
+        )));
+    }
     if (reading.model.is_some() || reading.has_garbage_read())
         && let Some(why) = reading
             .all_fields(arguments, input)
