@@ -843,3 +843,15 @@ fn a_counter_may_be_preloaded() {
         verify("start", &history, "--model counter --convention usual").expect(1, &[]);
     }
 }
+
+#[test]
+fn a_named_owner_is_not_compared_with_a_client() {
+    for (client, code) in [(1, 0), (2, 1)] {
+        let history = edn(&format!(
+            "1 lock :owner 77 > :ok; {client} unlock > :ok; 2 lock :owner 1 > :ok"
+        ));
+        verify("owner", &history, "--model owned-mutex").expect(code, &[]);
+    }
+    let history = edn("1 lock :owner 77 > :ok; 2 unlock :owner 77 > :ok");
+    verify("owner", &history, "--model owned-mutex").expect(0, &[]);
+}

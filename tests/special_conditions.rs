@@ -157,15 +157,11 @@ fn an_owner_within_an_object_of_a_record_may_be_that_of_its_response() {
     let records = r#"{"user":"bo","op":"lock","start":1,"end":2,"lock":{"owner":"Bo"}}
         {"user":"bo","op":"unlock","start":3,"end":4}
         {"user":"cy","op":"lock","start":5,"end":6,"lock":{"owner":"Cy"}}"#;
-    let ignored = "--field ignore=lock.owner";
-    verify("owner", records, "--model owned-mutex").expect(3, &[ignored]);
-    verify("owner", records, &format!("--model owned-mutex {ignored}")).expect(0, &[]);
-    verify(
-        "owner",
-        &records.replace("\"lock\":", "\"data\":"),
-        "--model owned-mutex",
-    )
-    .expect(3, &["ignore=value.owner"]);
+    for records in [records, &records.replace("\"lock\":", "\"data\":")] {
+        verify("owner", records, "--model owned-mutex").expect(0, &[]);
+        let other = records.replace(r#""bo","op":"unlock""#, r#""cy","op":"unlock""#);
+        verify("owner", &other, "--model owned-mutex").expect(1, &[]);
+    }
     let requests = r#"{"client":1,"op":"lock","start":1,"end":2,"payload":{"owner":"bo"}}
         {"client":1,"op":"unlock","start":3,"end":4,"payload":{"owner":"X"}}"#;
     let role = "--field owner=payload.owner";

@@ -30,11 +30,30 @@ pub(super) struct Mutex {
     in_doubt: BTreeSet<Value>,
 }
 
+/// Who holds a lock, or asks for it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Owner {
+    /// The one that the request names.
+    name: Option<Value>,
+    /// The client, if that is the default.
+    client: Option<Value>,
+}
+
+impl Owner {
+    /// Whether another is known to be someone else. A name is never compared with a client.
+    fn differs(&self, other: &Self) -> bool {
+        match (&self.name, &other.name) {
+            (Some(one), Some(other)) => one != other,
+            _ => differ(self.client.as_ref(), other.client.as_ref()),
+        }
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct State {
     /// How often it is held.
     depth: u32,
-    owner: Option<Value>,
+    owner: Owner,
     /// The holder's token, if it is known.
     token: Option<Version>,
     /// The least that the latest token can be, once one was seen.
@@ -50,7 +69,7 @@ pub(super) struct Request {
     may_be_idle: bool,
     /// By how much the holder's acquisition raises the depth, if it is allowed.
     reentry: Option<u32>,
-    owner: Option<Value>,
+    owner: Owner,
     /// The token that an acquisition got, or that a release presents.
     token: Option<Version>,
 }
@@ -107,7 +126,7 @@ impl Model for Mutex {
 
     fn step(&mut self, state: &State, request: &Request, _: Option<&()>) -> Step<State> {
         let is_other = state.depth == 0
-            || differ(request.owner.as_ref(), state.owner.as_ref())
+            || request.owner.differs(&state.owner)
             || differ(request.token.as_ref(), state.token.as_ref());
         if request.may_be_idle && is_other {
             return Step::Next(state.clone());
@@ -121,18 +140,20 @@ impl Model for Mutex {
                 token: None,
                 floor: state.floor.map(|floor| floor.saturating_add(1)),
             },
-            (true, depth) if request.reentry.is_some() && request.owner == state.owner => State {
-                depth: depth + request.reentry.unwrap_or(0),
-                // A renewal may get a new token.
-                token: state
-                    .token
-                    .clone()
-                    .filter(|_| request.reentry != Some(0) || request.token.is_none()),
-                ..state.clone()
-            },
+            (true, depth) if request.reentry.is_some() && !request.owner.differs(&state.owner) => {
+                State {
+                    depth: depth + request.reentry.unwrap_or(0),
+                    // A renewal may get a new token.
+                    token: state
+                        .token
+                        .clone()
+                        .filter(|_| request.reentry != Some(0) || request.token.is_none()),
+                    ..state.clone()
+                }
+            }
             (true, _) => return Step::refuse("the lock is held"),
             (false, 0) => return Step::refuse("the lock is free"),
-            _ if differ(request.owner.as_ref(), state.owner.as_ref()) => {
+            _ if request.owner.differs(&state.owner) => {
                 return Step::refuse("the lock has another owner");
             }
             (false, depth) => State {
@@ -159,7 +180,8 @@ impl Model for Mutex {
     }
 
     fn describe(&mut self, state: &State) -> String {
-        let owner = state.owner.iter().map(|owner| format!(" by {owner}"));
+        let owner = state.owner.name.as_ref().or(state.owner.client.as_ref());
+        let owner = owner.into_iter().map(|owner| format!(" by {owner}"));
         let token = state.floor.map(|token| format!(", token {token}"));
         let depth = (state.depth > 1).then(|| format!(", {} times", state.depth));
         owner.chain(depth).chain(token).fold(
@@ -201,8 +223,10 @@ impl Decode for Mutex {
         let clients_own = reentry.is_some() || self.kind == BuiltIn::OwnedMutex;
         let named = named_owner(event);
         self.has_client_owners |= clients_own && named.is_none();
-        let owner = named.or_else(|| clients_own.then(|| event.given(REQUEST, Role::Client))?);
-        self.lacks_owners |= clients_own && owner.is_none();
+        let client = clients_own
+            .then(|| event.given(REQUEST, Role::Client))
+            .flatten();
+        self.lacks_owners |= clients_own && named.or(client).is_none();
         let mut token = event.given(if acquires { RESPONSE } else { REQUEST }, Role::Token);
         let returned = event.peek(RESPONSE, Role::Value).map(|(_, value)| value);
         if let Some(flag @ Raw("true" | "false" | "\"t\"" | "\"f\"")) = returned {
@@ -237,7 +261,10 @@ impl Decode for Mutex {
             is_rejected,
             may_be_idle: self.may_be_idle(event, acquires, named),
             reentry,
-            owner: owner.map(value),
+            owner: Owner {
+                name: named.map(value),
+                client: client.map(value),
+            },
             token: token.filter(|_| !is_rejected).map(Version::of),
         };
         Ok(Some((request, event.response())))
