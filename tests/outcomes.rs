@@ -152,6 +152,11 @@ fn a_sign_of_a_refusal_is_tried_for_every_object_and_format() {
         ([r#""affected":1"#, r#""affected":0"#], "affected=0", false),
         ([r#""ret":0"#, r#""ret":7"#], "ret=7", false),
         ([r#""lease":81"#, r#""lease":null"#], "lease=null", false),
+        (
+            [r#""generation":"01""#, r#""generation":"""#],
+            "generation=",
+            false,
+        ),
         (["", r#""why":"slot 17 is in use""#], "why=slot", false),
     ] {
         for (function, flags, [unseen, seen]) in [

@@ -144,7 +144,9 @@ pub(super) fn sign(path: &str, value: Raw<'_>, doubted: &Doubted<'_>) -> Option<
         _ if is_in_result && doubted.numbers == Numbers::Known => None,
         "0" if is_in_result => (doubted.numbers == Numbers::Unknown).then_some(Sign::Weak),
         _ if may_be_status(path) && matches!(value.as_u64(), Some(400..=599)) => Some(Sign::Status),
-        "0" | "null" if doubted.has_ignored(path) && !is_metadata(path) => Some(Sign::Weak),
+        "0" | "null" | "\"\"" if doubted.has_ignored(path) && !is_metadata(path) => {
+            Some(Sign::Weak)
+        }
         number if number.starts_with('-') => Some(Sign::Weak),
         _ if is_result && doubted.numbers == Numbers::ZeroIsKnown => None,
         _ => value.as_u64().map(|_| Sign::Other),

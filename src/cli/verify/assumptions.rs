@@ -26,7 +26,7 @@ use crate::cli::Failure;
 /// Whether the name of a field says that it is a condition.
 fn is_condition(name: &str) -> bool {
     let name = name.to_lowercase();
-    name.starts_with("if") && name.contains("match")
+    name.starts_with("if") && (name.contains("match") || name.contains("equal"))
         || name.contains("onlyif")
         || name.starts_with("expected") && name.contains("sion")
         || name.contains("condition")
