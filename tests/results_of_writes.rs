@@ -526,3 +526,22 @@ fn the_old_values_of_one_delete_do_not_hide_the_counts_of_another() {
         check("value,result", &rows, model).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_tag_of_digits_may_stand_for_an_absent_key() {
+    for (absent, first, role) in [
+        ("02", "00", ""),
+        ("02", "002", ""),
+        ("2", "7", "--field if-absent=cond=2"),
+    ] {
+        let flags = format!(
+            "--model revisioned --field condition=cond --field etag=gen --convention usual {role}"
+        );
+        for (second, code) in [(first, 0), (absent, 1)] {
+            let history = edn(&format!(
+                r#"1 get > :ok :value nil :gen "{absent}"; 1 put :value 5 :cond "{absent}" > :ok :gen "{first}"; 1 put :value 6 :cond "{second}" > :ok :gen "01""#
+            ));
+            verify("digits", &history, &flags).expect(code, &[]);
+        }
+    }
+}

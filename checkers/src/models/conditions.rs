@@ -41,6 +41,15 @@ pub(super) fn is_declared_text(event: &Event<'_>, condition: &str) -> bool {
     texts.any(|text| text == condition)
 }
 
+/// Whether the user has given a role to the very text that a request has in its field for conditions.
+pub(super) fn has_declared_condition(event: &Event<'_>) -> bool {
+    let mut fields = event.options.fields.iter();
+    let condition = event.peek(REQUEST, Role::Condition);
+    condition.is_some_and(|(path, own)| {
+        fields.any(|field| field.is_at(&path.text) && field.has_text(own) == Some(true))
+    })
+}
+
 /// Whether a write ignores its conditions.
 pub(super) fn is_forced(event: &Event<'_>) -> bool {
     is_set(event, Role::Force)

@@ -71,6 +71,18 @@ impl Version {
             .map_or_else(|_| Self::Tag(text.into()), Self::Number)
     }
 
+    /// The same, but digits with leading zeros are a tag of their own.
+    pub(super) fn of_tag(raw: Raw<'_>) -> Self {
+        let name = raw.as_name();
+        let digits = name.trim_start_matches("W/").trim_matches('"');
+        match Self::of(raw) {
+            Self::Number(_) if raw.is_string() && digits.len() > 1 && digits.starts_with('0') => {
+                Self::Tag(digits.into())
+            }
+            version => version,
+        }
+    }
+
     pub(super) const fn number(&self) -> Option<u64> {
         match self {
             Self::Number(number) => Some(*number),

@@ -15,7 +15,9 @@ use crate::{
     },
     models::{
         Convention, Decode, Untested,
-        conditions::{existence, is_declared_text, is_forced, number_within},
+        conditions::{
+            existence, has_declared_condition, is_declared_text, is_forced, number_within,
+        },
         event::{Event, NULL, REQUEST, RESPONSE, Value, Version, unknown, value},
         schema::{Path, Schema},
     },
@@ -64,7 +66,12 @@ impl Versioned {
             .given(side, role)
             .filter(|raw| !matches!(raw.0, "\"\"" | "\"*\"" | "-1"))?;
         let is_tag = event.peek(side, role)?.0.is_tag && (side == RESPONSE || raw.is_string());
-        let version = match Version::of(raw) {
+        let are_tags = event.schema.declares(Role::Etag) && !event.schema.etags_increase();
+        let version = match if are_tags {
+            Version::of_tag(raw)
+        } else {
+            Version::of(raw)
+        } {
             Version::Number(0) if is_tag && raw.is_string() && self.shift == 0 => {
                 Version::Tag("0".into())
             }
@@ -171,9 +178,10 @@ impl Versioned {
         };
         let returned =
             returned.filter(|_| place(RESPONSE, Role::Version) != place(REQUEST, Role::Condition));
-        let expected = named.or(bare).filter(
-            |version| !matches!(version, Version::Tag(tag) if is_declared_text(event, tag)),
-        );
+        let expected = named.or(bare).filter(|version| match version {
+            Version::Tag(tag) => !is_declared_text(event, tag),
+            Version::Number(_) => !has_declared_condition(event),
+        });
         let expected = expected.filter(|_| !is_forced(event));
         (expected, returned)
     }
