@@ -545,3 +545,15 @@ fn a_tag_of_digits_may_stand_for_an_absent_key() {
         }
     }
 }
+
+#[test]
+fn a_star_may_be_no_condition() {
+    let check = |name: &str, more: &str| {
+        let flags = format!("--model revisioned --field condition={name} {more}");
+        check(&format!("value,{name}"), "put,a,* put,b,* get,b,", &flags)
+    };
+    check("tag", "").expect(3, &["star-is-any"]);
+    check("tag", "--convention star-is-any").expect(0, &[]);
+    check("tag", "--convention usual").expect(1, &[]);
+    check("if_match", "").expect(3, &["preloaded"]);
+}

@@ -93,7 +93,8 @@ pub(super) fn existence(event: &Event<'_>) -> (bool, bool) {
     let is_if_match = condition.is_some_and(|(path, _)| path.name == "ifmatch");
     let if_absent =
         is_if_absent(event) || has_star && !is_if_match && event.follows(Convention::StarIsAbsent);
-    let if_present = is_set(event, Role::IfPresent) || has_star && !if_absent;
+    let is_any = || !is_if_match && event.follows(Convention::StarIsAny);
+    let if_present = is_set(event, Role::IfPresent) || has_star && !if_absent && !is_any();
     if is_forced(event) {
         (false, false)
     } else {

@@ -75,6 +75,8 @@ pub enum Convention {
     NamesNextVersion,
     /// A condition of `*` requires an absent key, unlike that of `If-Match`.
     StarIsAbsent,
+    /// A condition of `*` is none.
+    StarIsAny,
     /// An append that expects -1 has no condition.
     MinusOneIsAny,
     /// A read with a limit may return any number of records.
