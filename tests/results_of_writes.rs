@@ -555,5 +555,14 @@ fn a_star_may_be_no_condition() {
     check("tag", "").expect(3, &["star-is-any"]);
     check("tag", "--convention star-is-any").expect(0, &[]);
     check("tag", "--convention usual").expect(1, &[]);
-    check("if_match", "").expect(3, &["preloaded"]);
+    check("if_match", "").expect(1, &[]);
+}
+
+#[test]
+fn the_field_of_a_condition_may_have_the_version_of_a_read() {
+    let flags = "--model revisioned --field condition=old --field version=old --field version=next --convention usual";
+    for (read, code) in [(2, 0), (3, 1)] {
+        let rows = format!("put,a,0,1 put,b,1,2 get,b,{read},");
+        check("value,old,next", &rows, flags).expect(code, &[]);
+    }
 }

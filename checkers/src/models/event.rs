@@ -139,6 +139,8 @@ impl<'a> Event<'a> {
             .min_by_key(|(path, value)| {
                 (
                     value.is_null() || role == Role::Condition && value.0 == "\"\"",
+                    // A record has its condition on both sides.
+                    role == Role::Version && path.has_role(Role::Condition),
                     path.rank,
                 )
             })
