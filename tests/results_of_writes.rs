@@ -566,3 +566,15 @@ fn the_field_of_a_condition_may_have_the_version_of_a_read() {
         check("value,old,next", &rows, flags).expect(code, &[]);
     }
 }
+
+#[test]
+fn a_test_for_a_key_is_read_like_a_get() {
+    let check = |rows| check("value,result,version", rows, "--model revisioned");
+    check("contains,,true, put,a,,1").expect(3, &["preloaded"]);
+    check("put,a,,1 put,b,,2 contains,,true,2").expect(0, &[]);
+    check("put,a,,1 put,b,,2 contains,,true,1").expect(1, &[]);
+    check("put,a,, contains,true,, delete,,, contains,false,,").expect(0, &[]);
+    check("put,a,, contains,c,false,").expect(2, &["--model set"]);
+    let stat = edn("1 put :value 5 > :ok :stat {:version 1}; 1 get > :ok :stat {:version 1}");
+    verify("stat", &stat, "--model revisioned").expect(3, &["reads-omit-values"]);
+}

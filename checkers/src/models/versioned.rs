@@ -118,6 +118,8 @@ pub(super) struct Versioned {
     unwritten_rejection: Option<String>,
     reuses_tags: bool,
     written: Written<(u32, Value)>,
+    /// The keys that the operations so far have put.
+    written_keys: BTreeSet<u32>,
     tags: tags::Tags,
     /// The first two tags that reads have returned without a value. If there is only one, it means absent.
     tags_of_absence: Vec<Version>,

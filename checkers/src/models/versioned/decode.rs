@@ -10,7 +10,10 @@ use super::{
 };
 use crate::{
     import::{
-        OtherRoles, absent::is_word_for_none, outcome::of_result, outcome_words::is_in_result,
+        OtherRoles,
+        absent::is_word_for_none,
+        outcome::{is_false, of_result},
+        outcome_words::is_in_result,
         roles::Role,
     },
     models::{
@@ -38,24 +41,23 @@ fn has_weak_tag(event: &Event<'_>, side: usize, role: Role) -> bool {
         .is_some_and(|(_, tag)| tag.0.starts_with("\"W/"))
 }
 
-/// What a test of whether a key exists has found.
-fn contains(event: &Event<'_>) -> Result<Request, String> {
-    let is_present = match event.result() {
-        _ if event.is_missing() => false,
-        Some(Raw("true" | "1")) => true,
-        Some(Raw("false" | "0")) => false,
-        _ => {
-            return Err(
-                "expected true or false as the result; --field output=PATH names it".to_owned(),
-            );
-        }
-    };
+/// Whether a test for a key has found it.
+fn contains(event: &Event<'_>) -> Result<bool, String> {
+    let flag = |raw: Raw<'_>| matches!(raw.0, "true" | "false" | "1" | "0").then(|| !is_false(raw));
+    let result = event.result().or(event.given(RESPONSE, Role::Value));
+    // A record may have its result in the place of a value.
+    let asked = event.peek(REQUEST, Role::Value).map(|(_, value)| value);
+    if asked.is_some_and(|value| !value.is_null() && Some(value) != result) {
+        return Err("here contains takes only a key; for the elements of a set, give --model set and --function add=NAME".to_owned());
+    }
     // The import has copied the result there.
     event.get(RESPONSE, Role::Value);
-    Ok(Request {
-        value: (!is_present).then_some(NULL),
-        is_present,
-        ..Request::default()
+    let answer = event
+        .is_missing()
+        .then_some(false)
+        .or(result.and_then(flag));
+    answer.ok_or_else(|| {
+        "expected true or false as the result; --field output=PATH names it".to_owned()
     })
 }
 
@@ -67,11 +69,12 @@ impl Versioned {
             .filter(|raw| !matches!(raw.0, "\"\"" | "\"*\"" | "-1"))?;
         let is_tag = event.peek(side, role)?.0.is_tag && (side == RESPONSE || raw.is_string());
         let are_tags = event.schema.declares(Role::Etag) && !event.schema.etags_increase();
-        let version = match if are_tags {
-            Version::of_tag(raw)
+        let parse = if are_tags {
+            Version::of_tag
         } else {
-            Version::of(raw)
-        } {
+            Version::of
+        };
+        let version = match parse(raw) {
             Version::Number(0) if is_tag && raw.is_string() && self.shift == 0 => {
                 Version::Tag("0".into())
             }
@@ -87,40 +90,59 @@ impl Versioned {
         Some(version)
     }
 
-    fn get(&mut self, event: &Event<'_>, returned: Option<Version>) -> Result<Request, String> {
-        let name = event.peek(RESPONSE, Role::Version).map(|(path, _)| path);
+    /// The value that a read has found, unless it only shows that there is one.
+    fn found_by_read(
+        &mut self,
+        event: &Event<'_>,
+        returned: Option<&Version>,
+    ) -> Result<Option<Value>, String> {
+        if event.function() == "contains" {
+            let is_present = contains(event)?;
+            self.has_unwritten |= is_present && !self.written_keys.contains(&event.key);
+            return Ok((!is_present).then_some(NULL));
+        }
+        let flag = event.peek(RESPONSE, Role::Output);
+        if event.is_missing()
+            || flag.is_some_and(|(path, flag)| path.name == "found" && flag.0 == "false")
+        {
+            return Ok(Some(NULL));
+        }
         // A response with a header leaves out a value that does not exist.
-        let found = event.peek(RESPONSE, Role::Output);
-        let is_absent = event.is_missing()
-            || found.is_some_and(|(path, flag)| path.name == "found" && flag.0 == "false")
-            || name.is_some_and(|path| path.text.contains('.'))
-                && event.get(RESPONSE, Role::Value).is_none()
-            || returned == Some(ABSENT) && event.value(RESPONSE)?.0 == "\"\"";
-        let found = if is_absent {
-            NULL
-        } else {
-            event.unless_absent(event.value(RESPONSE)?)
+        let name = event.peek(RESPONSE, Role::Version).map(|(path, _)| path);
+        let has_header = name.is_some_and(|path| path.text.contains('.'));
+        let raw = match event.get(RESPONSE, Role::Value) {
+            None if has_header => Raw::NULL,
+            Some(Raw("\"\"")) if returned == Some(&ABSENT) => Raw::NULL,
+            _ => event.value(RESPONSE)?,
         };
+        let found = event.unless_absent(raw);
+        let has_only_version = raw.is_null()
+            && returned.is_some_and(|version| *version != ABSENT)
+            && !(has_header && name.is_some_and(|path| path.name == "revision"));
         let function = Responses::position(&mut self.responses, event);
         self.responses[function].reads_values |= found != NULL;
-        let has_version = returned.as_ref().is_some_and(|version| *version != ABSENT);
-        let is_omitted = !is_absent && has_version && event.value(RESPONSE)?.is_null();
-        self.responses[function].reads_versions |= is_omitted;
-        let is_omitted = is_omitted && event.follows(Convention::ReadsOmitValues);
+        self.responses[function].reads_versions |= has_only_version;
+        Ok((!(has_only_version && event.follows(Convention::ReadsOmitValues))).then_some(found))
+    }
+
+    fn get(&mut self, event: &Event<'_>, returned: Option<Version>) -> Result<Request, String> {
+        let name = event.peek(RESPONSE, Role::Version).map(|(path, _)| path);
+        let found = self.found_by_read(event, returned.as_ref())?;
+        let is_absent = found == Some(NULL);
         if let Some(tag @ Version::Tag(_)) = &returned
-            && !is_omitted
-            && found == NULL
+            && is_absent
             && self.tags_of_absence.len() < 2
             && !self.tags_of_absence.contains(tag)
         {
             self.tags_of_absence.push(tag.clone());
         }
         event.follows(Convention::Preloaded);
-        self.has_read_null |= found == NULL || event.options.absent.is_some();
+        self.has_read_null |=
+            is_absent && event.function() != "contains" || event.options.absent.is_some();
         let mut request = Request {
             key: event.key,
-            version: returned.filter(|_| found != NULL || is_omitted),
-            is_present: is_omitted,
+            version: returned.filter(|_| !is_absent),
+            is_present: found.is_none(),
             ..Request::default()
         };
         if request.version == Some(ABSENT) {
@@ -132,12 +154,14 @@ impl Versioned {
         {
             request.at_most = request.version.take().and_then(|version| version.number());
         }
-        self.written
-            .read((event.key, found.clone()), event.completed);
-        if is_zero(&found) {
-            self.zeros_read.insert((event.key, found.clone()));
+        if let Some(found) = &found {
+            self.written
+                .read((event.key, found.clone()), event.completed);
+            if is_zero(found) {
+                self.zeros_read.insert((event.key, found.clone()));
+            }
         }
-        request.value = (!is_omitted).then_some(found);
+        request.value = found;
         Ok(request)
     }
 
@@ -324,6 +348,8 @@ impl Versioned {
                 event.follows(Convention::VersionsFromZero);
             }
             self.written.write((event.key, written.clone()));
+            self.written_keys
+                .extend((written != NULL).then_some(event.key));
             request = Request {
                 key: event.key,
                 value: if_absent.then_some(NULL),
@@ -364,8 +390,7 @@ impl Decode for Versioned {
         }
         let mut request = match &*event.function() {
             "get" | "read" | "range" | "0" | "contains" if !event.has_read() => return Ok(None),
-            "get" | "read" | "range" | "0" => self.get(event, returned)?,
-            "contains" => contains(event)?,
+            "get" | "read" | "range" | "0" | "contains" => self.get(event, returned)?,
             "txn"
                 if event
                     .fields(REQUEST)
