@@ -578,3 +578,29 @@ fn a_test_for_a_key_is_read_like_a_get() {
     let stat = edn("1 put :value 5 > :ok :stat {:version 1}; 1 get > :ok :stat {:version 1}");
     verify("stat", &stat, "--model revisioned").expect(3, &["reads-omit-values"]);
 }
+
+#[test]
+fn the_version_of_a_stream_may_count_otherwise() {
+    for (convention, [empty, first, second]) in [
+        ("versions-from-two", [1, 3, 4]),
+        ("versions-count-appends", [0, 1, 2]),
+        ("versions-from-two,versions-count-appends", [1, 2, 3]),
+    ] {
+        let check = |stale: u8, more: &str| {
+            let history = edn(&format!(
+                "1 append :value [7 8] :if-version {empty} > :ok :new {first}; 1 append :value 6 :if-version {stale} > :ok :status 412; \
+                 1 append :value 9 :if-version {first} > :ok :new {second}; 1 version > :ok :value {second}; 1 read > :ok :value [7 8 9]"
+            ));
+            verify(
+                "count",
+                &history,
+                &format!("--model stream --field version=new {more}"),
+            )
+        };
+        let declared = format!("--convention {convention},usual");
+        check(empty, "").expect(3, &convention.split(',').collect::<Vec<_>>());
+        check(empty, &declared).expect(0, &[]);
+        check(empty, "--convention usual").expect(1, &[]);
+        check(first, &declared).expect(1, &[]);
+    }
+}

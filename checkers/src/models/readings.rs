@@ -27,6 +27,10 @@ pub enum Convention {
     Usual,
     /// The first version of a key is 0, as is that of a stream with one record.
     VersionsFromZero,
+    /// An empty stream has version 1.
+    VersionsFromTwo,
+    /// The version of a stream counts its appends, and not their records.
+    VersionsCountAppends,
     /// The versions of a key start again after a delete.
     VersionsRestart,
     /// Entity tags that are numbers increase with each write, as versions do.

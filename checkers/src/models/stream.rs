@@ -1,7 +1,7 @@
 //! An append-only stream of records, in which an append may name the length that it expects, as in S2's `match_seq_num`.
 //!
 //! A record never moves, so all reads together say which one is at each offset that was read. Each append is held to that,
-//! and a state needs only the length.
+//! and a state needs only the length, and the number of appends if versions count those.
 
 use std::{
     cmp::Ordering,
@@ -29,7 +29,11 @@ pub(super) const READ_LATER: &str = "a read shows";
 /// The codes with which HTTP acknowledges a write. If all appends return these, none has returned the first length.
 const SUCCESS_CODES: [i64; 3] = [200, 201, 204];
 
+/// The fewest appends that may show versions under the usual names to count otherwise.
+const MIN_FOR_OTHER_COUNT: usize = 10;
+
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Stream {
     /// The record at each key and offset, according to the first read of it.
     records: BTreeMap<(u32, i128), Value>,
@@ -40,6 +44,45 @@ pub(super) struct Stream {
     may_be_empty: BTreeSet<u32>,
     /// Whether some append has returned a number that is no status code.
     has_lengths: bool,
+    /// Whether versions count appends, and whether that differs from counting records.
+    counts_appends: bool,
+    has_batches: bool,
+    /// Whether the user has named a field for versions, and the number of appends that were not rejected.
+    declares_versions: bool,
+    appends: usize,
+}
+
+/// What a condition or a response says of a stream.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) enum Size {
+    Records(i128),
+    Appends(i128),
+}
+
+impl Size {
+    /// The size before an append of `count` records.
+    const fn before(self, count: i128) -> Self {
+        match self {
+            Self::Records(length) => Self::Records(length.saturating_sub(count)),
+            Self::Appends(appends) => Self::Appends(appends.saturating_sub(1)),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct State {
+    length: i128,
+    /// Stays 0 unless versions count appends.
+    appends: i128,
+}
+
+impl State {
+    fn compare(self, size: Size) -> Ordering {
+        match size {
+            Size::Records(length) => self.length.cmp(&length),
+            Size::Appends(appends) => self.appends.cmp(&appends),
+        }
+    }
 }
 
 #[derive(PartialEq, Eq, Hash)]
@@ -48,10 +91,10 @@ pub(super) struct Append {
     records: Vec<Value>,
     /// Whether it requires earlier records.
     if_present: bool,
-    /// The lengths that it has found according to its condition, its response, and the reads.
-    expected: Option<i128>,
-    returned: Option<i128>,
-    read_at: Option<i128>,
+    /// The sizes that it has found according to its condition, its response, and the reads.
+    expected: Option<Size>,
+    returned: Option<Size>,
+    read_at: Option<Size>,
     /// Whether the returned one follows from a result that may be a status code.
     may_be_code: bool,
 }
@@ -59,8 +102,9 @@ pub(super) struct Append {
 #[derive(PartialEq, Eq, Hash)]
 pub(super) enum Request {
     Append(Append),
-    /// An append that did not find this length.
-    Rejected(i128),
+    /// An append that did not find this size.
+    Rejected(Size),
+    Version(Size),
     /// The least and the greatest length that a read allows.
     Length(i128, i128),
     /// A read that differs from another at this offset.
@@ -69,37 +113,46 @@ pub(super) enum Request {
 }
 
 impl Model for Stream {
-    type State = i128;
+    type State = State;
     type Request = Request;
     type Response = ();
 
-    fn initial(&mut self) -> i128 {
-        0
+    fn initial(&mut self) -> State {
+        State::default()
     }
 
-    fn step(&mut self, &length: &i128, request: &Request, _: Option<&()>) -> Step<i128> {
+    fn step(&mut self, &state: &State, request: &Request, _: Option<&()>) -> Step<State> {
         match request {
-            Request::Append(append) => self.append(length, append),
-            Request::Rejected(expected) if *expected == length => {
+            Request::Append(append) => self.append(state, append),
+            Request::Rejected(expected) if state.compare(*expected).is_eq() => {
                 Step::refuse("its condition holds")
             }
-            Request::Length(least, most) if !(*least..=*most).contains(&length) => {
+            Request::Version(size) if state.compare(*size).is_ne() => {
+                Step::refuse("the stream has another version")
+            }
+            Request::Length(least, most) if !(*least..=*most).contains(&state.length) => {
                 Step::refuse("the stream has another length")
             }
             Request::BeyondLimit => Step::refuse("it has returned more records than its limit"),
             Request::Differs(offset) => {
                 Step::refuse(format!("the stream has another record at offset {offset}"))
             }
-            _ => Step::Next(length),
+            _ => Step::Next(state),
         }
     }
 
-    fn describe(&mut self, length: &i128) -> String {
-        format!("length {length}")
+    fn describe(&mut self, State { length, appends }: &State) -> String {
+        if self.counts_appends {
+            format!("length {length} after {appends} appends")
+        } else {
+            format!("length {length}")
+        }
     }
 
     fn is_read_only(&self, request: &Request, _: Option<&()>) -> Option<bool> {
-        Some(!matches!(request, Request::Append(append) if !append.records.is_empty()))
+        Some(
+            !matches!(request, Request::Append(append) if !append.records.is_empty() || self.counts_appends),
+        )
     }
 
     fn is_observation(&self, request: &Request, (): &()) -> bool {
@@ -114,13 +167,14 @@ impl Model for Stream {
         )
     }
 
-    fn is_too_late(&self, length: &i128, request: &Request, _: Option<&()>) -> bool {
+    fn is_too_late(&self, state: &State, request: &Request, _: Option<&()>) -> bool {
         match request {
             Request::Append(append) => [append.expected, append.returned, append.read_at]
                 .iter()
                 .flatten()
-                .any(|found| found < length),
-            Request::Length(_, most) => most < length,
+                .any(|found| state.compare(*found).is_gt()),
+            Request::Version(size) => state.compare(*size).is_gt(),
+            Request::Length(_, most) => *most < state.length,
             _ => false,
         }
     }
@@ -137,8 +191,9 @@ impl Model for Stream {
 }
 
 impl Stream {
-    fn append(&self, length: i128, append: &Append) -> Step<i128> {
-        let differs = |found: Option<i128>| found.is_some_and(|found| found != length);
+    fn append(&self, state: State, append: &Append) -> Step<State> {
+        let State { length, appends } = state;
+        let differs = |found: Option<Size>| found.is_some_and(|found| state.compare(found).is_ne());
         if differs(append.expected) || differs(append.returned) {
             return Step::refuse("the stream has another length");
         } else if append.if_present && length == 0 && !self.may_be_empty.contains(&append.key) {
@@ -152,7 +207,10 @@ impl Stream {
                 return Step::refuse(format!("{READ_LATER} {read} at offset {offset}"));
             }
         }
-        Step::Next(length + append.records.len() as i128)
+        Step::Next(State {
+            length: length + append.records.len() as i128,
+            appends: appends + i128::from(self.counts_appends),
+        })
     }
 
     /// What an append has done or found, unless it was rejected for an unknown reason.
@@ -175,11 +233,21 @@ impl Stream {
             self.written.write((event.key, record.clone()));
         }
         let count = records.len() as i128;
-        let before = new_length(event)?.map(|length| length.saturating_sub(count));
-        let returned = offset(event, RESPONSE, Role::Offset)?.or(before);
+        self.has_batches |= count != 1;
+        self.declares_versions =
+            event.schema.declares(Role::Version) || event.schema.declares(Role::Condition);
+        self.appends += 1;
+        self.counts_appends = event
+            .options
+            .conventions
+            .contains(&Convention::VersionsCountAppends);
+        let before = new_size(event)?.map(|size| size.before(count));
+        let returned = offset(event, RESPONSE, Role::Offset)?
+            .map(Size::Records)
+            .or(before);
         let by_result = returned
             .is_none()
-            .then(|| length_by_result(event, count))
+            .then(|| size_by_result(event, count))
             .flatten();
         let code = by_result.and(event.result()).and_then(Raw::as_i64);
         let may_be_code =
@@ -240,19 +308,25 @@ impl Stream {
     }
 }
 
-/// The length of a stream at a version, unless that stands for any. The words are those of `EventStoreDB`.
-fn length_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<i128>, String> {
-    Ok(match &*plain(version.0) {
-        "nostream" => Some(0),
-        "any" | "streamexists" => None,
-        _ => {
-            let number = integer(version).map_err(|problem| {
-                format!("{problem}; the words for a condition are no_stream, stream_exists and any; declare others with --field if-absent=PATH=TEXT or force=PATH=TEXT")
-            })?;
-            let shift = event.follows(Convention::VersionsFromZero).into();
-            Some(number.saturating_add(shift)).filter(|length| *length >= 0)
-        }
-    })
+/// The size of a stream at a version, unless that stands for any. The words are those of `EventStoreDB`.
+fn size_at(version: Raw<'_>, event: &Event<'_>) -> Result<Option<Size>, String> {
+    let number = match &*plain(version.0) {
+        "nostream" => return Ok(Some(Size::Records(0))),
+        "any" | "streamexists" => return Ok(None),
+        _ => integer(version).map_err(|problem| {
+            format!("{problem}; the words for a condition are no_stream, stream_exists and any; declare others with --field if-absent=PATH=TEXT or force=PATH=TEXT")
+        })?,
+    };
+    let count = number.saturating_add(event.follows(Convention::VersionsFromZero).into());
+    if count < 0 {
+        return Ok(None);
+    }
+    let count = count - i128::from(event.follows(Convention::VersionsFromTwo));
+    Ok(Some(if event.follows(Convention::VersionsCountAppends) {
+        Size::Appends(count)
+    } else {
+        Size::Records(count)
+    }))
 }
 
 /// The offset with a role, counted from 0.
@@ -261,8 +335,8 @@ fn offset(event: &Event<'_>, side: usize, role: Role) -> Result<Option<i128>, St
     Ok(given.map(|number| number.saturating_sub(event.follows(Convention::OffsetsFromOne).into())))
 }
 
-/// The length that an append expects.
-fn expected_length(event: &Event<'_>) -> Result<Option<i128>, String> {
+/// The size that an append expects.
+fn expected_size(event: &Event<'_>) -> Result<Option<Size>, String> {
     match event
         .given(REQUEST, Role::ExpectedLength)
         .filter(|_| !event.schema.declares(Role::Condition))
@@ -273,9 +347,9 @@ fn expected_length(event: &Event<'_>) -> Result<Option<i128>, String> {
                 .peek(REQUEST, Role::ExpectedLength)
                 .is_some_and(|(path, _)| path.name == "expectedoffset") =>
         {
-            offset(event, REQUEST, Role::ExpectedLength)
+            Ok(offset(event, REQUEST, Role::ExpectedLength)?.map(Size::Records))
         }
-        Some(length) => integer(length).map(Some),
+        Some(length) => Ok(Some(Size::Records(integer(length)?))),
         None => {
             let version = event.given(REQUEST, Role::Condition).filter(|version| {
                 version.0 != "\"*\"" && !is_declared_text(event, &version.as_name())
@@ -284,17 +358,17 @@ fn expected_length(event: &Event<'_>) -> Result<Option<i128>, String> {
                 return Ok(None);
             };
             if version.0 == "-1" {
-                return Ok((!event.follows(Convention::MinusOneIsAny)).then_some(0));
+                return Ok((!event.follows(Convention::MinusOneIsAny)).then_some(Size::Records(0)));
             }
             let is_next = integer(version).is_ok() && event.follows(Convention::NamesNextVersion);
-            Ok(length_at(version, event)?.map(|length| length - i128::from(is_next)))
+            Ok(size_at(version, event)?.map(|size| if is_next { size.before(1) } else { size }))
         }
     }
 }
 
-/// The length that an append expects by all its conditions, and whether it requires earlier records.
-fn conditions(event: &Event<'_>) -> Result<(Option<i128>, bool), String> {
-    let expected = expected_length(event)?;
+/// The size that an append expects by all its conditions, and whether it requires earlier records.
+fn conditions(event: &Event<'_>) -> Result<(Option<Size>, bool), String> {
+    let expected = expected_size(event)?;
     if is_forced(event) {
         return Ok((None, false));
     }
@@ -302,30 +376,30 @@ fn conditions(event: &Event<'_>) -> Result<(Option<i128>, bool), String> {
     let word = event.peek(REQUEST, Role::Condition);
     let must_exist = word.is_some_and(|(_, word)| plain(word.0) == "streamexists");
     Ok((
-        expected.or(if_absent.then_some(0)),
+        expected.or(if_absent.then_some(Size::Records(0))),
         if_present || must_exist,
     ))
 }
 
-/// The length after an append, if the user has named the field with its version.
-fn new_length(event: &Event<'_>) -> Result<Option<i128>, String> {
+/// The size after an append, if the user has named the field with its version.
+fn new_size(event: &Event<'_>) -> Result<Option<Size>, String> {
     if !event.schema.declares(Role::Version) {
         return Ok(None);
     }
     event
         .given(RESPONSE, Role::Version)
-        .map_or(Ok(None), |version| length_at(version, event))
+        .map_or(Ok(None), |version| size_at(version, event))
 }
 
-/// The length that an append of `count` records has found, if its result is a number. That is the new version, which is usually the length.
-fn length_by_result(event: &Event<'_>, count: i128) -> Option<i128> {
+/// The size that an append of `count` records has found, if its result is a number. That is the new version, which is usually the length.
+fn size_by_result(event: &Event<'_>, count: i128) -> Option<Size> {
     let result = event.response().and(event.result())?;
     let is_outcome = event.outcomes().any(|word| word.matches(result));
     integer(result).ok().filter(|_| !is_outcome)?;
     let is_before = event.follows(Convention::ReturnsOldValue);
-    let length = length_at(result, event).ok()??;
+    let size = size_at(result, event).ok()??;
     let is_ignored = event.follows(Convention::ReturnsNoValue);
-    (!is_ignored).then(|| length.saturating_sub(if is_before { 0 } else { count }))
+    (!is_ignored).then_some(if is_before { size } else { size.before(count) })
 }
 
 impl Decode for Stream {
@@ -358,12 +432,12 @@ impl Decode for Stream {
             }
             "version" => {
                 let is_empty = event.is_missing() || event.value(RESPONSE)?.is_null();
-                let length = if is_empty {
-                    0
+                let size = if is_empty {
+                    None
                 } else {
-                    length_at(event.value(RESPONSE)?, event)?.unwrap_or(0)
+                    size_at(event.value(RESPONSE)?, event)?
                 };
-                Request::Length(length, length)
+                Request::Version(size.unwrap_or(Size::Records(0)))
             }
             _ => return unknown("append, read, length and version"),
         };
@@ -380,6 +454,15 @@ impl Decode for Stream {
             other: vec![FieldRole::new(Role::Condition, &path.text)],
             is_stricter: false,
         })
+    }
+
+    fn allows(&self, convention: Convention) -> bool {
+        let has_evidence = self.declares_versions || self.appends >= MIN_FOR_OTHER_COUNT;
+        match convention {
+            Convention::VersionsFromTwo => has_evidence,
+            Convention::VersionsCountAppends => has_evidence && self.has_batches,
+            _ => true,
+        }
     }
 
     /// Makes the records that nobody has read alike, and gives an append the offset at which it alone can have been read.
@@ -403,7 +486,9 @@ impl Decode for Stream {
             let place = (*key, record.clone());
             match self.offsets.get(&place) {
                 None => record.clear(),
-                Some(offset) if self.written.of(&place).writes == 1 => *read_at = Some(offset - at),
+                Some(offset) if self.written.of(&place).writes == 1 => {
+                    *read_at = Some(Size::Records(offset - at))
+                }
                 Some(_) => {}
             }
         }
