@@ -403,6 +403,7 @@ fn tags_start_again_only_after_a_delete_of_their_key() {
         let table =
             format!("start,end,op,value,etag\n1,2,put,a,x\n3,6,put,b,x\n{delete}\n8,9,get,b,x");
         verify("overlap", &table, flags).expect(0, &[]);
+        verify("overlap", &format!("{table}\n10,11,put,c,x"), flags).expect(1, &[]);
     }
 }
 

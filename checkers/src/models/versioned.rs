@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 use super::{
     Convention, Options,
     event::{NULL, Value, Version},
+    shared_array::Array,
     written::Written,
 };
 use crate::{
@@ -136,6 +137,8 @@ pub(super) struct State {
     excluded: Vec<Version>,
     /// While the version is unknown: the latest tag that was seen, and its value.
     last_tag: Option<Box<(Version, Value)>>,
+    /// The value that each reused tag has had since tags last started again.
+    tagged: Array,
 }
 
 impl State {
@@ -147,6 +150,7 @@ impl State {
             floor: 0,
             excluded: Vec::new(),
             last_tag: None,
+            tagged: 0,
         }
     }
 }
@@ -167,8 +171,6 @@ pub(super) struct Request {
     may_be_rejected: bool,
     /// Whether it does nothing if it finds the value that it writes.
     may_find_own: bool,
-    /// The span of it and another operation that has shown its tag with another value.
-    reused_tag: Option<Box<tags::Span>>,
     /// What a write has returned, until the whole file shows what that means.
     open_result: Option<Box<responses::OpenResult>>,
     /// A value that it has not found.
@@ -263,10 +265,13 @@ impl Versioned {
         })
     }
 
+    /// The state after an operation.
+    fn next(&mut self, state: &State, request: &Request) -> Result<State, &'static str> {
+        let next = self.apply(state, request)?;
+        self.tags.remember(request.key, next)
+    }
+
     fn apply(&self, state: &State, request: &Request) -> Result<State, &'static str> {
-        if request.reused_tag.is_some() {
-            return Err("its tag is also that of another value");
-        }
         let mut old = state.clone();
         if request.may_find_own && matches!(&request.put, Some((own, _)) if *own == old.value) {
             return Ok(old);
@@ -318,6 +323,7 @@ impl Versioned {
                 floor: if self.restarts { 0 } else { floor },
                 excluded: Vec::new(),
                 last_tag: None,
+                tagged: if self.restarts { 0 } else { old.tagged },
             });
         }
         let floor = old.floor.saturating_add(self.is_ordered().into());
@@ -327,6 +333,7 @@ impl Versioned {
             floor,
             excluded: Vec::new(),
             last_tag: None,
+            tagged: old.tagged,
         };
         if !self.is_ordered() {
             let seen = old
@@ -360,7 +367,7 @@ impl Model for Versioned {
             let firsts = [NULL, PRELOADED].map(State::first);
             let next = firsts
                 .iter()
-                .filter_map(|first| self.apply(first, request).ok());
+                .filter_map(|first| self.next(first, request).ok());
             let unchanged = request.may_be_rejected.then(|| state.clone());
             let next: Vec<_> = next.chain(unchanged).collect();
             if next.is_empty() {
@@ -368,7 +375,7 @@ impl Model for Versioned {
             }
             return Step::OneOf(next);
         }
-        let next = self.apply(state, request);
+        let next = self.next(state, request);
         let Some(expected) = request.version.as_ref().filter(|_| request.may_be_rejected) else {
             return next.map_or_else(Step::refuse, Step::Next);
         };
@@ -427,6 +434,10 @@ impl Model for Versioned {
             && !request.may_be_rejected
             && (number(request.version.as_ref()).is_some_and(|found| found < state.floor)
                 || written.is_some_and(|new| new <= state.floor))
+    }
+
+    fn shared_bytes(&self) -> u64 {
+        self.tags.arrays.bytes()
     }
 
     fn deadline(&self, request: &Request) -> Option<TimeNs> {

@@ -336,9 +336,9 @@ impl Versioned {
         } else {
             if written == NULL {
                 self.has_deletes = true;
-                if self.restarts && !self.counts {
-                    self.tags.note_restart(event);
-                }
+                self.tags
+                    .restarted
+                    .extend(self.restarts.then_some(event.key));
                 event.follows(if returned.is_some() {
                     Convention::DeletesHaveVersions
                 } else {
@@ -423,7 +423,7 @@ impl Decode for Versioned {
             }
             _ => return unknown("get, contains, put, cas, setnx (a put if absent) and delete"),
         };
-        request.reused_tag = self.note_tag(event, &request).map(Box::new);
+        self.note_tag(event, &request);
         let response = event.response().or(request.may_be_rejected.then_some(()));
         let has_content = request != Request::default();
         request.key = event.key;

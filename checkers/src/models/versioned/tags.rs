@@ -3,95 +3,80 @@
 //! By RFC 9110 a tag belongs to one value of its key. So a write whose tag is hidden, as after a timeout, cannot have got that
 //! of another value, and a condition on a tag is also one on its value.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
+use sibcheck_checkers_core::index::number;
 
-use super::{Request, Versioned};
-use crate::{
-    history::TimeNs,
-    models::{
-        Convention,
-        event::{Event, NULL, Value, Version},
-    },
+use super::{PRELOADED, Request, State, Versioned};
+use crate::models::{
+    Convention,
+    event::{Event, NULL, Value, Version},
+    shared_array::SharedArrays,
 };
-
-/// The time from an invocation to a completion.
-pub(super) type Span = [TimeNs; 2];
-
-fn span(event: &Event<'_>) -> Span {
-    [event.invoked, event.completed.unwrap_or(TimeNs::MAX)]
-}
 
 /// What responses have shown of the tags of all keys.
 #[derive(Default)]
 pub(super) struct Tags {
-    /// The value of each tag, and the latest operation that has shown both.
-    values: HashMap<(u32, Version), (Value, Span), FxBuildHasher>,
-    /// The deletes after which the tags of each key start again: their invocations, and the latest completion so far.
-    restarts: BTreeMap<u32, Vec<Span>>,
+    /// The first value of each tag.
+    values: HashMap<(u32, Version), Value, FxBuildHasher>,
+    /// The tags that have several, each with its index in [`State::tagged`].
+    reused: HashMap<(u32, Version), u32, FxBuildHasher>,
+    /// The entries of those arrays, from 1.
+    numbers: HashMap<Value, u32, FxBuildHasher>,
+    pub(super) arrays: SharedArrays,
+    /// The keys with a delete after which tags start again.
+    pub(super) restarted: BTreeSet<u32>,
 }
 
 impl Tags {
-    /// Notes a delete after which tags start again.
-    pub(super) fn note_restart(&mut self, event: &Event<'_>) {
-        let deletes = self.restarts.entry(event.key).or_default();
-        let [start, end] = span(event);
-        deletes.push([
-            start,
-            deletes.last().map_or(end, |[_, last]| end.max(*last)),
-        ]);
-    }
-
-    /// Whether the tags of a key may have started again within a span.
-    fn may_restart(&self, key: u32, [start, end]: Span) -> bool {
-        let deletes = self.restarts.get(&key).map_or(&[][..], Vec::as_slice);
-        let before = &deletes[..deletes.partition_point(|[invoked, _]| *invoked <= end)];
-        before
-            .last()
-            .is_some_and(|[_, completed]| *completed >= start)
+    /// Lets a state remember the value of its tag if that is reused, unless it remembers another.
+    pub(super) fn remember(&mut self, key: u32, mut state: State) -> Result<State, &'static str> {
+        let has_value = !self.reused.is_empty() && state.value != NULL && state.value != PRELOADED;
+        let tag = state.version.as_ref().filter(|_| has_value);
+        if let Some(&index) = tag.and_then(|tag| self.reused.get(&(key, tag.clone()))) {
+            let next = number(self.numbers.len() + 1);
+            let own = *self.numbers.entry(state.value.clone()).or_insert(next);
+            if ![0, own].contains(&self.arrays.get(state.tagged, index)) {
+                return Err("its tag is also that of another value");
+            }
+            state.tagged = self.arrays.with(state.tagged, index, own);
+        }
+        Ok(state)
     }
 }
 
 impl Versioned {
-    /// Notes what a put has written, or a get has found. If its tag is known with another value, returns the span of both
-    /// operations.
-    pub(super) fn note_tag(&mut self, event: &Event<'_>, request: &Request) -> Option<Span> {
-        if !self.has_tags || self.counts || self.reuses_tags {
-            return None;
+    /// Notes the tag of what a put has written, or a get has found.
+    pub(super) fn note_tag(&mut self, event: &Event<'_>, request: &Request) {
+        if !self.has_tags || self.counts || self.reuses_tags || event.response().is_none() {
+            return;
         }
         let (value, tag) = match &request.put {
             Some((value, tag)) => (Some(value), tag),
             None => (request.value.as_ref(), &request.version),
         };
-        let value = event
-            .response()
-            .and(value)
-            .filter(|value| **value != NULL)?;
-        let own = span(event);
-        let known = self.tags.values.entry((request.key, tag.clone()?));
-        let (its_value, other) = known.or_insert_with(|| (value.clone(), own));
-        let both = (its_value != value).then(|| [other[0], other[1].max(own[1])]);
-        if self.restarts {
-            (*its_value, *other) = (value.clone(), own);
-        }
-        if both.is_some() {
+        let (Some(value), Some(tag)) = (value.filter(|value| **value != NULL), tag) else {
+            return;
+        };
+        let tags = &mut self.tags;
+        let first = tags.values.entry((event.key, tag.clone()));
+        if first.or_insert_with(|| value.clone()) != value {
             event.follows(Convention::ReusesTags);
+            let index = number(tags.reused.len());
+            tags.reused.entry((event.key, tag.clone())).or_insert(index);
+            tags.arrays.allow(index);
         }
-        both
     }
 
-    /// Allows a tag again after a restart. Otherwise lets a request find the value of the tag that it has found.
+    /// Lets a request find the value of the tag that it has found, unless that may have had another.
     pub(super) fn apply_tag(&self, request: &mut Request) {
         let (tags, key) = (&self.tags, request.key);
-        if tags.restarts.contains_key(&key) {
-            request
-                .reused_tag
-                .take_if(|span| tags.may_restart(key, **span));
-        } else if let (None, Some(tag)) = (&request.value, &request.version) {
-            let known = tags.values.get(&(key, tag.clone()));
-            request.value = known.map(|(value, _)| value.clone());
+        if let (None, Some(tag)) = (&request.value, &request.version)
+            && !tags.restarted.contains(&key)
+        {
+            request.value = tags.values.get(&(key, tag.clone())).cloned();
         }
     }
 }
