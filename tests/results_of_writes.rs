@@ -605,3 +605,18 @@ fn the_version_of_a_stream_may_count_otherwise() {
         check(first, &declared).expect(1, &[]);
     }
 }
+
+#[test]
+fn requests_and_responses_may_both_wrap_their_values() {
+    let history = edn(
+        r#"1 put :value {:path "a" :text "x"} > :ok; 1 put :value {:path "b" :text "y"} > :ok; 1 get > :ok :value X"#,
+    );
+    let wrapped = history.replace('X', r#"{:item {:text "y"}}"#);
+    verify("both", &wrapped, "").expect(3, &["--field value=PATH"]);
+    verify(
+        "both",
+        &history.replace('X', r#"{:path "a" :text "y"}"#),
+        "",
+    )
+    .expect(1, &[]);
+}

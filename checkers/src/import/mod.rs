@@ -104,9 +104,9 @@ pub use field_shapes::{FieldShape, unused_paths};
 pub use flag_results::{delete_with_flags, read_with_flags};
 #[doc(hidden)]
 pub use nested_values::{
-    expects_no_value, field_with_written_value, reads_list_values, reads_share_parts,
-    reads_wrap_values, result_beside_values, results_wrap_values, values_elsewhere,
-    writes_wrap_values,
+    expects_no_value, field_with_written_value, reads_add_members, reads_list_values,
+    reads_share_parts, reads_wrap_values, result_beside_values, results_wrap_values,
+    values_elsewhere, writes_wrap_values,
 };
 pub use notes::{Note, Remark};
 #[doc(hidden)]

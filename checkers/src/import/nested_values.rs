@@ -1,6 +1,6 @@
 //! Detects reads whose value is in another place than was assumed, where a comparison would find garbage.
 
-use std::collections::BTreeSet;
+use std::{borrow::Cow, collections::BTreeSet};
 
 use serde_json::{Map, Value as Json};
 use sibcheck_checkers_core::{ending::Ending, raw_json::Raw};
@@ -155,6 +155,23 @@ pub fn reads_share_parts(history: &History) -> bool {
             };
             path_of_written(field, wanted, MAX_DEPTH).is_some()
         })
+}
+
+/// Whether a read returns an object with a member that no written one has, so that it is no mix of those.
+pub fn reads_add_members(history: &History) -> bool {
+    fn members(event: &str) -> impl Iterator<Item = Cow<'_, str>> {
+        let value = Raw(event).field("value").into_iter();
+        value.flat_map(Raw::fields).map(|(name, _)| name)
+    }
+    let (reads, writes) = reads_and_writes(history);
+    let written: BTreeSet<_> = writes
+        .iter()
+        .flat_map(|write| members(&write.request))
+        .collect();
+    let responses = reads.iter().filter_map(|read| read.response.as_deref());
+    responses
+        .flat_map(members)
+        .any(|name| !written.contains(&name))
 }
 
 /// Whether every read that finds something returns a list, although no list was written, and some have a written value in it.

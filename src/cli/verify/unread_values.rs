@@ -4,8 +4,9 @@ use sibcheck_checkers::{
     Outcome,
     import::{
         FieldRole, Remark, Role, expects_no_value, field_with_written_value, is_result_field,
-        read_with_flags, reads_list_values, reads_share_parts, reads_wrap_values,
-        result_beside_values, results_wrap_values, values_elsewhere, writes_wrap_values,
+        read_with_flags, reads_add_members, reads_list_values, reads_share_parts,
+        reads_wrap_values, result_beside_values, results_wrap_values, values_elsewhere,
+        writes_wrap_values,
     },
     models::{BuiltIn, Convention},
     outside::Outside,
@@ -159,12 +160,11 @@ pub(super) fn unread_values(
                     .only_function()
                     .is_none_or(|name| matches!(name, "get" | "read"))
     };
-    if arguments.describes_file()
-        && (has_one_value(model) || reading.has_garbage_read())
+    if (has_one_value(model) || reading.has_garbage_read())
         && !arguments.fields.iter().any(is_for_reads)
-        && reading
-            .all_fields(arguments, input)
-            .is_some_and(reads_share_parts)
+        && let Some(history) = reading.all_fields(arguments, input)
+        && (arguments.describes_file() || reads_add_members(history))
+        && reads_share_parts(history)
     {
         return Ok(Some("no read returns what was written, but responses have a part of it; name that in writes and in reads, with --field value=PATH for each".to_owned()));
     }
