@@ -620,3 +620,18 @@ fn requests_and_responses_may_both_wrap_their_values() {
     )
     .expect(1, &[]);
 }
+
+#[test]
+fn a_put_may_share_the_field_in_which_swaps_have_old_values() {
+    let flags = "--function put=swap --field cas:replaced-value=result --initial 0";
+    let role = "--field swap:replaced-value=result";
+    for (first, second) in [(1, 2), (5, 6)] {
+        for (found, open, code) in [(second, 0, 0), (first, 3, 1)] {
+            let rows =
+                format!("swap,{first},,0 cas,{second},{first},{first} swap,9,,{found} get,,,9");
+            check("value,expected,result", &rows, flags)
+                .expect(open, &[role][..usize::from(open > 0)]);
+            check("value,expected,result", &rows, &format!("{flags} {role}")).expect(code, &[]);
+        }
+    }
+}

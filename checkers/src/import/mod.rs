@@ -114,7 +114,8 @@ pub use outcome_words::{OutcomeWord, is_result_field};
 pub use plain::write_registers;
 #[doc(hidden)]
 pub use previous_values::{
-    Declared, found_values, previous_values, swaps_return_versions, writes_with_values,
+    Declared, found_values, previous_values, put_with_one, swaps_return_versions,
+    writes_with_values,
 };
 #[doc(hidden)]
 pub use read_signs::{

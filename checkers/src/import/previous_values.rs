@@ -242,6 +242,20 @@ pub fn writes_with_values(
     names.map(Cow::into_owned).collect()
 }
 
+/// The name of a put that has returned 1 for another value, if 1 is written too, so that it need not be a count.
+pub fn put_with_one(history: &History, declared: &[FieldRole]) -> Option<String> {
+    let is_one = |event: &str| Raw(event).field("value") == Some(Raw("1"));
+    let exchanges = history.operations.iter().map(|operation| &operation.action);
+    let mut writes = exchanges.filter(|each| write_function(each).is_some());
+    writes.clone().find(|write| is_one(&write.request))?;
+    let put = writes.find(|write| {
+        write_function(write).is_some_and(|name| Function::is_put(&Raw(name).as_name()))
+            && write.response.as_deref().is_some_and(is_one)
+            && !is_one(&write.request)
+    })?;
+    Some(own_name(put, declared)?.into_owned())
+}
+
 /// Whether a request has something in its field `expected`.
 fn has_expected(exchange: &Exchange) -> bool {
     let expected = Raw(&exchange.request).field("expected");

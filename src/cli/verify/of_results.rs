@@ -4,7 +4,7 @@ use sibcheck_checkers::{
     Outcome,
     import::{
         Declared, FieldRole, Role, found_values, is_result_field, names_field, previous_values,
-        writes_with_values,
+        put_with_one, writes_with_values,
     },
     models::{BuiltIn, Convention},
     sequential::History,
@@ -121,7 +121,7 @@ fn of_previous_values(
                 declared(arguments),
                 is_candidate,
             )
-            .or_else(|| is_unused(OUTPUT).then(|| of_unfitting_results(arguments, history))?)?
+            .or_else(|| of_unfitting_results(arguments, history, is_unused))?
         }
         Outcome::Violated => found_values(history, is_unused)?,
         Outcome::Unknown => return None,
@@ -156,11 +156,21 @@ fn ignoring(role: &FieldRole) -> impl Iterator<Item = FieldRole> {
         .map(move |name| FieldRole::new(Role::Ignore, path).only_for(name))
 }
 
-/// The roles of a declared output for the writes that return values in it, although none fits.
-fn of_unfitting_results(arguments: &Arguments, history: &History) -> Option<Vec<FieldRole>> {
-    arguments.output_paths().next()?;
-    let functions = writes_with_values(history, &arguments.functions, &arguments.outcomes);
-    let role = |name: &String| FieldRole::new(Role::ReplacedValue, OUTPUT).only_for(name);
+/// The roles for the writes that return values, although none fits: in a declared output, or in the result in which other
+/// functions have their replaced values.
+fn of_unfitting_results(
+    arguments: &Arguments,
+    history: &History,
+    is_unused: impl Fn(&str) -> bool,
+) -> Option<Vec<FieldRole>> {
+    let fields = arguments.fields.iter();
+    let mut replaced = fields.filter_map(|field| field.path_with(Role::ReplacedValue));
+    let shared = replaced.find(|path| is_result_field(path) && is_unused(path));
+    let path =
+        shared.or((arguments.declares(Role::Output) && is_unused(OUTPUT)).then_some(OUTPUT))?;
+    let mut functions = writes_with_values(history, &arguments.functions, &arguments.outcomes);
+    functions.extend(shared.and_then(|_| put_with_one(history, &arguments.functions)));
+    let role = |name: &String| FieldRole::new(Role::ReplacedValue, path).only_for(name);
     (!functions.is_empty()).then(|| functions.iter().map(role).collect())
 }
 
