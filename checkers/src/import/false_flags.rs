@@ -9,11 +9,10 @@ use sibcheck_checkers_core::{
 };
 
 use super::{
-    OtherRoles, OutcomeWord, Remark,
+    FieldRole, OtherRoles, OutcomeWord, Remark,
     access::{Access, suggested_absence},
     columns::{Column, Fields},
     event::Function,
-    function_names::FunctionNames,
     outcome::{Kind, has_flag_as_status, is_error, is_false, said_within},
     pairing::{Operation, Operations},
 };
@@ -83,11 +82,15 @@ impl FalseFlags {
     pub(super) fn accept_unswapped(
         &self,
         operations: &mut Operations,
-        names: &FunctionNames,
+        declared: &[FieldRole],
     ) -> Vec<Remark> {
         let Some(word) = &self.not_swapped else {
             return Vec::new();
         };
+        let names = declared
+            .iter()
+            .filter(|field| field.meant_function().is_some());
+        let names: Vec<_> = names.cloned().collect();
         let (mut unswapped, mut swapped) = (BTreeSet::new(), BTreeSet::new());
         for Operation {
             function, marks, ..
@@ -98,7 +101,7 @@ impl FalseFlags {
                 Function::Delete => "delete",
                 _ => continue,
             };
-            let name = names.with_alias(marks.alias).unwrap_or(usual);
+            let name = FieldRole::name_with_alias(&names, marks.alias).unwrap_or(usual);
             if marks.ending == Ending::Rejected(Rejection::NotSwapped) {
                 marks.ending = Ending::Succeeded;
                 unswapped.insert(name);

@@ -54,11 +54,6 @@ impl FunctionNames {
         position.map_or(0, |at| u8::try_from(at + 1).unwrap_or(u8::MAX))
     }
 
-    /// The name that has this [alias](Self::alias).
-    pub(super) fn with_alias(&self, alias: u8) -> Option<&str> {
-        Some(&self.declared.get(usize::from(alias).checked_sub(1)?)?.0)
-    }
-
     /// Whether a name is that of a read.
     pub(super) fn is_read(&self, name: &str) -> bool {
         Function::is_read(self.resolve(name))

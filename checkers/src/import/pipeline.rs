@@ -187,7 +187,7 @@ impl Paired {
         remarks.extend(conditions::late_conditions(operations, &declared));
         remarks.extend(conditions::apply(operations, expects_absent, are_pairs));
         let flags = &extras.errors.flags;
-        remarks.extend(flags.accept_unswapped(operations, &layout.names));
+        remarks.extend(flags.accept_unswapped(operations, &declared));
         if declared
             .iter()
             .any(|field| field.role == Role::ReplacedValue)

@@ -487,7 +487,7 @@ impl Decode for Stream {
             match self.offsets.get(&place) {
                 None => record.clear(),
                 Some(offset) if self.written.of(&place).writes == 1 => {
-                    *read_at = Some(Size::Records(offset - at))
+                    *read_at = Some(Size::Records(offset - at));
                 }
                 Some(_) => {}
             }

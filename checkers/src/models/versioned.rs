@@ -119,6 +119,9 @@ pub(super) struct Versioned {
     unwritten_rejection: Option<String>,
     reuses_tags: bool,
     written: Written<(u32, Value)>,
+    /// The aliases of the reads that have returned a value, and of those that have returned a version without one.
+    reading_values: BTreeSet<u8>,
+    reading_versions: BTreeSet<u8>,
     /// The keys that the operations so far have put.
     written_keys: BTreeSet<u32>,
     tags: tags::Tags,

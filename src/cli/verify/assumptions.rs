@@ -207,7 +207,7 @@ fn unchecked_results(
             without_reading(arguments, reading, names.iter().map(String::as_str).collect())
         }
         Stricter::DoubtsDelete(name) => Some(format!(
-            "violated if the results of {} say whether its key existed; to check that, replace the role replaced-value by --model revisioned --convention returns-old-value,deletes-report-existence, or else give --object register",
+            "the results of {} may say whether its key existed; to check that, replace the role replaced-value by --model revisioned --convention returns-old-value,deletes-report-existence, or else give --object register",
             Outside(name)
         )),
         Stricter::Misreads { has_results: true, .. } => Some(

@@ -105,12 +105,16 @@ impl Versioned {
         expected: Option<&Version>,
         is_put: bool,
     ) {
+        if let Some(version) = expected {
+            self.expects_absence |= *version == ABSENT;
+            return;
+        }
         let condition = event.peek(REQUEST, Role::Condition);
         let (if_absent, if_present) = existence(event);
-        self.expects_absence |= if_absent || expected == Some(&ABSENT);
+        self.expects_absence |= if_absent;
         let text = match condition.map(|(_, condition)| condition) {
             Some(Raw(text @ ("-1" | "null"))) => text,
-            Some(Raw("\"\"")) | None if is_put && expected.is_none() && !is_forced(event) => "",
+            Some(Raw("\"\"")) | None if is_put && !is_forced(event) => "",
             _ => return,
         };
         if is_declared_text(event, text) || text != "-1" && (if_absent || if_present) {

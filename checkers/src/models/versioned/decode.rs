@@ -119,9 +119,10 @@ impl Versioned {
         let has_only_version = raw.is_null()
             && returned.is_some_and(|version| *version != ABSENT)
             && !(has_header && name.is_some_and(|path| path.name == "revision"));
-        let function = Responses::position(&mut self.responses, event);
-        self.responses[function].reads_values |= found != NULL;
-        self.responses[function].reads_versions |= has_only_version;
+        self.reading_values
+            .extend((found != NULL).then_some(event.alias));
+        self.reading_versions
+            .extend(has_only_version.then_some(event.alias));
         Ok((!(has_only_version && event.follows(Convention::ReadsOmitValues))).then_some(found))
     }
 
@@ -524,10 +525,7 @@ impl Decode for Versioned {
                     .iter()
                     .any(|each| each.may_show_existence() || may_miss(each))
             }
-            Convention::ReadsOmitValues => self
-                .responses
-                .iter()
-                .any(|each| each.reads_versions && !each.reads_values),
+            Convention::ReadsOmitValues => !self.reading_versions.is_subset(&self.reading_values),
             Convention::OmitsFalse => self.has_flags,
             Convention::ReturnsStoredValue => self.has_own_results && !self.has_null_results,
             Convention::Preloaded => self.has_unwritten && !self.counts,

@@ -28,9 +28,6 @@ pub(super) struct Responses {
     pub(super) has_omitted: bool,
     /// Whether such a delete has an [`OpenResult::own`] value that is no flag, count or status.
     pub(super) has_own_values: bool,
-    /// Whether it is a read that has returned a value, and whether a version without one.
-    pub(super) reads_values: bool,
-    pub(super) reads_versions: bool,
 }
 
 impl Responses {
