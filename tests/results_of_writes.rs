@@ -635,3 +635,27 @@ fn a_put_may_share_the_field_in_which_swaps_have_old_values() {
         }
     }
 }
+
+#[test]
+fn a_swap_may_return_its_old_value_under_the_name_of_an_expected_one() {
+    let history = edn(
+        "1 put :value 1 > :ok; 1 cas :old 1 :new 2 > :ok; 1 swap :new 3 > :ok :old X; 1 get > :ok :value 3",
+    );
+    let check = |found, more: &str| {
+        verify(
+            "old",
+            &history.replace('X', found),
+            &format!("--function put=swap {more}"),
+        )
+    };
+    let ignored = "--field put:ignore=old --field delete:ignore=old --field get:ignore=old";
+    for (found, advice, code) in [
+        ("2", ignored, 0),
+        ("1", "replaced-value=old", 1),
+        ("7", ignored, 1),
+    ] {
+        check(found, "").expect(3, &[advice]);
+        check(found, "--field replaced-value=old").expect(code, &[]);
+        check(found, ignored).expect(0, &[]);
+    }
+}

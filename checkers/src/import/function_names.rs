@@ -7,7 +7,7 @@ use sibcheck_checkers_core::raw_json::Raw;
 use super::{
     Remark,
     event::Function,
-    roles::{FieldRole, OtherRoles},
+    roles::{FieldRole, OtherRoles, Role, is_old_field},
 };
 use crate::outside::Outside;
 
@@ -61,6 +61,14 @@ impl FunctionNames {
 
     /// Whether a declaration applies to the events of a function. It may be for only one.
     pub(super) fn is_for(&self, field: &FieldRole, function: Option<Raw<'_>>) -> bool {
+        if field
+            .path_with(Role::ReplacedValue)
+            .is_some_and(is_old_field)
+            && field.function.is_none()
+            && function.is_some_and(|name| Function::is_swap(self.resolve(&name.as_name())))
+        {
+            return false;
+        }
         field
             .only_function()
             .is_none_or(|only| function.is_some_and(|name| self.includes(only, &name.as_name())))

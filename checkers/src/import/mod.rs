@@ -131,7 +131,7 @@ pub use signs::{OtherOutcomes, other_outcomes};
 use columns::{Column, Fields};
 use pipeline::Settings;
 #[doc(hidden)]
-pub use roles::{FieldRole, OtherRoles, Role, names_field};
+pub use roles::{FieldRole, OtherRoles, Role, is_old_field, names_field};
 
 use crate::{
     format::AnyHistory,

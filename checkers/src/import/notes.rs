@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{OtherRoles, columns::Column};
+use super::{OtherRoles, columns::Column, is_old_field};
 use crate::{history::Name, shown};
 
 /// Something that a report says about a file besides its verdict. It succeeds [`Note`], which cannot grow.
@@ -77,7 +77,9 @@ impl Remark {
             let column = Column::named(name);
             !["", Self::SUMS, Self::WRITE_VALUES, Self::EMPTY_RESULTS].contains(name)
                 && column.is_none_or(|(column, _)| {
-                    column == Column::Index || Column::OF_VERSIONS.contains(&column)
+                    column == Column::Index
+                        || Column::OF_VERSIONS.contains(&column)
+                        || is_old_field(name)
                 })
         })
     }

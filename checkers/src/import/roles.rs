@@ -368,6 +368,11 @@ pub struct OtherRoles {
     pub is_stricter: bool,
 }
 
+/// Whether a field with this name has what a compare-and-set expects, but may have what another write has replaced.
+pub fn is_old_field(name: &str) -> bool {
+    Role::of_column(name) == Some(Role::Expected) && plain(name).starts_with("old")
+}
+
 /// Whether the user's word is the name of a field. Reports name known fields in small letters, without separators.
 pub fn names_field(word: &str, field: &str) -> bool {
     word == field || plain(field) == word && Column::named(field).is_some()

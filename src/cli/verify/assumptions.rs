@@ -3,7 +3,7 @@
 use sibcheck_checkers::{
     AnyJudged, Outcome,
     import::{
-        FieldRole, FieldShape, Format, Note, OutcomeWord, Remark, Role, found_values,
+        FieldRole, FieldShape, Format, Note, OutcomeWord, Remark, Role, found_values, is_old_field,
         is_result_field, unused_paths,
     },
     judged::Conditional,
@@ -178,8 +178,18 @@ fn without_reading(
         let mut fields = arguments.fields.iter();
         !fields.any(|field| field.only_function().is_none() && field.covers(name))
     });
-    let ignored = names.iter().map(|name| Flag::field(Role::Ignore, name));
-    let ignored: Vec<_> = ignored.collect();
+    let mut ignored = Vec::new();
+    for name in &names {
+        let field = FieldRole::new(Role::Ignore, name);
+        // A register's compare-and-set needs that field.
+        if reading.model.is_none() && is_old_field(name) {
+            ignored.extend(
+                ["put", "delete", "get"].map(|only| Flag::Field(field.clone().only_for(only))),
+            );
+        } else {
+            ignored.push(Flag::Field(field));
+        }
+    }
     let verdict = match reading.headline() {
         Some(violation) => format!("violated ({violation})"),
         None => "valid".to_owned(),
